@@ -32,7 +32,7 @@ internal sealed class KernelThread
     private readonly BackupRequests _backups;
     private readonly KernelQueries _queries;
     private readonly PeerLinks? _links;
-    private readonly ServerPorts _ports;
+    private readonly ServerListeners _listeners;
     private readonly QueueBudget _queues;
     private readonly SaslExchanges? _sasl;
     private readonly Recorder? _recorder;
@@ -58,7 +58,7 @@ internal sealed class KernelThread
     /// <param name="backups">The operator's backup requests.</param>
     /// <param name="queries">The operator's queries.</param>
     /// <param name="links">The links with other members; null in an ensemble of one.</param>
-    /// <param name="ports">The ports for members and clients.</param>
+    /// <param name="listeners">The listeners for members and clients.</param>
     /// <param name="budget">The limit for unsent replies.</param>
     /// <param name="queues">The limit for queued requests.</param>
     /// <param name="sasl">The SASL exchanges with clients; null if SASL is not configured.</param>
@@ -66,7 +66,7 @@ internal sealed class KernelThread
     /// <param name="log">The log for internal errors.</param>
     public KernelThread(
         Server server, Mailbox<QueuedInput> mailbox, DiskThread disk, KernelMeters meters, BackupRequests backups,
-        KernelQueries queries, PeerLinks? links, ServerPorts ports, OutputBudget budget, QueueBudget queues,
+        KernelQueries queries, PeerLinks? links, ServerListeners listeners, OutputBudget budget, QueueBudget queues,
         SaslExchanges? sasl, Recorder? recorder, ILogger log)
     {
         _server = server;
@@ -76,7 +76,7 @@ internal sealed class KernelThread
         _backups = backups;
         _queries = queries;
         _links = links;
-        _ports = ports;
+        _listeners = listeners;
         _queues = queues;
         _sasl = sasl;
         _recorder = recorder;
@@ -174,7 +174,7 @@ internal sealed class KernelThread
         if (!ReferenceEquals(_contacts, _server.Contacts))
             _links.UpdateMembers(_contacts = _server.Contacts);
         if (!ReferenceEquals(_list, _server.MemberList))
-            _ports.Follow((_list = _server.MemberList)!);
+            _listeners.Follow((_list = _server.MemberList)!);
     }
 
     private TimeSpan WaitTime()

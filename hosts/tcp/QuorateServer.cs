@@ -28,7 +28,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     private readonly OutputBudget _budget = new(CongestionBytes, options.Limits.UnreadBytesPerConnection, options.Limits.UnreadBytes);
     private readonly KernelMeters _meters = new();
     private ConnectionLimiter? _connectionLimiter;
-    private ServerPorts? _ports;
+    private ServerListeners? _listeners;
     private DataFolder? _folder;
     private DiskThread? _disk;
     private KernelThread? _kernel;
@@ -40,10 +40,10 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     private RecordingWriter? _recording;
 
     /// <summary>The endpoints for clients after the start: plain, then TLS.</summary>
-    public IReadOnlyList<IPEndPoint> Endpoints => _ports?.Clients ?? [];
+    public IReadOnlyList<IPEndPoint> Endpoints => _listeners?.Clients ?? [];
 
     /// <summary>The endpoint for other members after the start; null in an ensemble of one.</summary>
-    public IPEndPoint? PeerEndpoint => _ports?.Peers;
+    public IPEndPoint? PeerEndpoint => _listeners?.Peers;
 
     /// <summary>Why the server has failed; null if it has not.</summary>
     public string? Failure { get; private set; }
@@ -95,9 +95,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             Requests = new(options.Limits.PartialRequestBytes),
             ReservedDescriptors = options.Limits.ReservedDescriptors,
         };
-        _ports = new(options, _links is null ? null : _links.Listen, Listener(services, tls), log);
+        _listeners = new(options, _links is null ? null : _links.Listen, Listener(services, tls), log);
         if (_links is null)
-            _ports.Bind();
+            _listeners.Bind();
 
         var files = new DiskFiles(_folder.Path, _folder.LogPath, settings.SegmentBytes, options.SlowFlush, log);
         _disk = new(files, _mailbox);
@@ -106,7 +106,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         var server = new Server(settings, options.Limits, Seed(), trace);
         Queries = new(_mailbox);
         _kernel = new(
-            server, _mailbox, _disk, _meters, _backups, Queries, _links, _ports, _budget, new(options.Limits.QueuedRequestBytes), sasl,
+            server, _mailbox, _disk, _meters, _backups, Queries, _links, _listeners, _budget, new(options.Limits.QueuedRequestBytes), sasl,
             Record(trace), log);
         _disk.Start();
         _kernel.Start();
@@ -121,16 +121,16 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             await BindAsMember();
         Operators = new(Queries, _mailbox, _folder, _files);
         _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);
-        _ports.AcceptPeers();
+        _listeners.AcceptPeers();
         _links?.Start(settings.Ensemble);
-        _ports.AcceptClients();
+        _listeners.AcceptClients();
         _files.Start();
         _ = Watch(_kernel);
     }
 
     private async Task Stop(CancellationToken cancellationToken)
     {
-        _ports?.CloseClients();
+        _listeners?.CloseClients();
         if (_kernel is null || _disk is null || _mailbox is null)
             return;
         HostLog.Stopping(log);
@@ -138,7 +138,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         try
         {
             await _kernel.Ended.WaitAsync(options.StopTimeout, cancellationToken);
-            _ports!.Dispose();
+            _listeners!.Dispose();
             if (_links is not null)
                 await _links.Disconnect(FramesTimeout);
             await WaitForReplies();
@@ -156,7 +156,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// <inheritdoc/>
     public void Dispose()
     {
-        _ports?.Dispose();
+        _listeners?.Dispose();
         _links?.Dispose();
         _control?.Dispose();
         _files?.Dispose();
@@ -184,7 +184,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     {
         try
         {
-            _ports!.Bind();
+            _listeners!.Bind();
         }
         catch (StartRefusedException)
         {

@@ -7,7 +7,7 @@ namespace Quorate.Hosts.Tcp;
 /// The listeners of a server: for members, for clients, and for clients with TLS. The configuration sets their ports. A reconfig can
 /// change the first two while the server runs.
 /// </summary>
-internal sealed class ServerPorts : IDisposable
+internal sealed class ServerListeners : IDisposable
 {
     private readonly object _gate = new();
     private readonly ServerOptions _options;
@@ -22,7 +22,7 @@ internal sealed class ServerPorts : IDisposable
     /// <param name="peers">Binds a port for members; null in an ensemble of one.</param>
     /// <param name="clients">Binds a port for clients, with TLS or without.</param>
     /// <param name="log">The log.</param>
-    public ServerPorts(
+    public ServerListeners(
         ServerOptions options, Func<ListenAddress, IListener>? peers, Func<ListenAddress, bool, IListener> clients, ILogger log)
     {
         (_options, _log) = (options, log);
