@@ -7,9 +7,12 @@ namespace Quorate.Tests.Foreign;
 internal sealed class QuorateProcess(IReadOnlyDictionary<string, string> settings, IPAddress? address = null, string? space = null)
     : ServerProcess(settings, address)
 {
+    /// <summary>The program: the command of this repository, or that of another version.</summary>
+    public string Program { get; set; } = CommandFile();
+
     protected override ProcessStartInfo Command => space is null
-        ? new(Tools.Dotnet, [CommandFile(), "serve", Config])
-        : new("ip", ["netns", "exec", space, Tools.Dotnet, CommandFile(), "serve", Config]);
+        ? new(Tools.Dotnet, [Program, "serve", Config])
+        : new("ip", ["netns", "exec", space, Tools.Dotnet, Program, "serve", Config]);
 
     /// <summary>Runs another command to its end. Returns its exit code and its output.</summary>
     public static async Task<(int Code, string Output, string Errors)> Run(CancellationToken cancel, params string[] arguments)
