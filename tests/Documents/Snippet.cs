@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Reflection;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
+using Quorate.Tests.Foreign;
 
 namespace Quorate.Tests.Documents;
 
@@ -55,7 +56,13 @@ internal static class Snippet
         """;
 
     private static readonly ImmutableArray<MetadataReference> References =
-        [.. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator).Select(static path => MetadataReference.CreateFromFile(path))];
+    [
+        .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
+            .Concat(Directory.GetFiles(
+                Path.GetDirectoryName(QuorateProcess.FileOf("tests/integrations", "Quorate.Tests.Integrations"))!, "*.dll"))
+            .DistinctBy(Path.GetFileName)
+            .Select(static path => MetadataReference.CreateFromFile(path)),
+    ];
 
     /// <summary>Compiles a complete program.</summary>
     /// <exception cref="InvalidDataException">The program does not compile. The message contains the errors.</exception>

@@ -47,6 +47,11 @@ internal static class Tools
 
     public static string? PromTool { get; } = Candidates("promtool").FirstOrDefault();
 
+    /// <summary>The programs of a PostgreSQL server. Debian keeps them out of the PATH.</summary>
+    public static string? PostgreSqlFolder { get; } = Directory.Exists("/usr/lib/postgresql")
+        ? Path.GetDirectoryName(Directory.EnumerateFiles("/usr/lib/postgresql", "initdb", SearchOption.AllDirectories).FirstOrDefault())
+        : null;
+
     private static bool HasZooKeeper => Java is not null && File.Exists($"{JarFolder}/zookeeper.jar");
 
     private static bool HasNetty => File.Exists($"{JarFolder}/netty-codec.jar") && File.Exists($"{JarFolder}/netty-resolver.jar");
@@ -73,6 +78,8 @@ internal static class Tools
     public static void NeedZooKeeper() => Need(HasZooKeeper, "zookeeper");
 
     public static void NeedPrometheus() => Need(Prometheus is not null && PromTool is not null, "prometheus");
+
+    public static void NeedPostgreSql() => Need(PostgreSqlFolder is not null, "postgresql");
 
     public static void NeedOpenSsl() => Need(OpenSsl is not null, "openssl");
 

@@ -1,0 +1,59 @@
+using System.Data;
+using System.Data.Common;
+using System.Threading.RateLimiting;
+
+namespace Quorate;
+
+/// <summary>The highest tokens of a web service, in a database that all its instances share.</summary>
+/// <remarks>
+/// Invariant: when a request begins to run, its token is durable and the highest of its resource, and no other request of the resource
+/// runs on an instance that is still connected to the database.
+/// </remarks>
+internal sealed class TokenStore(SqlFence fence, Func<DbConnection> createConnection) : IDisposable
+{
+    /// <summary>Separates these rows from those that an endpoint guards itself. Otherwise it would wait for its own request.</summary>
+    private const string RowPrefix = "http:";
+
+    private readonly PartitionedRateLimiter<string> _waiting = PartitionedRateLimiter.Create<string, string>(
+        static key => RateLimitPartition.GetConcurrencyLimiter(key, static _ => new() { PermitLimit = 1, QueueLimit = int.MaxValue }));
+
+    private volatile bool _hasTable;
+
+    /// <exception cref="StaleFencingTokenException">The resource has seen a higher token.</exception>
+    public async Task RunAsync(string resource, long token, Func<Task> request, CancellationToken cancellationToken)
+    {
+        // Requests wait here without a connection. SQLite locks the whole file, and its driver blocks a thread while it waits.
+        using var turn = await _waiting.AcquireAsync(fence == SqlFence.Sqlite ? "" : resource, 1, cancellationToken);
+        await using var connection = createConnection();
+        await OpenAsync(connection, cancellationToken);
+
+        // The token must outlast a crash in the middle of the request, as the effects of the request do.
+        await using (var recording = await connection.BeginTransactionAsync(IsolationLevel.ReadCommitted, cancellationToken))
+        {
+            await fence.GuardAsync(recording, RowPrefix + resource, token, cancellationToken);
+            await recording.CommitAsync(cancellationToken);
+        }
+
+        // A higher token may have come since the commit. This transaction changes nothing: it holds the row while the request runs.
+        await using var holding = await connection.BeginTransactionAsync(IsolationLevel.ReadCommitted, cancellationToken);
+        await fence.GuardAsync(holding, RowPrefix + resource, token, cancellationToken);
+        await request();
+    }
+
+    public void Dispose() => _waiting.Dispose();
+
+    private async Task OpenAsync(DbConnection connection, CancellationToken cancellationToken)
+    {
+        await connection.OpenAsync(cancellationToken);
+        if (fence == SqlFence.Sqlite)
+        {
+            // With SQLite's default, a power failure can undo the last commit.
+            await using var command = connection.CreateCommand();
+            command.CommandText = "PRAGMA synchronous = EXTRA;";
+            await command.ExecuteNonQueryAsync(cancellationToken);
+        }
+        if (!_hasTable)
+            await fence.CreateTableAsync(connection, cancellationToken);
+        _hasTable = true;
+    }
+}

@@ -1,0 +1,71 @@
+using System.Data.Common;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Diagnostics;
+
+namespace Quorate;
+
+/// <summary>An interceptor that guards the commands of a context with the token of the current <see cref="FencingScope"/>.</summary>
+/// <remarks>
+/// A stale token fails with <see cref="StaleFencingTokenException"/>. A write without a scope or without a transaction fails with
+/// <see cref="InvalidOperationException"/>. <c>SaveChanges</c> begins its own transaction, and wraps errors in a
+/// <see cref="DbUpdateException"/>.
+/// </remarks>
+/// <param name="fence">The guard for the database.</param>
+/// <param name="resource">The name of what the lock protects.</param>
+public sealed class FencingInterceptor(SqlFence fence, string resource) : IDbCommandInterceptor, ISaveChangesInterceptor
+{
+    InterceptionResult<int> ISaveChangesInterceptor.SavingChanges(DbContextEventData eventData, InterceptionResult<int> result) =>
+        RequireTransaction(eventData, result);
+
+    ValueTask<InterceptionResult<int>> ISaveChangesInterceptor.SavingChangesAsync(
+        DbContextEventData eventData, InterceptionResult<int> result, CancellationToken cancellationToken) =>
+        new(RequireTransaction(eventData, result));
+
+    InterceptionResult<DbDataReader> IDbCommandInterceptor.ReaderExecuting(
+        DbCommand command, CommandEventData eventData, InterceptionResult<DbDataReader> result) => Guard(eventData, result);
+
+    ValueTask<InterceptionResult<DbDataReader>> IDbCommandInterceptor.ReaderExecutingAsync(
+        DbCommand command, CommandEventData eventData, InterceptionResult<DbDataReader> result, CancellationToken cancellationToken) =>
+        GuardAsync(eventData, result, cancellationToken);
+
+    InterceptionResult<int> IDbCommandInterceptor.NonQueryExecuting(
+        DbCommand command, CommandEventData eventData, InterceptionResult<int> result) => Guard(eventData, result);
+
+    ValueTask<InterceptionResult<int>> IDbCommandInterceptor.NonQueryExecutingAsync(
+        DbCommand command, CommandEventData eventData, InterceptionResult<int> result, CancellationToken cancellationToken) =>
+        GuardAsync(eventData, result, cancellationToken);
+
+    // By default, a single statement is saved without a transaction.
+    private static InterceptionResult<int> RequireTransaction(DbContextEventData saving, InterceptionResult<int> result)
+    {
+        if (saving.Context?.Database is { AutoTransactionBehavior: AutoTransactionBehavior.WhenNeeded } database)
+            database.AutoTransactionBehavior = AutoTransactionBehavior.Always;
+        return result;
+    }
+
+    // Each command is guarded, and not each transaction: a rollback to a savepoint can undo an earlier guard.
+    private T Guard<T>(CommandEventData executing, T result)
+    {
+        if (TokenFor(executing) is { } token)
+            fence.Guard(executing.Command.Transaction!, resource, token);
+        return result;
+    }
+
+    private async ValueTask<T> GuardAsync<T>(CommandEventData executing, T result, CancellationToken cancellationToken)
+    {
+        if (TokenFor(executing) is { } token)
+            await fence.GuardAsync(executing.Command.Transaction!, resource, token, cancellationToken).ConfigureAwait(false);
+        return result;
+    }
+
+    /// <summary>Returns the token for a command; null if the command needs no guard.</summary>
+    private long? TokenFor(CommandEventData executing) => (executing.CommandSource, executing.Command.Transaction) switch
+    {
+        (CommandSource.Migrations, _) => null,
+        (CommandSource.LinqQuery or CommandSource.FromSqlQuery, var transaction) => transaction is null ? null : FencingScope.Token,
+        (_, null) => throw new InvalidOperationException(
+            $"Cannot guard a write to '{resource}' without a transaction. Call Database.BeginTransaction first."),
+        _ => FencingScope.Token ?? throw new InvalidOperationException(
+            $"Cannot write to '{resource}' without a fencing token. Call FencingScope.Begin with the token of your lock first."),
+    };
+}

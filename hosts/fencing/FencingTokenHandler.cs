@@ -1,0 +1,44 @@
+using System.Net;
+using System.Net.Http.Headers;
+
+namespace Quorate;
+
+/// <summary>A handler for <see cref="HttpClient"/> that sends the token of the current <see cref="FencingScope"/>.</summary>
+/// <remarks>
+/// The token is the header <c>Fencing-Token</c>. A request that has this header keeps it, and a request outside of a scope gets none. If
+/// the receiver refuses the token, the call throws a <see cref="StaleFencingTokenException"/>. All other responses are returned.
+/// </remarks>
+public sealed class FencingTokenHandler : DelegatingHandler
+{
+    /// <inheritdoc/>
+    protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken) =>
+        ThrowIfRefused(request, base.Send(WithToken(request), cancellationToken));
+
+    /// <inheritdoc/>
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+        ThrowIfRefused(request, await base.SendAsync(WithToken(request), cancellationToken).ConfigureAwait(false));
+
+    private static HttpRequestMessage WithToken(HttpRequestMessage request)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        // A retry policy passes the same request several times.
+        if (FencingScope.Token is { } token && !request.Headers.Contains(FencingHeaders.Token))
+            request.Headers.Add(FencingHeaders.Token, FencingHeaders.Format(token));
+        return request;
+    }
+
+    private static HttpResponseMessage ThrowIfRefused(HttpRequestMessage request, HttpResponseMessage response)
+    {
+        // Applications answer 409 for reasons of their own, such as a duplicate order.
+        if (response.StatusCode != HttpStatusCode.Conflict
+            || !FencingHeaders.TryParse(ValueOf(request.Headers, FencingHeaders.Token), out var token)
+            || !FencingHeaders.TryParse(ValueOf(response.Headers, FencingHeaders.HighestToken), out var highest))
+            return response;
+        var resource = Uri.UnescapeDataString(ValueOf(response.Headers, FencingHeaders.Resource));
+        response.Dispose();
+        throw new StaleFencingTokenException(resource, token, highest);
+    }
+
+    private static string ValueOf(HttpHeaders headers, string name) =>
+        headers.NonValidated.TryGetValues(name, out var values) ? values.ToString() : "";
+}

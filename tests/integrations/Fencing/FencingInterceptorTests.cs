@@ -1,0 +1,87 @@
+using System.ComponentModel.DataAnnotations;
+using System.ComponentModel.DataAnnotations.Schema;
+using Microsoft.EntityFrameworkCore;
+
+namespace Quorate.Tests.Integrations.Fencing;
+
+/// <summary>Each write of Entity Framework Core is guarded or fails.</summary>
+public sealed class FencingInterceptorTests(Databases databases)
+{
+    private static readonly Func<Ledger, Task>[] Saves =
+    [
+        static ledger => ledger.WithNewRow().SaveChangesAsync(Cancel),
+        static ledger => Task.FromResult(ledger.WithNewRow().SaveChanges()),
+    ];
+
+    private static readonly Func<Ledger, Task>[] Statements =
+    [
+        static ledger => ledger.Rows.ExecuteDeleteAsync(Cancel),
+        static ledger => Task.FromResult(ledger.Rows.ExecuteUpdate(static rows => rows.SetProperty(row => row.Entry, "changed"))),
+        static ledger => ledger.Database.ExecuteSqlRawAsync("DELETE FROM ledger", Cancel),
+    ];
+
+    [Theory, InlineData(Databases.PostgreSql), InlineData(Databases.Sqlite)]
+    public async Task Writes_need_the_highest_token_and_a_transaction(string kind)
+    {
+        var database = await databases.Create(kind);
+        Assert.Null(await Run(database, null, false, static ledger => ledger.Database.EnsureCreatedAsync(Cancel)));
+        Assert.Null(await Run(database, null, false, static ledger => ledger.Database.MigrateAsync(Cancel)));
+        foreach (var statement in Statements)
+        {
+            Assert.Null(await Run(database, 8, true, statement));
+            Assert.Contains("without a transaction", (await Run(database, 8, false, statement))?.Message);
+        }
+        foreach (var save in Saves)
+        {
+            Assert.Null(await Run(database, 9, false, save));
+            Assert.IsType<StaleFencingTokenException>(await Run(database, 8, false, save));
+        }
+        foreach (var write in Saves.Concat(Statements))
+        {
+            Assert.IsType<StaleFencingTokenException>(await Run(database, 8, true, write));
+            Assert.Contains("without a fencing token", (await Run(database, null, true, write))?.Message);
+        }
+        Assert.Equal(Saves.Length, (await database.Entries()).Count);
+    }
+
+    [Fact]
+    public async Task A_query_is_guarded_only_in_a_transaction_with_a_token()
+    {
+        var database = await databases.Create(Databases.Sqlite);
+        Assert.Null(await Run(database, 9, true, Query));
+        Assert.IsType<StaleFencingTokenException>(await Run(database, 7, true, Query));
+        Assert.Null(await Run(database, 7, false, Query));
+        Assert.Null(await Run(database, null, true, Query));
+
+        static Task Query(Ledger ledger) => ledger.Rows.ToListAsync(Cancel);
+    }
+
+    private static async Task<Exception?> Run(Database database, long? token, bool inTransaction, Func<Ledger, Task> work)
+    {
+        using var scope = token is null ? null : FencingScope.Begin(token.Value);
+        await using var ledger = new Ledger(database);
+        await using var transaction = inTransaction ? await ledger.Database.BeginTransactionAsync(Cancel) : null;
+        var error = await Record.ExceptionAsync(() => work(ledger));
+        if (error is null && transaction is not null)
+            await transaction.CommitAsync(Cancel);
+        return error?.GetBaseException();
+    }
+
+    [Table("ledger")]
+    private sealed record Row([property: Key, Column("entry")] string Entry);
+
+    private sealed class Ledger(Database database) : DbContext
+    {
+        public DbSet<Row> Rows => Set<Row>();
+
+        public Ledger WithNewRow()
+        {
+            Rows.Add(new($"{Guid.NewGuid()}"));
+            return this;
+        }
+
+        protected override void OnConfiguring(DbContextOptionsBuilder options) =>
+            (database.Fence == SqlFence.Sqlite ? options.UseSqlite(database.ConnectionString) : options.UseNpgsql(database.ConnectionString))
+                .AddInterceptors(new FencingInterceptor(database.Fence, "ledger"));
+    }
+}

@@ -1,0 +1,142 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Net.Sockets;
+using System.Text.Json;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+
+namespace Quorate.Tests.Integrations.Fencing;
+
+/// <summary>No request runs after, or at the same time as, a request with a higher token for the same resource.</summary>
+public sealed class HttpFencingTests(Databases databases)
+{
+    [Theory, InlineData(Databases.PostgreSql), InlineData(Databases.Sqlite)]
+    public async Task A_stale_request_is_refused_after_a_restart_and_told_why(string kind)
+    {
+        var database = await databases.Create(kind, hasFences: false);
+        await using (var earlier = await Receiver.Start(database))
+            await earlier.Post(9, "new", "账本");
+        await using var receiver = await Receiver.Start(database);
+        var stale = await Assert.ThrowsAsync<StaleFencingTokenException>(() => receiver.Post(7, "stale", "账本"));
+        Assert.Equal(("账本", 7, 9), (stale.Resource, stale.Token, stale.HighestToken));
+        using (FencingScope.Begin(7))
+            Assert.Throws<StaleFencingTokenException>(() => receiver.Http.Send(new(HttpMethod.Post, "账本"), Cancel));
+
+        using var plain = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = receiver.Http.BaseAddress };
+        using var response = await plain.SendAsync(new(HttpMethod.Post, "账本") { Headers = { { "Fencing-Token", "7" } } }, Cancel);
+        Assert.Equal(HttpStatusCode.Conflict, response.StatusCode);
+        var problem = await response.Content.ReadFromJsonAsync<JsonElement>(Cancel);
+        Assert.Equal((stale.Message, "9"), (problem.GetProperty("detail").GetString(), problem.GetProperty("highestToken").GetString()));
+
+        await receiver.Post(7, "another resource");
+        Assert.Equal(["another resource"], receiver.Entries);
+    }
+
+    [Fact]
+    public async Task A_request_does_not_run_without_a_valid_token_or_without_the_database()
+    {
+        var database = await databases.Create(Databases.Sqlite);
+        await using var receiver = await Receiver.Start(database with { ConnectionString = "Data Source=/missing/tokens.db" });
+        foreach (var (header, status) in ((string?, int)[])[(null, 428), ("-1", 400), ("7, 9", 400), ("1e3", 400), ("7", 503)])
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Post, "ledger");
+            if (header is not null)
+                request.Headers.Add("Fencing-Token", header);
+            using var response = await receiver.Http.SendAsync(request, Cancel);
+            Assert.Equal(status, (int)response.StatusCode);
+        }
+        Assert.Empty(receiver.Entries);
+    }
+
+    [Fact]
+    public async Task The_successor_waits_for_a_request_that_runs_on_another_instance()
+    {
+        var database = await databases.Create(Databases.PostgreSql);
+        await using Receiver first = await Receiver.Start(database), second = await Receiver.Start(database);
+        var running = await first.PostAndPause(7);
+        var successor = second.Post(9, "new");
+        await database.AssertWaits(successor);
+        await first.Post(1, "does not wait", "other");
+        first.Resume();
+        await Task.WhenAll(running, successor);
+        await Assert.ThrowsAsync<StaleFencingTokenException>(() => first.Post(7, "stale"));
+    }
+
+    [Theory, InlineData(Databases.PostgreSql), InlineData(Databases.Sqlite)]
+    public async Task Concurrent_requests_to_two_instances_run_in_the_order_of_their_tokens(string kind)
+    {
+        var database = await databases.Create(kind, hasFences: false);
+        await using Receiver first = await Receiver.Start(database), second = await Receiver.Start(database);
+        first.Work = second.Work = async entry =>
+        {
+            first.Entries.Enqueue(entry);
+            await database.Entries();
+            first.Entries.Enqueue(entry);
+        };
+        var errors = await Task.WhenAll(Enumerable.Range(10, 40).Select(
+            token => Record.ExceptionAsync(() => (token % 2 == 0 ? first : second).Post(token, $"{token}")).AsTask()));
+        Assert.All(errors.OfType<Exception>(), static error => Assert.IsType<StaleFencingTokenException>(error));
+        Assert.Equal(first.Entries.Order(StringComparer.Ordinal), first.Entries);
+        Assert.Equal("49", first.Entries.Last());
+    }
+
+    [Fact]
+    public async Task An_instance_that_loses_the_database_has_recorded_its_token_and_is_stopped_by_the_guard_of_its_endpoint()
+    {
+        var database = await databases.Create(Databases.PostgreSql);
+        await using Receiver first = await Receiver.Start(database), second = await Receiver.Start(database);
+        first.Work = second.Work = entry => database.Write(FencingScope.Token!.Value, entry);
+        var running = await first.PostAndPause(7);
+        Assert.Single(await database.Query($"SELECT pg_terminate_backend(pid) FROM {Database.Sessions} AND state = 'idle in transaction'"));
+        await Assert.ThrowsAsync<StaleFencingTokenException>(() => second.Post(5, "older"));
+        await second.Post(9, "new");
+        first.Resume();
+        await Assert.ThrowsAsync<StaleFencingTokenException>(() => running);
+        Assert.Equal(["new"], await database.Entries());
+    }
+
+    [Fact]
+    public async Task A_leader_that_is_paused_in_the_middle_of_its_request_does_not_delay_its_successor()
+    {
+        await using var receiver = await Receiver.Start(await databases.Create(Databases.Sqlite));
+        using var leader = new TcpClient("127.0.0.1", receiver.Http.BaseAddress!.Port);
+        leader.Client.Send("POST /ledger HTTP/1.1\r\nHost: a\r\nFencing-Token: 7\r\nContent-Length: 5\r\n\r\nsta"u8);
+        await Until(() => receiver.Arrivals == 1);
+        await receiver.Post(9, "new");
+        leader.Client.Send("le"u8);
+        using var response = new StreamReader(leader.GetStream());
+        Assert.Equal("HTTP/1.1 409 Conflict", await response.ReadLineAsync(Cancel));
+    }
+
+    [Fact]
+    public async Task Groups_and_controllers_are_fenced_and_the_innermost_resource_counts()
+    {
+        await using var receiver = await Receiver.Start(await databases.Create(Databases.Sqlite), static app =>
+        {
+            var group = app.MapGroup("/group").RequireFencingToken("ledger");
+            group.MapPost("/duplicate", static () => Results.Conflict());
+            group.MapPost("/own", static () => "runs").RequireFencingToken("own");
+            app.MapControllers().RequireFencingToken(static context => HttpMethods.IsGet(context.Request.Method) ? null : "ledger");
+        });
+        Assert.Equal("token 9", await receiver.Post(9, "", "controller/token"));
+        Assert.Equal("token ", await receiver.Http.GetStringAsync("controller/token", Cancel));
+        await Assert.ThrowsAsync<StaleFencingTokenException>(() => receiver.Post(7, "", "controller/token"));
+        await Assert.ThrowsAsync<StaleFencingTokenException>(() => receiver.Post(7, "", "group/duplicate"));
+        var conflict = await Assert.ThrowsAsync<HttpRequestException>(() => receiver.Post(9, "", "group/duplicate"));
+        Assert.Equal(HttpStatusCode.Conflict, conflict.StatusCode);
+        Assert.Equal("runs", await receiver.Post(7, "", "group/own"));
+    }
+
+    [Fact]
+    public async Task Work_of_an_earlier_leadership_keeps_its_token()
+    {
+        var resumed = new TaskCompletionSource();
+        Task<long?> leftOver;
+        using (FencingScope.Begin(7))
+            leftOver = resumed.Task.ContinueWith(static _ => FencingScope.Token, TaskScheduler.Default);
+        Assert.Null(FencingScope.Token);
+        using var later = FencingScope.Begin(9);
+        resumed.SetResult();
+        Assert.Equal(7, await leftOver);
+    }
+}

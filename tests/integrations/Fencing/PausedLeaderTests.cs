@@ -1,0 +1,69 @@
+using System.Diagnostics;
+using Quorate.Tests.Foreign;
+using Quorate.Tests.Processes;
+
+namespace Quorate.Tests.Integrations.Fencing;
+
+/// <summary>Two leaders in processes of their own, a server, a real PostgreSQL and a web service.</summary>
+public sealed class PausedLeaderTests(Databases databases)
+{
+    private const string Accepted = "database accepts, service accepts";
+
+    [Fact]
+    public async Task A_leader_that_wakes_up_from_SIGSTOP_is_refused_while_its_successor_continues()
+    {
+        var database = await databases.Create(Databases.PostgreSql);
+        await using var service = await Receiver.Start(await databases.Create(Databases.Sqlite));
+        await using var server = new QuorateProcess(ServerSettings.LongSessions);
+        await server.Start(Cancel);
+        string[] arguments = [server.Endpoint, database.ConnectionString, $"{service.Http.BaseAddress}ledger"];
+
+        using var first = new Leader(arguments);
+        await first.ReadLine();
+        Assert.Equal(Accepted, await first.Send("1 first"));
+        await first.Stop();
+        var prepared = first.Send("stale");
+
+        using var second = new Leader(arguments);
+        var token = await second.ReadLine();
+        Assert.Equal(Accepted, await second.Send("2 second"));
+        first.Continue();
+        Assert.Equal($"database has seen {token}, service has seen {token}", await prepared);
+        Assert.Equal(Accepted, await second.Send("3 second"));
+
+        Assert.Equal(["1 first", "2 second", "3 second"], await database.Entries());
+        Assert.Equal(["1 first", "2 second", "3 second"], service.Entries);
+    }
+
+    private sealed class Leader(string[] arguments) : IDisposable
+    {
+        private readonly Process _process = Process.Start(
+            new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.FileOf("tests/leader", "PausedLeader"), .. arguments])
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+            })!;
+
+        public Task<string?> ReadLine() => _process.StandardOutput.ReadLineAsync(Cancel).AsTask().WaitAsync(HangTimeout, Cancel);
+
+        public Task<string?> Send(string entry)
+        {
+            _process.StandardInput.WriteLine(entry);
+            return ReadLine();
+        }
+
+        public Task Stop()
+        {
+            CommandProcess.Signal(_process.Id, CommandProcess.Stop);
+            return Until(() => File.ReadAllText($"/proc/{_process.Id}/stat").Contains(") T ", StringComparison.Ordinal));
+        }
+
+        public void Continue() => CommandProcess.Signal(_process.Id, CommandProcess.Continue);
+
+        public void Dispose()
+        {
+            _process.Kill();
+            _process.Dispose();
+        }
+    }
+}

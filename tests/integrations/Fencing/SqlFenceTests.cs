@@ -1,0 +1,116 @@
+using System.Data.Common;
+using Microsoft.SqlServer.TransactSql.ScriptDom;
+using Npgsql;
+using IsolationLevel = System.Data.IsolationLevel;
+
+namespace Quorate.Tests.Integrations.Fencing;
+
+/// <summary>No transaction commits after a transaction with a higher token for the same resource.</summary>
+public sealed class SqlFenceTests(Databases databases)
+{
+    // A double cannot tell them apart.
+    private const long Old = 1L << 60, New = Old + 1;
+
+    public static MatrixTheoryData<IsolationLevel, bool> Races =>
+        new([IsolationLevel.ReadCommitted, IsolationLevel.RepeatableRead, IsolationLevel.Serializable], [false, true]);
+
+    [Theory, InlineData(Databases.PostgreSql), InlineData(Databases.Sqlite)]
+    public async Task Only_a_lower_token_of_the_same_resource_is_refused(string kind)
+    {
+        var database = await databases.Create(kind);
+        await database.Write(Old, "a");
+        await database.Write(New, "b");
+        var stale = await Assert.ThrowsAsync<StaleFencingTokenException>(() => database.Write(Old, "stale"));
+        Assert.Equal(("ledger", Old, New), (stale.Resource, stale.Token, stale.HighestToken));
+        await database.Write(New, "c");
+        await database.Write(Old, "d", resource: "Ledger");
+        Assert.Equal(["a", "b", "c", "d"], await database.Entries());
+    }
+
+    [Theory, InlineData(Databases.PostgreSql, false), InlineData(Databases.PostgreSql, true), InlineData(Databases.Sqlite, true)]
+    public async Task A_refused_transaction_can_neither_commit_nor_be_guarded_again(string kind, bool isAsync)
+    {
+        var database = await databases.Create(kind);
+        await database.Write(New, "new");
+        await using var connection = await database.Open();
+        await using var transaction = await connection.BeginTransactionAsync(Cancel);
+        await Database.Execute(transaction, "DELETE FROM ledger");
+        if (isAsync)
+            await Assert.ThrowsAsync<StaleFencingTokenException>(() => database.Fence.GuardAsync(transaction, "ledger", Old, Cancel));
+        else
+            Assert.Throws<StaleFencingTokenException>(() => database.Fence.Guard(transaction, "ledger", Old));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => transaction.CommitAsync(Cancel));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => database.Fence.GuardAsync(transaction, "ledger", New, Cancel));
+        Assert.Equal(["new"], await database.Entries());
+    }
+
+    [Theory, MemberData(nameof(Races))]
+    public async Task The_successor_waits_for_a_running_transaction_and_never_reads_an_older_snapshot(IsolationLevel level, bool hasRow) =>
+        Assert.Equal(level == IsolationLevel.ReadCommitted ? "passes" : "retries", await Race(level, hasRow, Old, New));
+
+    [Theory, MemberData(nameof(Races))]
+    public async Task A_stale_leader_does_not_pass_while_its_successor_commits(IsolationLevel level, bool hasRow) =>
+        Assert.Equal(level == IsolationLevel.ReadCommitted ? "is refused" : "retries", await Race(level, hasRow, New, Old));
+
+    [Fact]
+    public async Task A_timeout_of_PostgreSQL_ends_the_transaction_of_a_paused_leader()
+    {
+        var database = await databases.Create(Databases.PostgreSql);
+        await using var connection = await database.Open();
+        await using var paused = await connection.BeginTransactionAsync(Cancel);
+        await database.Fence.GuardAsync(paused, "ledger", Old, Cancel);
+        await Database.Execute(paused, "INSERT INTO ledger VALUES ('stale'); SET idle_in_transaction_session_timeout = '200ms'");
+        await database.Write(New, "new");
+        await Assert.ThrowsAnyAsync<NpgsqlException>(() => paused.CommitAsync(Cancel));
+        Assert.Equal(["new"], await database.Entries());
+    }
+
+    [Fact]
+    public async Task Two_programs_create_the_table_at_the_same_time()
+    {
+        var database = await databases.Create(Databases.PostgreSql, hasFences: false);
+        await using DbConnection first = await database.Open(), second = await database.Open();
+        await using var transaction = await first.BeginTransactionAsync(Cancel);
+        await Database.Execute(transaction, database.Fence.CreateTableSql);
+        var creating = database.Fence.CreateTableAsync(second, Cancel);
+        await database.AssertWaits(creating);
+        await transaction.CommitAsync(Cancel);
+        await creating;
+    }
+
+    [Fact]
+    public void The_statements_for_SQL_Server_have_the_syntax_of_version_2012()
+    {
+        Assert.IsType<TryCatchStatement>(Parse(SqlFence.SqlServer.CreateTableSql));
+        Assert.IsType<MergeStatement>(Parse(SqlFence.SqlServer.GuardSql));
+
+        static TSqlStatement Parse(string sql)
+        {
+            var script = (TSqlScript)new TSql110Parser(initialQuotedIdentifiers: true).Parse(new StringReader(sql), out var errors);
+            Assert.Empty(errors.Select(static error => error.Message));
+            return Assert.Single(Assert.Single(script.Batches).Statements);
+        }
+    }
+
+    /// <summary>Guards a transaction while another guarded transaction runs, which then commits. Returns the outcome.</summary>
+    private async Task<string> Race(IsolationLevel level, bool hasRow, long runningToken, long arrivingToken)
+    {
+        var database = await databases.Create(Databases.PostgreSql);
+        if (hasRow)
+            await database.Write(Old, "earlier");
+        await using DbConnection first = await database.Open(), second = await database.Open();
+        await using var arriving = await second.BeginTransactionAsync(level, Cancel);
+        await using var running = await first.BeginTransactionAsync(level, Cancel);
+        await database.Fence.GuardAsync(running, "ledger", runningToken, Cancel);
+        var guard = database.Fence.GuardAsync(arriving, "ledger", arrivingToken, Cancel);
+        await database.AssertWaits(guard);
+        await running.CommitAsync(Cancel);
+        return await Record.ExceptionAsync(() => guard) switch
+        {
+            null => "passes",
+            StaleFencingTokenException => "is refused",
+            PostgresException { SqlState: PostgresErrorCodes.SerializationFailure } => "retries",
+            var other => other.ToString(),
+        };
+    }
+}
