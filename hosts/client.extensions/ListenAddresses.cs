@@ -1,11 +1,26 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace Quorate;
 
 /// <summary>Finds the URI at which clients reach a web server, from the addresses on which it listens.</summary>
 internal static class ListenAddresses
 {
+    /// <summary>Returns the addresses on which the application's web server listens; none if it has no web server.</summary>
+    /// <remarks>The types are found by name, so that worker services can use this package without the runtime of ASP.NET Core.</remarks>
+    public static string[] Of(IServiceProvider services)
+    {
+        const string Namespace = "Microsoft.AspNetCore.Hosting.Server", Assembly = Namespace + ".Abstractions";
+        var server = Type.GetType($"{Namespace}.IServer, {Assembly}");
+        var feature = Type.GetType($"{Namespace}.Features.IServerAddressesFeature, {Assembly}");
+        return server is not null && feature is not null && services.GetService(server) is { } running
+            && server.GetProperty("Features")?.GetValue(running) is IFeatureCollection features && features[feature] is { } listening
+            && feature.GetProperty("Addresses")?.GetValue(listening) is IEnumerable<string> addresses
+            ? [.. addresses]
+            : [];
+    }
+
     /// <summary>Returns a URI that clients can reach.</summary>
     /// <param name="addresses">
     /// The addresses of the web server: <c>http://localhost:5000</c>, <c>http://[::]:8080</c>, <c>http://*:80</c>.

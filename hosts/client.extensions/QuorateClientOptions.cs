@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Text;
+using Microsoft.Extensions.Configuration;
 
 namespace Quorate;
 
@@ -8,6 +9,8 @@ public sealed class QuorateClientOptions
 {
     /// <summary>The name of the section.</summary>
     public const string Section = "QuorateClient";
+
+    internal const string DefaultConnectionName = "quorate";
 
     /// <summary>The servers and the chroot: <c>host:2181,host:2181/chroot</c>. Required.</summary>
     public string ConnectionString { get; set; } = "";
@@ -35,6 +38,29 @@ public sealed class QuorateClientOptions
 
     /// <summary>Whether to use TLS. The system must trust the servers' certificates.</summary>
     public bool UseTls { get; set; }
+
+    /// <summary>Whether to leave the connection out of the application's health checks.</summary>
+    public bool DisableHealthChecks { get; set; }
+
+    /// <summary>Whether to leave the client's spans out of OpenTelemetry. All connections share them, so set it for all.</summary>
+    public bool DisableTracing { get; set; }
+
+    /// <summary>Whether to leave the client's metrics out of OpenTelemetry. All connections share them, so set it for all.</summary>
+    public bool DisableMetrics { get; set; }
+
+    /// <summary>The name under which the options were read.</summary>
+    internal string ConnectionName { get; private set; } = DefaultConnectionName;
+
+    /// <summary>Reads the settings of all connections, then those of the named connection, then its connection string.</summary>
+    internal void Read(IConfiguration? settings, string connectionName)
+    {
+        ConnectionName = connectionName;
+        if (settings is null)
+            return;
+        settings.GetSection(Section).Bind(this);
+        settings.GetSection(Section).GetSection(connectionName).Bind(this);
+        ConnectionString = settings.GetConnectionString(connectionName) ?? ConnectionString;
+    }
 
     /// <summary>Creates a connection with these options.</summary>
     /// <param name="transport">The transport; null for TCP.</param>

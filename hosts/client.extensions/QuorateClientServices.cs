@@ -1,38 +1,51 @@
-using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.DependencyInjection;
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.ServiceDiscovery;
+using Quorate;
 
-namespace Quorate;
+namespace Microsoft.Extensions.DependencyInjection;
 
 /// <summary>Adds the client and its services to an application.</summary>
 public static class QuorateClientServices
 {
     /// <summary>
-    /// Adds a <see cref="QuorateConnection"/> and a <see cref="ServiceRegistry"/>. Options come from the section <c>QuorateClient</c> of
-    /// the configuration, then from <paramref name="configure"/>. The application does not start with invalid options. It does start if no
-    /// server can be reached, and logs the failure.
+    /// Adds the services of <see cref="QuorateClientHosting.AddQuorateClient"/> for the connection string <c>quorate</c>. Use it where you
+    /// have no <see cref="IHostApplicationBuilder"/>, as in a Startup class.
     /// </summary>
     public static IServiceCollection AddQuorateClient(this IServiceCollection services, Action<QuorateClientOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
-        var options = services.AddOptions<QuorateClientOptions>().Configure<IServiceProvider>(
-            static (options, provider) => provider.GetService<IConfiguration>()?.GetSection(QuorateClientOptions.Section).Bind(options));
-        if (configure is not null)
-            options.Configure(configure);
-        options.ValidateOnStart();
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<QuorateClientOptions>, QuorateClientValidation>());
-        services.TryAddSingleton(static provider => Connect(provider));
-        services.TryAddSingleton(static provider => new ServiceRegistry(
-            provider.GetRequiredService<QuorateConnection>(), provider.GetRequiredService<IOptions<QuorateClientOptions>>()
-                .Value.ServicesRoot));
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IHostedService, HostedConnection>());
+        new ConnectionRegistration(Key: null).AddTo(services, QuorateClientOptions.DefaultConnectionName, configure);
         return services;
+    }
+
+    /// <summary>
+    /// Adds a background service that runs on one instance of the application at a time. The instance is a candidate until the host stops,
+    /// also after expired sessions and while no server can be reached.
+    /// </summary>
+    /// <typeparam name="TService">The service. Each leadership resolves it from a new scope.</typeparam>
+    /// <param name="services">The services of the application.</param>
+    /// <param name="path">The znode of the election, the same for all instances. If it is invalid, the application does not start.</param>
+    /// <param name="connectionKey">The key of a keyed connection; null for the default connection.</param>
+    /// <param name="options">The options of the election's queue.</param>
+    public static IServiceCollection AddLeaderService<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TService>(
+        this IServiceCollection services, string path, string? connectionKey = null, QueueOptions? options = null)
+        where TService : class, ILeaderService
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentException.ThrowIfNullOrEmpty(path);
+        services.TryAddScoped<TService>();
+        return services.AddSingleton<IHostedService>(provider =>
+        {
+            var connection = new ConnectionRegistration(connectionKey).Connection(provider);
+            return new HostedLeader(
+                typeof(TService), connection.Election(path, options), connection.Time, provider,
+                provider.GetRequiredService<ILogger<LeaderElection>>());
+        });
     }
 
     /// <summary>
@@ -42,20 +55,15 @@ public static class QuorateClientServices
     /// </summary>
     /// <param name="services">The services of the application, with <see cref="AddQuorateClient"/>.</param>
     /// <param name="service">The name of the service.</param>
-    /// <param name="addresses">
-    /// Returns the addresses of the web server, <c>IServerAddressesFeature.Addresses</c>; called after the application has started. If
-    /// there are none, as in tests with a server in memory, nothing is registered.
-    /// </param>
-    public static IServiceCollection AddQuorateServiceInstance(
-        this IServiceCollection services, string service, Func<IServiceProvider, IEnumerable<string>?> addresses)
+    /// <remarks>An application without a port, as under <c>WebApplicationFactory</c>, is not registered.</remarks>
+    public static IServiceCollection AddQuorateServiceInstance(this IServiceCollection services, string service)
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(service);
-        ArgumentNullException.ThrowIfNull(addresses);
         return services.AddRegisteredInstance(async (provider, cancellation) =>
         {
             var endpoint = provider.GetRequiredService<IOptions<QuorateClientOptions>>().Value.ServiceEndpoint;
-            if (endpoint is null && addresses(provider)?.ToArray() is { Length: > 0 } listening)
+            if (endpoint is null && ListenAddresses.Of(provider) is { Length: > 0 } listening)
                 await foreach (
                     var client in provider.GetRequiredService<QuorateConnection>().GetSessionsAsync(cancellation).ConfigureAwait(false))
                 {
@@ -80,8 +88,8 @@ public static class QuorateClientServices
     }
 
     /// <summary>
-    /// Adds the registry to Microsoft.Extensions.ServiceDiscovery, so that an HttpClient can reach a service by name:
-    /// <c>http://orderService</c>.
+    /// Adds the registry to Microsoft.Extensions.ServiceDiscovery. Use it if your application has set up service discovery already, as
+    /// Aspire's service defaults do.
     /// </summary>
     public static IServiceCollection AddQuorateServiceEndpointProvider(this IServiceCollection services)
     {
@@ -91,31 +99,18 @@ public static class QuorateClientServices
     }
 
     /// <summary>
-    /// Adds a health check: healthy while the session is connected, degraded while the connection is lost, unhealthy without a session.
+    /// Lets an HttpClient call registered services by name, as in <c>http://orderService</c>. Calls go to the live instances in turn.
     /// </summary>
-    public static IHealthChecksBuilder AddQuorate(
-        this IHealthChecksBuilder builder, string name = "quorate", HealthStatus? failureStatus = null, IEnumerable<string>? tags = null)
+    public static IHttpClientBuilder AddQuorateServiceDiscovery(this IHttpClientBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        return builder.Add(
-            new(name, static provider => new ConnectionHealthCheck(provider.GetRequiredService<QuorateConnection>()), failureStatus, tags));
+        builder.Services.AddServiceDiscovery().AddQuorateServiceEndpointProvider();
+        return builder.AddServiceDiscovery();
     }
 
     private static IServiceCollection AddRegisteredInstance(
         this IServiceCollection services, Func<IServiceProvider, CancellationToken, ValueTask<ServiceInstance?>> instance) =>
         services.AddSingleton<IHostedService>(provider => new RegisteredInstance(
             provider.GetRequiredService<ServiceRegistry>(), cancellation => instance(provider, cancellation),
-            Logger<RegisteredInstance>(provider)));
-
-    private static QuorateConnection Connect(IServiceProvider provider)
-    {
-        var options = provider.GetRequiredService<IOptions<QuorateClientOptions>>().Value;
-        var logger = Logger<QuorateConnection>(provider);
-        var connection = options.Connect(provider.GetService<ClientTransport>(), problem => ConnectionLog.CallbackFailed(logger, problem));
-        ConnectionLog.Attach(connection, logger);
-        SettingsLog.Attach(provider.GetService<IConfiguration>(), logger);
-        return connection;
-    }
-
-    private static ILogger<T> Logger<T>(IServiceProvider provider) => provider.GetService<ILogger<T>>() ?? NullLogger<T>.Instance;
+            provider.GetRequiredService<ILogger<RegisteredInstance>>()));
 }

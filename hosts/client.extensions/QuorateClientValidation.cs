@@ -8,7 +8,7 @@ internal sealed class QuorateClientValidation : IValidateOptions<QuorateClientOp
     public ValidateOptionsResult Validate(string? name, QuorateClientOptions options)
     {
         var faults = new List<string>();
-        CheckConnectionString(options.ConnectionString, faults);
+        CheckConnectionString($"ConnectionStrings:{options.ConnectionName}", options.ConnectionString, faults);
         CheckSpan(nameof(options.SessionTimeout), options.SessionTimeout, "00:00:10", faults);
         CheckSpan(nameof(options.ConnectTimeout), options.ConnectTimeout, "00:00:30", faults);
         if (options.ServicesRoot is not ("/" or ['/', .., not '/']))
@@ -17,16 +17,15 @@ internal sealed class QuorateClientValidation : IValidateOptions<QuorateClientOp
                 $"it must be the path of a znode, such as {ServiceRegistry.DefaultRoot}.");
         if (options.Credential is { } credential && credential.IndexOf(':', StringComparison.Ordinal) < 1)
             faults.Add($"{Key(nameof(options.Credential))} is not of the form user:password. (It is not shown here.)");
-        return faults.Count == 0 ? ValidateOptionsResult.Success : ValidateOptionsResult.Fail(faults);
+        var which = string.IsNullOrEmpty(name) ? "" : $"Connection '{name}': ";
+        return faults.Count == 0 ? ValidateOptionsResult.Success : ValidateOptionsResult.Fail(faults.Select(fault => which + fault));
     }
 
-    private static void CheckConnectionString(string text, List<string> faults)
+    private static void CheckConnectionString(string key, string text, List<string> faults)
     {
         if (string.IsNullOrWhiteSpace(text))
         {
-            faults.Add(
-                $"{Key(nameof(QuorateClientOptions.ConnectionString))} is not set: " +
-                "name the servers, as in host1:2181,host2:2181/production.");
+            faults.Add($"{key} is not set: name the servers, as in host1:2181,host2:2181/production.");
             return;
         }
         try
@@ -35,7 +34,7 @@ internal sealed class QuorateClientValidation : IValidateOptions<QuorateClientOp
         }
         catch (ArgumentException fault)
         {
-            faults.Add($"{Key(nameof(QuorateClientOptions.ConnectionString))}: {fault.Message}");
+            faults.Add($"{key}: {fault.Message}");
         }
     }
 

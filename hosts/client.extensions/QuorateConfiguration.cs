@@ -1,6 +1,6 @@
-using Microsoft.Extensions.Configuration;
+using Quorate;
 
-namespace Quorate;
+namespace Microsoft.Extensions.Configuration;
 
 /// <summary>Adds znodes to an application's configuration.</summary>
 public static class QuorateConfiguration
@@ -10,8 +10,7 @@ public static class QuorateConfiguration
     /// key <c>Orders:Limit</c>. The values are read when the configuration is built, and updated after each change.
     /// </summary>
     /// <param name="builder">
-    /// The configuration. It must contain the servers (<c>QuorateClient:ConnectionString</c>) unless <paramref name="configure"/> sets
-    /// them.
+    /// The configuration. It must contain the servers (<c>ConnectionStrings:quorate</c>) unless <paramref name="configure"/> sets them.
     /// </param>
     /// <param name="path">The znode below which the settings are.</param>
     /// <param name="optional">
@@ -20,15 +19,16 @@ public static class QuorateConfiguration
     /// </param>
     /// <param name="configure">Changes the options from the section <c>QuorateClient</c>.</param>
     /// <param name="transport">The transport; null for TCP.</param>
+    /// <param name="connectionName">The name of the connection string.</param>
     /// <exception cref="ArgumentException">An option is missing or invalid; the message says which.</exception>
     public static IConfigurationBuilder AddQuorate(
         this IConfigurationBuilder builder, string path, bool optional = false, Action<QuorateClientOptions>? configure = null,
-        ClientTransport? transport = null)
+        ClientTransport? transport = null, string connectionName = QuorateClientOptions.DefaultConnectionName)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(path);
         var options = new QuorateClientOptions();
-        (builder as IConfiguration ?? builder.Build()).GetSection(QuorateClientOptions.Section).Bind(options);
+        options.Read(builder as IConfiguration ?? builder.Build(), connectionName);
         configure?.Invoke(options);
         if (new QuorateClientValidation().Validate(null, options) is { Failed: true } faults)
             throw new ArgumentException(faults.FailureMessage, nameof(builder));

@@ -10,7 +10,9 @@ internal sealed class RegistryEndpoints(ServiceRegistry registry) : IServiceEndp
 {
     public bool TryCreateProvider(ServiceEndpointQuery query, [NotNullWhen(true)] out IServiceEndpointProvider? provider)
     {
-        provider = query.ServiceName.Contains('/', StringComparison.Ordinal) ? null : new Service(registry, query);
+        // Calls to ordinary hosts must not wait for the ensemble.
+        var isHost = query.ServiceName == "localhost" || query.ServiceName.AsSpan().ContainsAny("./:");
+        provider = isHost ? null : new Service(registry, query);
         return provider is not null;
     }
 

@@ -67,6 +67,11 @@ internal static class ClientErrors
     public static ConnectionLossException NotAnswered(string queue) =>
         new(OpCode.Create, queue, $"Timed out before a server answered whether {queue} is free.");
 
+    /// <summary>Creates the exception for a wait for a lock that timed out while the connection had no session.</summary>
+    public static ConnectionLossException NoSession(string queue, QuorateConnection connection) => new(OpCode.Create, queue,
+        $"Timed out waiting for {queue}: there is no session with '{connection.Options.ConnectionString}'. "
+        + (connection.Problem?.Message ?? "Check that the servers run."));
+
     /// <summary>Creates the exception for a request that this client refused to send.</summary>
     public static ZooException OfThisClient(ErrorCode error, OpCode op, string? path) => error switch
     {

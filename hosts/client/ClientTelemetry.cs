@@ -4,21 +4,24 @@ using System.Diagnostics.Metrics;
 namespace Quorate;
 
 /// <summary>
-/// Metrics and activities of all clients in the process: the duration of each operation, and the changes of sessions and connections. Names
-/// follow the OpenTelemetry conventions for databases. Without a listener there is no cost.
+/// Metrics and activities of all clients in the process: operations, sessions, locks and leaderships. Names follow the OpenTelemetry
+/// conventions for databases. Without a listener, operations are not measured.
 /// </summary>
 public static class ClientTelemetry
 {
     /// <summary>The name of the meter and of the activity source.</summary>
     public const string Name = "Quorate.Client";
 
+    internal const string PathTag = "quorate.path";
+
     private const string System = "zookeeper";
 
-    private static readonly ActivitySource Source = new(Name);
-    private static readonly Meter Meter = new(Name);
+    internal static readonly ActivitySource Source = new(Name);
+    internal static readonly Meter Meter = new(Name);
 
     private static readonly Histogram<double> Durations = Meter.CreateHistogram<double>(
-        "db.client.operation.duration", "s", "How long operations take, from the call to the answer.");
+        "db.client.operation.duration", "s", "How long operations take, from the call to the answer.",
+        advice: new() { HistogramBucketBoundaries = [0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 5, 10] });
 
     private static readonly Counter<long> Sessions = Meter.CreateCounter<long>("quorate.client.sessions", "{session}", "Sessions opened.");
 
@@ -43,21 +46,34 @@ public static class ClientTelemetry
 
     internal static Observation Begin(OpCode operation, string? path, TimeProvider time)
     {
-        var name = operation.ToString();
-        var activity = Source.StartActivity(path is null ? name : $"{name} {path}", ActivityKind.Client);
+        var name = operation.ToString().TrimEnd('2');   // Create2 and GetChildren2 differ from Create and GetChildren only on the wire
+        var activity = Source.StartActivity(name, ActivityKind.Client);
         if (activity is { IsAllDataRequested: true })
-            activity.SetTag("db.system.name", System).SetTag("db.operation.name", name).SetTag("quorate.path", path);
+            activity.SetTag("db.system.name", System).SetTag("db.operation.name", name).SetTag(PathTag, path);
         return new(activity, name, time, time.GetTimestamp());
     }
+
+    internal static string? ErrorType(Exception problem) =>
+        problem is ZooException refusal ? refusal.Code.ToString() : problem.GetType().FullName;
+
+    /// <summary>Whether an exception is an answer that correct programs expect, such as that a znode exists already.</summary>
+    private static bool IsExpected(Exception problem) => problem is OperationCanceledException or ZooException
+    {
+        Code: ErrorCode.NoNode or ErrorCode.NodeExists or ErrorCode.BadVersion or ErrorCode.NotEmpty or ErrorCode.NoWatcher,
+    };
 
     /// <summary>An operation that is measured.</summary>
     internal sealed class Observation(Activity? activity, string operation, TimeProvider time, long begun) : IDisposable
     {
-        private string? _error;
+        private string? _status, _error;
 
         public void Fail(Exception problem)
         {
-            _error = problem is ZooException refusal ? refusal.Code.ToString() : problem.GetType().FullName;
+            _status = (problem as ZooException)?.Code.ToString();
+            activity?.SetTag("db.response.status_code", _status);
+            if (IsExpected(problem))
+                return;
+            _error = ErrorType(problem);
             activity?.SetStatus(ActivityStatusCode.Error, problem.Message).SetTag("error.type", _error);
         }
 
@@ -65,6 +81,8 @@ public static class ClientTelemetry
         {
             activity?.Dispose();
             var tags = new TagList { { "db.system.name", System }, { "db.operation.name", operation } };
+            if (_status is not null)
+                tags.Add("db.response.status_code", _status);
             if (_error is not null)
                 tags.Add("error.type", _error);
             Durations.Record(time.GetElapsedTime(begun).TotalSeconds, tags);

@@ -48,4 +48,7 @@ public abstract class ClientTransport
 
     /// <summary>Queues work. It must not run before the call has returned.</summary>
     protected internal virtual void Run(IThreadPoolWorkItem work) => ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: false);
+
+    /// <summary>Reports a lock or leadership that a client has acquired. The chaos kit describes it when a run fails.</summary>
+    internal virtual void Acquired(LeaseKind kind, string path, ContenderHandle lease) { }
 }

@@ -8,10 +8,11 @@ namespace Quorate;
 /// session is requested. It is safe for use by many threads.
 /// </summary>
 /// <remarks>
-/// A <see cref="ZooClient"/> is one session and ends with it, so that no decision made under one session is carried out under the next. To
-/// continue with new sessions, use <see cref="GetSessionsAsync"/>, and set up your state again for each session.
+/// A <see cref="ZooClient"/> is one session and ends with it, so that no decision made under one session is carried out under the next.
+/// The locks and elections of a connection continue with new sessions by themselves.
+/// For state of your own, use <see cref="GetSessionsAsync"/>, and set it up again for each session.
 /// </remarks>
-public sealed class QuorateConnection : IAsyncDisposable
+public sealed partial class QuorateConnection : IAsyncDisposable
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
@@ -42,8 +43,7 @@ public sealed class QuorateConnection : IAsyncDisposable
     public QuorateConnection(ZooClientOptions options, Func<ZooClient, CancellationToken, ValueTask>? prepare = null)
     {
         ArgumentNullException.ThrowIfNull(options);
-        _ = ConnectionString.Parse(options.ConnectionString);
-        _options = options with { Transport = options.Transport ?? new TcpTransport(options.Tls) };
+        _options = options with { Transport = options.TransportTo(ConnectionString.Parse(options.ConnectionString)) };
         Callbacks = new(options.CallbackFailed, _options.Transport);
         _prepare = prepare;
         _random = new(options.Seed ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
@@ -83,6 +83,8 @@ public sealed class QuorateConnection : IAsyncDisposable
 
     /// <summary>The application's callbacks, also for services built on this connection.</summary>
     internal Callbacks Callbacks { get; }
+
+    internal ZooClientOptions Options => _options;
 
     /// <summary>Begins to connect, unless it has begun already. Does not wait.</summary>
     /// <exception cref="ObjectDisposedException">The connection is disposed.</exception>

@@ -57,7 +57,7 @@ public sealed partial class ZooClient : IAsyncDisposable
     {
         _options = options.Validated();
         _servers = Quorate.ConnectionString.Parse(options.ConnectionString);
-        _transport = options.Transport ?? new TcpTransport(options.Tls);
+        _transport = options.TransportTo(_servers);
         _callbacks = new(options.CallbackFailed, _transport);
         _chrootBytes = Encoding.UTF8.GetByteCount(_servers.Chroot);
         _pump = new(this);

@@ -83,7 +83,12 @@ public sealed record ZooClientOptions
         return this with { ConnectTimeout = Counted(ConnectTimeout), CloseTimeout = Counted(CloseTimeout) };
     }
 
-    private static TimeSpan Counted(TimeSpan span) => span <= LongestTimer ? span : Timeout.InfiniteTimeSpan;
+    /// <summary>Returns the transport to the servers of the connection string.</summary>
+    internal ClientTransport TransportTo(ConnectionString servers) =>
+        Transport ?? InProcessServers.Find(servers.Servers[0]) ?? new TcpTransport(Tls);
+
+    /// <summary>Returns a time that a timer accepts.</summary>
+    internal static TimeSpan Counted(TimeSpan span) => span <= LongestTimer ? span : Timeout.InfiniteTimeSpan;
 
     private static void Demand(bool holds, string option, string rule)
     {

@@ -27,6 +27,7 @@ public sealed class MemoryEnsemble : IDisposable
     private readonly MemoryOptions _options;
     private readonly MemoryTime _time;
     private readonly Timer? _timer;
+    private string? _domain;
     private bool _disposed;
 
     private MemoryEnsemble(MemoryOptions options, int members)
@@ -53,6 +54,24 @@ public sealed class MemoryEnsemble : IDisposable
             if (member.State != ServerState.Serving)
                 throw new InvalidOperationException(member.Failure ?? "The server did not start.");
         return ensemble;
+    }
+
+    /// <summary>
+    /// A connection string with which all clients in this process reach the members, without a <see cref="MemoryTransport"/> of their own.
+    /// Give it to an application under test in place of its real connection string.
+    /// </summary>
+    /// <exception cref="ObjectDisposedException">The ensemble is disposed.</exception>
+    public string ConnectionString
+    {
+        get
+        {
+            lock (_gate)
+            {
+                ObjectDisposedException.ThrowIf(_disposed, this);
+                _domain ??= InProcessServers.Add(new MemoryTransport(this));
+                return string.Join(',', _members.Select(member => $"member-{member.Id.Value}.{_domain}"));
+            }
+        }
     }
 
     /// <summary>The members, sorted by id.</summary>
@@ -186,6 +205,8 @@ public sealed class MemoryEnsemble : IDisposable
         lock (_gate)
         {
             _disposed = true;
+            if (_domain is not null)
+                InProcessServers.Remove(_domain);
             _timer?.Dispose();
             foreach (var member in _members)
                 member.End();

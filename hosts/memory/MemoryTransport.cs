@@ -91,7 +91,7 @@ public sealed class MemoryTransport : ClientTransport
 
     private MemoryMember? Find(ServerAddress server) =>
         server.Host.StartsWith(Prefix, StringComparison.Ordinal) &&
-        int.TryParse(server.Host.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+        int.TryParse(server.Host.Split('.')[0].AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
             ? _ensemble.Members.FirstOrDefault(member => member.Id.Value == id)
             : null;
 

@@ -13,6 +13,7 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
     private readonly CancellationTokenSource _ended = new();
     private CancellationToken _cancellation;
     private bool _isAcquired;   // set under the lock of ZooClient
+    private bool _isClosedByOwner;
     private Ending _ending;
     private int _isReleased, _isEndReported;
 
@@ -28,15 +29,9 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
     /// <param name="queue">The znode below which the contenders queue.</param>
     /// <param name="mode">The lock mode.</param>
     /// <param name="options">The options of the queue.</param>
-    /// <param name="timeout">How long to wait; null or <see cref="Timeout.InfiniteTimeSpan"/> for no limit.</param>
-    public static ContenderHandle Begin(ZooClient client, string queue, LockMode mode, QueueOptions options, TimeSpan? timeout)
-    {
-        if (timeout == Timeout.InfiniteTimeSpan)
-            timeout = null;
-        if (timeout is { } waitMax)
-            ArgumentOutOfRangeException.ThrowIfLessThan(waitMax, TimeSpan.Zero, nameof(timeout));
-        return new(client, queue, new(options.Settings(client, queue, mode, timeout), client.NewSeed()));
-    }
+    /// <param name="timeout">How long to wait; null for no limit.</param>
+    public static ContenderHandle Begin(ZooClient client, string queue, LockMode mode, QueueOptions options, TimeSpan? timeout) =>
+        new(client, queue, new(options.Settings(client, queue, mode, timeout), client.NewSeed()));
 
     public ZooClient Client => _client;
 
@@ -61,6 +56,16 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
             return Volatile.Read(ref _isReleased) != 0 ? Ending.Released : !_isAcquired || mayAct ? Ending.None : Ending.Fenced;
         }
     }
+
+    /// <summary>Whether the holder was told to stop because the deadline is near.</summary>
+    public bool IsNearDeadline { get; set; }
+
+    /// <summary>Why the holder lost the lock; <see cref="Ending.None"/> if it chose to release it or to close the session.</summary>
+    public Ending Loss => _isClosedByOwner ? Ending.None : Ending switch
+    {
+        Ending.Released => IsNearDeadline ? Ending.Fenced : Ending.None,
+        var other => other,
+    };
 
     private Instant EndedAt { get; set; } = Instant.Never;
 
@@ -140,6 +145,7 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
     private void End(Ending reason, Exception? why)
     {
         EndedAt = reason == Ending.Fenced ? Instant.Earlier(_client.Now, _client.FenceAt) : _client.Now;
+        _isClosedByOwner = reason == Ending.SessionOver && _client.IsClosing;
         _ending = reason;
         if (!_isAcquired)
             _client.Deliver(

@@ -1,19 +1,52 @@
 namespace Quorate;
 
 /// <summary>A barrier: while its znode exists, all callers of <see cref="WaitAsync"/> wait.</summary>
-/// <param name="client">The session to use.</param>
-/// <param name="path">The znode of the barrier. It is persistent, so the barrier outlives the session.</param>
-public sealed class DistributedBarrier(ZooClient client, string path)
+public sealed class DistributedBarrier
 {
+    private readonly string _path;
+    private readonly SessionSource _sessions;
+
+    /// <summary>Creates a barrier that you can use until the session ends.</summary>
+    /// <param name="client">The session to use.</param>
+    /// <param name="path">The znode of the barrier. It is persistent, so the barrier outlives the session.</param>
+    public DistributedBarrier(ZooClient client, string path)
+        : this(new SessionSource(client), path) { }
+
+    /// <summary>Creates a barrier whose calls wait for a session, and continue in the next session if theirs ends.</summary>
+    /// <param name="connection">The connection to use.</param>
+    /// <param name="path">The znode of the barrier. It is persistent, so the barrier outlives the session.</param>
+    public DistributedBarrier(QuorateConnection connection, string path)
+        : this(new SessionSource(connection), path) { }
+
+    private DistributedBarrier(SessionSource sessions, string path) => (_sessions, _path) = (sessions, path);
+
     /// <summary>Raises the barrier. Returns false if it was raised already.</summary>
     /// <exception cref="UnknownOutcomeException">
     /// The connection was lost. The barrier may have been raised; it is safe to retry.
     /// </exception>
-    public async ValueTask<bool> RaiseAsync(CancellationToken cancellationToken = default)
+    public ValueTask<bool> RaiseAsync(CancellationToken cancellationToken = default) =>
+        new(_sessions.Run(client => Raise(client, cancellationToken), cancellationToken));
+
+    /// <summary>Lifts the barrier, which releases all callers that wait. Returns false if it was not raised.</summary>
+    /// <exception cref="UnknownOutcomeException">
+    /// The connection was lost. The barrier may have been lifted; it is safe to retry.
+    /// </exception>
+    public ValueTask<bool> LiftAsync(CancellationToken cancellationToken = default) =>
+        new(_sessions.Run(client => Lift(client, cancellationToken), cancellationToken));
+
+    /// <summary>
+    /// Waits until the barrier is lifted. Returns only after a server has reported that the znode does not exist, whatever event ended the
+    /// wait (simulation/docs/incidents.md#s-54-barrier-passed-on-an-unrelated-event).
+    /// </summary>
+    /// <exception cref="SessionExpiredException">The session of a <see cref="ZooClient"/> has ended.</exception>
+    public ValueTask WaitAsync(CancellationToken cancellationToken = default) =>
+        new(_sessions.Run(client => Wait(client, cancellationToken), cancellationToken));
+
+    private async Task<bool> Raise(ZooClient client, CancellationToken cancellationToken)
     {
         try
         {
-            await client.CreateBelowContainers(path, default, ZnodeKind.Persistent, cancellationToken).ConfigureAwait(IsSimulated);
+            await client.CreateBelowContainers(_path, default, ZnodeKind.Persistent, cancellationToken).ConfigureAwait(IsSimulated);
             return true;
         }
         catch (NodeExistsException)
@@ -22,15 +55,11 @@ public sealed class DistributedBarrier(ZooClient client, string path)
         }
     }
 
-    /// <summary>Lifts the barrier, which releases all callers that wait. Returns false if it was not raised.</summary>
-    /// <exception cref="UnknownOutcomeException">
-    /// The connection was lost. The barrier may have been lifted; it is safe to retry.
-    /// </exception>
-    public async ValueTask<bool> LiftAsync(CancellationToken cancellationToken = default)
+    private async Task<bool> Lift(ZooClient client, CancellationToken cancellationToken)
     {
         try
         {
-            await client.DeleteAsync(path, cancellationToken: cancellationToken).ConfigureAwait(IsSimulated);
+            await client.DeleteAsync(_path, cancellationToken: cancellationToken).ConfigureAwait(IsSimulated);
             return true;
         }
         catch (NoNodeException)
@@ -39,15 +68,11 @@ public sealed class DistributedBarrier(ZooClient client, string path)
         }
     }
 
-    /// <summary>
-    /// Waits until the barrier is lifted. Returns only after a server has reported that the znode does not exist, whatever event ended the
-    /// wait (simulation/docs/incidents.md#s-54-barrier-passed-on-an-unrelated-event).
-    /// </summary>
-    /// <exception cref="SessionExpiredException">The session has ended.</exception>
-    public async ValueTask WaitAsync(CancellationToken cancellationToken = default)
+    private async Task<bool> Wait(ZooClient client, CancellationToken cancellationToken)
     {
-        while (await RecipeRetries.Retry(() => client.WatchExistsAsync(path, cancellationToken)).ConfigureAwait(IsSimulated)
+        while (await RecipeRetries.Retry(() => client.WatchExistsAsync(_path, cancellationToken)).ConfigureAwait(IsSimulated)
             is { Value: not null } closed)
             await closed.Changed.WaitForChange(cancellationToken).ConfigureAwait(IsSimulated);
+        return true;
     }
 }

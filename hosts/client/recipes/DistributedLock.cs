@@ -1,19 +1,18 @@
 namespace Quorate;
 
 /// <summary>
-/// A lock that one client holds at a time, granted in request order. Create it with <see cref="ZooClient.Lock"/>. It has no state of its
-/// own and need not be disposed.
+/// A lock that one client holds at a time, granted in request order. Create it with <see cref="ZooClient.Lock"/> or
+/// <see cref="QuorateConnection.Lock"/>. It has no state of its own and need not be disposed.
 /// </summary>
-/// <remarks>Not reentrant: each <see cref="AcquireAsync"/> queues separately. The object can be used as long as its client.</remarks>
+/// <remarks>Not reentrant: each <see cref="AcquireAsync"/> queues separately.</remarks>
 public sealed class DistributedLock
 {
-    private readonly ZooClient _client;
-    private readonly QueueOptions _options;
+    private readonly ContenderQueue _queue;
 
-    internal DistributedLock(ZooClient client, string path, QueueOptions options) => (_client, Path, _options) = (client, path, options);
+    internal DistributedLock(ContenderQueue queue) => _queue = queue;
 
     /// <summary>The znode below which the holders queue.</summary>
-    public string Path { get; }
+    public string Path => _queue.Path;
 
     /// <summary>Acquires the lock. Dispose the lease to release it.</summary>
     /// <param name="timeout">
@@ -24,9 +23,9 @@ public sealed class DistributedLock
     /// <exception cref="TimeoutException">The lock was not free within the timeout.</exception>
     /// <exception cref="OperationCanceledException">The caller cancelled.</exception>
     /// <exception cref="ConnectionLossException">No server has said within the timeout whether the lock is free.</exception>
-    /// <exception cref="ZooException">The session has ended, or the service refused a request.</exception>
+    /// <exception cref="ZooException">The session of a <see cref="ZooClient"/> has ended, or the service refused a request.</exception>
     public ValueTask<LockLease> AcquireAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        LockLease.AcquireAsync(_client, Path, LockMode.Lock(_options.Layout), _options, timeout, cancellationToken);
+        LockLease.AcquireAsync(_queue, LeaseKind.Lock(_queue.Layout), timeout, cancellationToken);
 
     /// <summary>
     /// Tries to acquire the lock. Returns null if it was not free within the timeout. Dispose the lease to release the lock.
@@ -37,14 +36,15 @@ public sealed class DistributedLock
     /// </param>
     /// <param name="cancellationToken">Cancels the wait and leaves the queue.</param>
     /// <exception cref="OperationCanceledException">The caller cancelled.</exception>
-    /// <exception cref="ZooException">The session has ended, or the service refused a request.</exception>
+    /// <exception cref="ZooException">The session of a <see cref="ZooClient"/> has ended, or the service refused a request.</exception>
     public ValueTask<LockLease?> TryAcquireAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        LockLease.TryAcquireAsync(_client, Path, LockMode.Lock(_options.Layout), _options, timeout, cancellationToken);
+        LockLease.TryAcquireAsync(_queue, LeaseKind.Lock(_queue.Layout), timeout, cancellationToken);
 }
 
 /// <summary>
 /// A lock that either one writer or any number of readers hold, granted in request order: a reader waits for earlier writers, a writer for
-/// all earlier requests. Create it with <see cref="ZooClient.ReadWriteLock"/>.
+/// all earlier requests. Create it with <see cref="ZooClient.ReadWriteLock"/> or
+/// <see cref="QuorateConnection.ReadWriteLock"/>.
 /// </summary>
 /// <remarks>
 /// Not reentrant. A read lock cannot be upgraded: release it, then acquire the write lock
@@ -52,64 +52,61 @@ public sealed class DistributedLock
 /// </remarks>
 public sealed class DistributedReadWriteLock
 {
-    private readonly ZooClient _client;
-    private readonly QueueOptions _options;
+    private readonly ContenderQueue _queue;
 
-    internal DistributedReadWriteLock(ZooClient client, string path, QueueOptions options) =>
-        (_client, Path, _options) = (client, path, options);
+    internal DistributedReadWriteLock(ContenderQueue queue) => _queue = queue;
 
     /// <summary>The znode below which the holders queue.</summary>
-    public string Path { get; }
+    public string Path => _queue.Path;
 
     /// <summary>Acquires a read lock.</summary>
     /// <inheritdoc cref="DistributedLock.AcquireAsync"/>
     public ValueTask<LockLease> AcquireReadLockAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        LockLease.AcquireAsync(_client, Path, LockMode.Read(_options.Layout), _options, timeout, cancellationToken);
+        LockLease.AcquireAsync(_queue, LeaseKind.Read(_queue.Layout), timeout, cancellationToken);
 
     /// <summary>Tries to acquire a read lock. Returns null if it was not free within the timeout.</summary>
     /// <inheritdoc cref="DistributedLock.TryAcquireAsync"/>
     public ValueTask<LockLease?> TryAcquireReadLockAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        LockLease.TryAcquireAsync(_client, Path, LockMode.Read(_options.Layout), _options, timeout, cancellationToken);
+        LockLease.TryAcquireAsync(_queue, LeaseKind.Read(_queue.Layout), timeout, cancellationToken);
 
     /// <summary>Acquires the write lock.</summary>
     /// <inheritdoc cref="DistributedLock.AcquireAsync"/>
     public ValueTask<LockLease> AcquireWriteLockAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        LockLease.AcquireAsync(_client, Path, LockMode.Write(_options.Layout), _options, timeout, cancellationToken);
+        LockLease.AcquireAsync(_queue, LeaseKind.Write(_queue.Layout), timeout, cancellationToken);
 
     /// <summary>Tries to acquire the write lock. Returns null if it was not free within the timeout.</summary>
     /// <inheritdoc cref="DistributedLock.TryAcquireAsync"/>
     public ValueTask<LockLease?> TryAcquireWriteLockAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        LockLease.TryAcquireAsync(_client, Path, LockMode.Write(_options.Layout), _options, timeout, cancellationToken);
+        LockLease.TryAcquireAsync(_queue, LeaseKind.Write(_queue.Layout), timeout, cancellationToken);
 }
 
 /// <summary>
-/// A semaphore with a fixed number of permits, granted in request order. Create it with <see cref="ZooClient.Semaphore"/>.
+/// A semaphore with a fixed number of permits, granted in request order. Create it with <see cref="ZooClient.Semaphore"/> or
+/// <see cref="QuorateConnection.Semaphore"/>.
 /// </summary>
 /// <remarks>
 /// Its fencing tokens are unique and grow, but a higher token does not mean that the holder of a lower one has released its permit.
 /// </remarks>
 public sealed class DistributedSemaphore
 {
-    private readonly ZooClient _client;
-    private readonly QueueOptions _options;
-    private readonly LockMode _mode;
+    private readonly ContenderQueue _queue;
+    private readonly LeaseKind _kind;
 
-    internal DistributedSemaphore(ZooClient client, string path, int permits, QueueOptions options) =>
-        (_client, Path, _mode, _options) = (client, path, LockMode.Semaphore(permits), options);
+    internal DistributedSemaphore(ContenderQueue queue, int permits) => (_queue, _kind) = (queue, LeaseKind.Permit(permits));
 
     /// <summary>The znode below which the holders queue.</summary>
-    public string Path { get; }
+    public string Path => _queue.Path;
 
     /// <summary>The number of permits.</summary>
-    public int Permits => _mode.Permits;
+    public int Permits => _kind.Mode.Permits;
 
     /// <summary>Acquires a permit.</summary>
     /// <inheritdoc cref="DistributedLock.AcquireAsync"/>
     public ValueTask<LockLease> AcquireAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        LockLease.AcquireAsync(_client, Path, _mode, _options, timeout, cancellationToken);
+        LockLease.AcquireAsync(_queue, _kind, timeout, cancellationToken);
 
     /// <summary>Tries to acquire a permit. Returns null if none was free within the timeout.</summary>
     /// <inheritdoc cref="DistributedLock.TryAcquireAsync"/>
     public ValueTask<LockLease?> TryAcquireAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        LockLease.TryAcquireAsync(_client, Path, _mode, _options, timeout, cancellationToken);
+        LockLease.TryAcquireAsync(_queue, _kind, timeout, cancellationToken);
 }

@@ -11,54 +11,80 @@ namespace Quorate;
 /// that client then fails. Clients that wait for items queue for a <see cref="DistributedLock"/> at <c>PATH/line</c>; only its holder
 /// watches the list.
 /// </remarks>
-/// <param name="client">The session to use.</param>
-/// <param name="path">The znode of the queue.</param>
-public sealed class DistributedQueue(ZooClient client, string path)
+public sealed class DistributedQueue
 {
     private const string Item = "item-";
 
-    private readonly string _items = ZnodePath.Child(path, "items"), _line = ZnodePath.Child(path, "line");
+    private readonly string _items, _line;
+    private readonly SessionSource _sessions;
+
+    /// <summary>Creates a queue that you can use until the session ends.</summary>
+    /// <param name="client">The session to use.</param>
+    /// <param name="path">The znode of the queue.</param>
+    public DistributedQueue(ZooClient client, string path)
+        : this(new SessionSource(client), path) { }
+
+    /// <summary>Creates a queue whose calls wait for a session, and continue in the next session if theirs ends.</summary>
+    /// <param name="connection">The connection to use.</param>
+    /// <param name="path">The znode of the queue.</param>
+    public DistributedQueue(QuorateConnection connection, string path)
+        : this(new SessionSource(connection), path) { }
+
+    private DistributedQueue(SessionSource sessions, string path) =>
+        (_sessions, _items, _line) = (sessions, ZnodePath.Child(path, "items"), ZnodePath.Child(path, "line"));
 
     /// <summary>Adds an item, and returns the path of its znode.</summary>
     /// <exception cref="UnknownOutcomeException">The connection was lost. The item may have been added.</exception>
     /// <exception cref="ConnectionLossException">The connection was lost. The item was not added.</exception>
-    public async ValueTask<string> EnqueueAsync(ReadOnlyMemory<byte> item, CancellationToken cancellationToken = default) =>
-        (await client.CreateBelowContainers(ZnodePath.Child(_items, Item), item, ZnodeKind.PersistentSequential, cancellationToken)
-            .ConfigureAwait(IsSimulated)).Path;
+    public ValueTask<string> EnqueueAsync(ReadOnlyMemory<byte> item, CancellationToken cancellationToken = default) =>
+        new(_sessions.Run(client => Enqueue(client, item, cancellationToken), cancellationToken));
 
     /// <summary>Returns the number of items.</summary>
-    public async ValueTask<int> CountAsync(CancellationToken cancellationToken = default) =>
-        (await Waiting(cancellationToken).ConfigureAwait(IsSimulated)).Count;
+    public ValueTask<int> CountAsync(CancellationToken cancellationToken = default) =>
+        new(_sessions.Run(client => Count(client, cancellationToken), cancellationToken));
 
     /// <summary>Takes the first item. Returns null if the queue is empty.</summary>
     /// <param name="cancellationToken">Cancels the call. If an item is being taken already, the call completes and returns it.</param>
     /// <exception cref="UnknownOutcomeException">
     /// The connection was lost while an item was taken, and the item is gone: this call or another client has taken it.
     /// </exception>
-    public async ValueTask<byte[]?> TryDequeueAsync(CancellationToken cancellationToken = default)
-    {
-        foreach (var name in await Waiting(cancellationToken).ConfigureAwait(IsSimulated))
-            if (await TryTake(ZnodePath.Child(_items, name), cancellationToken).ConfigureAwait(IsSimulated) is { } item)
-                return item;
-        return null;
-    }
+    public ValueTask<byte[]?> TryDequeueAsync(CancellationToken cancellationToken = default) =>
+        new(_sessions.Run(client => TryDequeue(client, cancellationToken), cancellationToken));
 
     /// <summary>Takes the first item. If the queue is empty, waits for one.</summary>
     /// <param name="cancellationToken">Cancels the wait. If an item is being taken already, the call completes and returns it.</param>
     /// <exception cref="UnknownOutcomeException">
     /// The connection was lost while an item was taken, and the item is gone: this call or another client has taken it.
     /// </exception>
-    /// <exception cref="SessionExpiredException">The session has ended.</exception>
-    public async ValueTask<byte[]> DequeueAsync(CancellationToken cancellationToken = default)
+    /// <exception cref="SessionExpiredException">The session of a <see cref="ZooClient"/> has ended.</exception>
+    public ValueTask<byte[]> DequeueAsync(CancellationToken cancellationToken = default) =>
+        new(_sessions.Run(client => Dequeue(client, cancellationToken), cancellationToken));
+
+    private async Task<string> Enqueue(ZooClient client, ReadOnlyMemory<byte> item, CancellationToken cancellationToken) =>
+        (await client.CreateBelowContainers(ZnodePath.Child(_items, Item), item, ZnodeKind.PersistentSequential, cancellationToken)
+            .ConfigureAwait(IsSimulated)).Path;
+
+    private async Task<int> Count(ZooClient client, CancellationToken cancellationToken) =>
+        (await Waiting(client, cancellationToken).ConfigureAwait(IsSimulated)).Count;
+
+    private async Task<byte[]?> TryDequeue(ZooClient client, CancellationToken cancellationToken)
     {
-        if (await TryDequeueAsync(cancellationToken).ConfigureAwait(IsSimulated) is { } first)
+        foreach (var name in await Waiting(client, cancellationToken).ConfigureAwait(IsSimulated))
+            if (await TryTake(client, ZnodePath.Child(_items, name), cancellationToken).ConfigureAwait(IsSimulated) is { } item)
+                return item;
+        return null;
+    }
+
+    private async Task<byte[]> Dequeue(ZooClient client, CancellationToken cancellationToken)
+    {
+        if (await TryDequeue(client, cancellationToken).ConfigureAwait(IsSimulated) is { } first)
             return first;
         var turn = await client.Lock(_line).AcquireAsync(cancellationToken: cancellationToken).ConfigureAwait(IsSimulated);
         await using var disposingTurn = turn.ConfigureAwait(IsSimulated);
         while (true)
         {
-            var changed = await WatchItems(cancellationToken).ConfigureAwait(IsSimulated);
-            if (await TryDequeueAsync(cancellationToken).ConfigureAwait(IsSimulated) is { } item)
+            var changed = await WatchItems(client, cancellationToken).ConfigureAwait(IsSimulated);
+            if (await TryDequeue(client, cancellationToken).ConfigureAwait(IsSimulated) is { } item)
                 return item;
             await changed.WaitForChange(cancellationToken).ConfigureAwait(IsSimulated);
         }
@@ -68,7 +94,7 @@ public sealed class DistributedQueue(ZooClient client, string path)
     /// Returns the names of the items, oldest first. Their numbers wrap around (S-48): the item whose number is slightly ahead is the later
     /// one.
     /// </summary>
-    private async Task<List<string>> Waiting(CancellationToken cancellationToken)
+    private async Task<List<string>> Waiting(ZooClient client, CancellationToken cancellationToken)
     {
         var names = (await client.ListOrNone(_items, cancellationToken).ConfigureAwait(IsSimulated))
             .Where(static name => name.StartsWith(Item, StringComparison.Ordinal)).ToList();
@@ -80,7 +106,7 @@ public sealed class DistributedQueue(ZooClient client, string path)
         int.TryParse(name.AsSpan(Item.Length), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     /// <summary>Watches the list of items. Creates it if necessary, since the servers delete empty containers.</summary>
-    private async Task<Task> WatchItems(CancellationToken cancellationToken)
+    private async Task<Task> WatchItems(ZooClient client, CancellationToken cancellationToken)
     {
         while (true)
             try
@@ -97,12 +123,12 @@ public sealed class DistributedQueue(ZooClient client, string path)
             }
     }
 
-    private async Task<byte[]?> TryTake(string item, CancellationToken cancellationToken)
+    private async Task<byte[]?> TryTake(ZooClient client, string item, CancellationToken cancellationToken)
     {
         try
         {
             var (data, _) = await RecipeRetries.Retry(() => client.GetDataAsync(item, cancellationToken)).ConfigureAwait(IsSimulated);
-            await Delete(item).ConfigureAwait(IsSimulated);
+            await Delete(client, item).ConfigureAwait(IsSimulated);
             return data;
         }
         catch (NoNodeException)
@@ -115,7 +141,7 @@ public sealed class DistributedQueue(ZooClient client, string path)
     /// Deletes an item. Cannot be cancelled, since an item deleted by a cancelled call would be lost. If the outcome is unknown, it checks
     /// whether the item still exists.
     /// </summary>
-    private async Task Delete(string item)
+    private async Task Delete(ZooClient client, string item)
     {
         while (true)
             try
@@ -125,7 +151,7 @@ public sealed class DistributedQueue(ZooClient client, string path)
             }
             catch (UnknownOutcomeException)
             {
-                if (!await IsThere(item).ConfigureAwait(IsSimulated))
+                if (!await IsThere(client, item).ConfigureAwait(IsSimulated))
                     throw;
             }
             catch (ConnectionLossException)
@@ -134,7 +160,7 @@ public sealed class DistributedQueue(ZooClient client, string path)
             }
     }
 
-    private async Task<bool> IsThere(string item)
+    private async Task<bool> IsThere(ZooClient client, string item)
     {
         try
         {

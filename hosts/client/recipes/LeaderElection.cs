@@ -1,20 +1,23 @@
 namespace Quorate;
 
-/// <summary>A leader election: one candidate leads at a time, in request order. Create it with <see cref="ZooClient.Election"/>.</summary>
-/// <remarks>The object can be used as long as its client. After the session has ended, create an election with the new client.</remarks>
+/// <summary>A leader election: one candidate leads at a time, in request order.</summary>
+/// <remarks>
+/// An election from <see cref="QuorateConnection.Election"/> continues in new sessions. An election from <see cref="ZooClient.Election"/>
+/// ends with the session of its client.
+/// </remarks>
 public sealed class LeaderElection : IAsyncDisposable
 {
     private readonly Lock _gate = new();
-    private readonly ZooClient _client;
-    private readonly QueueOptions _options;
+    private readonly ContenderQueue _queue;
+    private readonly CancellationTokenSource _disposing = new();
     private ContenderHandle? _contender;
     private Leadership? _leadership;
-    private bool _isDisposed;
+    private bool _isDisposed, _isWaiting, _isRunning;
 
-    internal LeaderElection(ZooClient client, string path, QueueOptions options) => (_client, Path, _options) = (client, path, options);
+    internal LeaderElection(ContenderQueue queue) => _queue = queue;
 
     /// <summary>The znode below which the candidates queue.</summary>
-    public string Path { get; }
+    public string Path => _queue.Path;
 
     /// <summary>
     /// Waits until this candidate is the leader. While it leads, further calls return the same leadership. When the leadership has ended,
@@ -22,7 +25,7 @@ public sealed class LeaderElection : IAsyncDisposable
     /// </summary>
     /// <exception cref="InvalidOperationException">Another call waits already.</exception>
     /// <exception cref="OperationCanceledException">The caller cancelled, or the election was disposed.</exception>
-    /// <exception cref="ZooException">The session has ended, or the service refused a request.</exception>
+    /// <exception cref="ZooException">The session of a <see cref="ZooClient"/> has ended, or the service refused a request.</exception>
     public async ValueTask<Leadership> AcquireLeadershipAsync(CancellationToken cancellationToken = default) =>
         (await Campaign(timeout: null, cancellationToken).ConfigureAwait(IsSimulated))!;
 
@@ -32,6 +35,36 @@ public sealed class LeaderElection : IAsyncDisposable
     /// <inheritdoc cref="AcquireLeadershipAsync"/>
     public ValueTask<Leadership?> TryAcquireLeadershipAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         new(Campaign(timeout, cancellationToken));
+
+    /// <summary>
+    /// Runs <paramref name="lead"/> each time this candidate becomes the leader, until you cancel. The leadership is released only after
+    /// the function has ended, and its calls never overlap.
+    /// </summary>
+    /// <param name="lead">
+    /// The work of the leader. Its token is cancelled a tenth of the session timeout before the deadline of the lease, when the lease ends
+    /// early, and when you cancel. If it returns before that, this candidate remains the leader. If it fails, the leadership is released,
+    /// and this method throws its exception.
+    /// </param>
+    /// <param name="cancellationToken">Stops the work and withdraws the candidate.</param>
+    /// <inheritdoc cref="AcquireLeadershipAsync"/>
+    public async Task RunAsync(Func<Leadership, CancellationToken, Task> lead, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(lead);
+        if (Interlocked.Exchange(ref _isRunning, true))
+            throw new InvalidOperationException($"This LeaderElection already runs for {Path}. Create another for a second candidate.");
+        try
+        {
+            while (true)
+            {
+                await LeadOnce(lead, cancellationToken).ConfigureAwait(IsSimulated);
+                _disposing.Token.ThrowIfCancellationRequested();
+            }
+        }
+        finally
+        {
+            Volatile.Write(ref _isRunning, false);
+        }
+    }
 
     /// <summary>
     /// Withdraws the candidate. A pending wait ends with <see cref="OperationCanceledException"/>. A leadership is released, as by
@@ -46,6 +79,7 @@ public sealed class LeaderElection : IAsyncDisposable
             _isDisposed = true;
             (candidacy, leadership) = (_contender, _leadership);
         }
+        _disposing.Cancel();
         if (candidacy is not null)
             await candidacy.Release().ConfigureAwait(IsSimulated);
         if (leadership is not null)
@@ -55,19 +89,19 @@ public sealed class LeaderElection : IAsyncDisposable
     private async Task<Leadership?> Campaign(TimeSpan? timeout, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        ContenderHandle candidacy;
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            if (_contender is not null)
+            if (_isWaiting)
                 throw new InvalidOperationException($"This LeaderElection already waits for {Path}. Create another one for a second wait.");
             if (_leadership is { MayAct: true } current)
                 return current;
-            candidacy = _contender = ContenderHandle.Begin(_client, Path, LockMode.Election(_options.Layout), _options, timeout);
+            _isWaiting = true;
         }
         try
         {
-            if (await candidacy.WaitForTurn(cancellationToken).ConfigureAwait(IsSimulated) is not { } won)
+            if (await _queue.Acquire(LeaseKind.Leadership(_queue.Layout), timeout, Joining, _disposing.Token, cancellationToken)
+                .ConfigureAwait(IsSimulated) is not { } won)
                 return null;
             var leadership = new Leadership(won);
             lock (_gate)
@@ -77,7 +111,32 @@ public sealed class LeaderElection : IAsyncDisposable
         finally
         {
             lock (_gate)
-                _contender = null;
+                (_contender, _isWaiting) = (null, false);
+        }
+    }
+
+    private void Joining(ContenderHandle contender)
+    {
+        lock (_gate)
+            _contender = _isDisposed ? throw new OperationCanceledException($"The election for {Path} was disposed.") : contender;
+    }
+
+    private async Task LeadOnce(Func<Leadership, CancellationToken, Task> lead, CancellationToken stopping)
+    {
+        var leadership = await AcquireLeadershipAsync(stopping).ConfigureAwait(IsSimulated);
+        await using var releasing = leadership.ConfigureAwait(IsSimulated);
+        var cancellation = new LeaderCancellation(leadership.Handle, stopping);
+        await using var cancelling = cancellation.ConfigureAwait(IsSimulated);
+        try
+        {
+            cancellation.Token.ThrowIfCancellationRequested();
+            await lead(leadership, cancellation.Token).ConfigureAwait(IsSimulated);
+            await Task.Delay(Timeout.InfiniteTimeSpan, leadership.Handle.Client.Time, cancellation.Token).ConfigureAwait(IsSimulated);
+        }
+        catch (Exception end) when (
+            end is OperationCanceledException or ZooException && (cancellation.Token.IsCancellationRequested || !leadership.MayAct))
+        {
+            // These are the usual ways in which work learns that its leadership is over.
         }
     }
 }

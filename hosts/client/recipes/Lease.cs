@@ -16,6 +16,8 @@ public abstract class Lease : IAsyncDisposable
 
     private protected Lease(ContenderHandle handle) => _handle = handle;
 
+    internal ContenderHandle Handle => _handle;
+
     /// <summary>
     /// The fencing token, which is higher than the token of every earlier holder: the zxid that created <see cref="Path"/>. It may exceed
     /// the precision of a <see cref="double"/>, so pass it as text to programs that read numbers as doubles, such as JavaScript.
@@ -75,14 +77,14 @@ public sealed class LockLease : Lease
         : base(handle) { }
 
     internal static async ValueTask<LockLease> AcquireAsync(
-        ZooClient client, string path, LockMode mode, QueueOptions options, TimeSpan? timeout, CancellationToken cancellationToken) =>
-        await TryAcquireAsync(client, path, mode, options, timeout, cancellationToken).ConfigureAwait(IsSimulated)
-            ?? throw new TimeoutException($"Timed out after {timeout!.Value.TotalSeconds:0.###} s waiting for the lock {path}.");
+        ContenderQueue queue, LeaseKind kind, TimeSpan? timeout, CancellationToken cancellationToken) =>
+        await TryAcquireAsync(queue, kind, timeout, cancellationToken).ConfigureAwait(IsSimulated)
+            ?? throw new TimeoutException($"Timed out after {timeout!.Value.TotalSeconds:0.###} s waiting for the lock {queue.Path}.");
 
     internal static async ValueTask<LockLease?> TryAcquireAsync(
-        ZooClient client, string path, LockMode mode, QueueOptions options, TimeSpan? timeout, CancellationToken cancellationToken) =>
-        await ContenderHandle.Begin(client, path, mode, options, timeout)
-            .WaitForTurn(cancellationToken).ConfigureAwait(IsSimulated) is { } handle
+        ContenderQueue queue, LeaseKind kind, TimeSpan? timeout, CancellationToken cancellationToken) =>
+        await queue.Acquire(kind, timeout, joining: null, CancellationToken.None, cancellationToken)
+            .ConfigureAwait(IsSimulated) is { } handle
             ? new(handle)
             : null;
 }

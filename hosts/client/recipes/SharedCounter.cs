@@ -10,59 +10,83 @@ namespace Quorate;
 /// Each write checks the version of the value that it is based on, so no change is lost. After an <see cref="UnknownOutcomeException"/> the
 /// change may have been made. Reading the number tells you only if you know all other changes.
 /// </remarks>
-/// <param name="client">The session to use.</param>
-/// <param name="path">The znode of the counter. It is persistent.</param>
-public sealed class SharedCounter(ZooClient client, string path)
+public sealed class SharedCounter
 {
     private const int ShownMax = 40;
 
+    private readonly string _path;
+    private readonly SessionSource _sessions;
+
+    /// <summary>Creates a counter that you can use until the session ends.</summary>
+    /// <param name="client">The session to use.</param>
+    /// <param name="path">The znode of the counter. It is persistent.</param>
+    public SharedCounter(ZooClient client, string path)
+        : this(new SessionSource(client), path) { }
+
+    /// <summary>Creates a counter whose calls wait for a session, and continue in the next session if theirs ends.</summary>
+    /// <param name="connection">The connection to use.</param>
+    /// <param name="path">The znode of the counter. It is persistent.</param>
+    public SharedCounter(QuorateConnection connection, string path)
+        : this(new SessionSource(connection), path) { }
+
+    private SharedCounter(SessionSource sessions, string path) => (_sessions, _path) = (sessions, path);
+
     /// <summary>Returns the current value.</summary>
     /// <exception cref="InvalidDataException">The znode does not contain a number.</exception>
-    public async ValueTask<long> GetAsync(CancellationToken cancellationToken = default) =>
-        (await Read(cancellationToken).ConfigureAwait(IsSimulated)).Value;
+    public ValueTask<long> GetAsync(CancellationToken cancellationToken = default) =>
+        new(_sessions.Run(client => Get(client, cancellationToken), cancellationToken));
 
     /// <summary>Adds to the value, and returns the sum. Retries if other clients change the value at the same time.</summary>
     /// <exception cref="UnknownOutcomeException">The connection was lost. The value may have been changed.</exception>
     /// <exception cref="ConnectionLossException">The connection was lost. The value was not changed.</exception>
     /// <exception cref="OverflowException">The sum is too large or too small.</exception>
     /// <exception cref="InvalidDataException">The znode does not contain a number.</exception>
-    public async ValueTask<long> AddAsync(long difference, CancellationToken cancellationToken = default)
-    {
-        while (true)
-        {
-            var (value, version) = await Read(cancellationToken).ConfigureAwait(IsSimulated);
-            var sum = checked(value + difference);
-            if (await TryWrite(sum, version, cancellationToken).ConfigureAwait(IsSimulated))
-                return sum;
-        }
-    }
+    public ValueTask<long> AddAsync(long difference, CancellationToken cancellationToken = default) =>
+        new(_sessions.Run(client => Add(client, difference, cancellationToken), cancellationToken));
 
     /// <summary>Sets the value if it is <paramref name="expected"/>. Returns false if it is not.</summary>
     /// <exception cref="UnknownOutcomeException">The connection was lost. The value may have been changed.</exception>
     /// <exception cref="ConnectionLossException">The connection was lost. The value was not changed.</exception>
     /// <exception cref="InvalidDataException">The znode does not contain a number.</exception>
-    public async ValueTask<bool> TrySetAsync(long expected, long value, CancellationToken cancellationToken = default)
+    public ValueTask<bool> TrySetAsync(long expected, long value, CancellationToken cancellationToken = default) =>
+        new(_sessions.Run(client => TrySet(client, expected, value, cancellationToken), cancellationToken));
+
+    private async Task<long> Get(ZooClient client, CancellationToken cancellationToken) =>
+        (await Read(client, cancellationToken).ConfigureAwait(IsSimulated)).Value;
+
+    private async Task<long> Add(ZooClient client, long difference, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var (present, version) = await Read(cancellationToken).ConfigureAwait(IsSimulated);
+            var (value, version) = await Read(client, cancellationToken).ConfigureAwait(IsSimulated);
+            var sum = checked(value + difference);
+            if (await TryWrite(client, sum, version, cancellationToken).ConfigureAwait(IsSimulated))
+                return sum;
+        }
+    }
+
+    private async Task<bool> TrySet(ZooClient client, long expected, long value, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var (present, version) = await Read(client, cancellationToken).ConfigureAwait(IsSimulated);
             if (present != expected)
                 return false;
-            if (await TryWrite(value, version, cancellationToken).ConfigureAwait(IsSimulated))
+            if (await TryWrite(client, value, version, cancellationToken).ConfigureAwait(IsSimulated))
                 return true;
         }
     }
 
     /// <summary>Returns the value and its version; no version if the znode does not exist.</summary>
-    private async Task<(long Value, int? Version)> Read(CancellationToken cancellationToken)
+    private async Task<(long Value, int? Version)> Read(ZooClient client, CancellationToken cancellationToken)
     {
         try
         {
-            var (data, stat) = await client.GetDataAsync(path, cancellationToken).ConfigureAwait(IsSimulated);
+            var (data, stat) = await client.GetDataAsync(_path, cancellationToken).ConfigureAwait(IsSimulated);
             if (long.TryParse(data, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value))
                 return (value, stat.Version);
             var text = Encoding.UTF8.GetString(data.AsSpan(0, Math.Min(data.Length, ShownMax)));
-            throw new InvalidDataException($"{path} holds '{text}', which is not a number. Use a separate znode for the counter.");
+            throw new InvalidDataException($"{_path} holds '{text}', which is not a number. Use a separate znode for the counter.");
         }
         catch (NoNodeException)
         {
@@ -71,15 +95,15 @@ public sealed class SharedCounter(ZooClient client, string path)
     }
 
     /// <summary>Writes the value. Returns false if another client has changed it since it was read.</summary>
-    private async Task<bool> TryWrite(long value, int? version, CancellationToken cancellationToken)
+    private async Task<bool> TryWrite(ZooClient client, long value, int? version, CancellationToken cancellationToken)
     {
         var text = Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture));
         try
         {
             if (version is { } seen)
-                await client.SetDataAsync(path, text, seen, cancellationToken).ConfigureAwait(IsSimulated);
+                await client.SetDataAsync(_path, text, seen, cancellationToken).ConfigureAwait(IsSimulated);
             else
-                await client.CreateBelowContainers(path, text, ZnodeKind.Persistent, cancellationToken).ConfigureAwait(IsSimulated);
+                await client.CreateBelowContainers(_path, text, ZnodeKind.Persistent, cancellationToken).ConfigureAwait(IsSimulated);
             return true;
         }
         catch (ZooException faster) when (faster is BadVersionException or NodeExistsException or NoNodeException)

@@ -16,15 +16,15 @@ public sealed partial class ZooClient
     /// <summary>Creates a leader election: one candidate leads at a time, in request order.</summary>
     /// <param name="path">The znode below which the candidates queue; not the root. It is created if necessary.</param>
     /// <param name="options">The options of the queue, for example to share it with programs that use other libraries.</param>
-    public LeaderElection Election(string path, QueueOptions? options = null) => new(this, Queue(path), options ?? new());
+    public LeaderElection Election(string path, QueueOptions? options = null) => new(Queue(path, options));
 
     /// <summary>Creates a lock that one client holds at a time, granted in request order. Not reentrant.</summary>
     /// <inheritdoc cref="Election"/>
-    public DistributedLock Lock(string path, QueueOptions? options = null) => new(this, Queue(path), options ?? new());
+    public DistributedLock Lock(string path, QueueOptions? options = null) => new(Queue(path, options));
 
     /// <summary>Creates a lock that either one writer or any number of readers hold, granted in request order. Not reentrant.</summary>
     /// <inheritdoc cref="Election"/>
-    public DistributedReadWriteLock ReadWriteLock(string path, QueueOptions? options = null) => new(this, Queue(path), options ?? new());
+    public DistributedReadWriteLock ReadWriteLock(string path, QueueOptions? options = null) => new(Queue(path, options));
 
     /// <summary>
     /// Creates a semaphore with a fixed number of permits, granted in request order. All clients must use the same number.
@@ -32,11 +32,7 @@ public sealed partial class ZooClient
     /// <param name="path">The znode below which the holders queue; not the root. It is created if necessary.</param>
     /// <param name="permits">The number of permits.</param>
     /// <param name="options">The data and the access control list of the znodes. The layout cannot be changed.</param>
-    public DistributedSemaphore Semaphore(string path, int permits, QueueOptions? options = null)
-    {
-        ArgumentOutOfRangeException.ThrowIfLessThan(permits, 1);
-        return new(this, Queue(path), permits, options ?? new());
-    }
+    public DistributedSemaphore Semaphore(string path, int permits, QueueOptions? options = null) => new(Queue(path, options), permits);
 
     /// <summary>Starts a recipe. Its first step runs before the call returns.</summary>
     internal void Start(RecipeRun run)
@@ -57,6 +53,10 @@ public sealed partial class ZooClient
             return _failure is null && contender.MayAct(Now, _client.FenceAt);
     }
 
+    internal ClientTransport Transport => _transport;
+
+    internal bool IsClosing => _isClosing;
+
     internal TimeSpan CloseTimeout => _options.CloseTimeout;
 
     internal ReadOnlyMemory<byte> AbsoluteBytes(string path) => Encoding.UTF8.GetBytes(Absolute(path));
@@ -71,12 +71,7 @@ public sealed partial class ZooClient
         }
     }
 
-    private static string Queue(string path)
-    {
-        ArgumentNullException.ThrowIfNull(path);
-        var fault = path == "/" ? "is the root, which holds other znodes" : ZnodePath.Fault(path);
-        return fault is null ? path : throw new ArgumentException($"'{path}' is not a path for a queue: it {fault}.", nameof(path));
-    }
+    private ContenderQueue Queue(string path, QueueOptions? options) => new(new(this), path, options);
 
     /// <summary>When the next timer of a recipe is due.</summary>
     private Instant RecipesDue

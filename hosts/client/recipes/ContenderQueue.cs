@@ -1,0 +1,73 @@
+namespace Quorate;
+
+/// <summary>The queue of a lock or an election. A wait in it can span sessions; a lease never does.</summary>
+internal sealed class ContenderQueue(SessionSource sessions, string path, QueueOptions? options)
+{
+    private readonly QueueOptions _options = options ?? new();
+
+    public string Path { get; } = Checked(path);
+
+    public QueueLayout Layout => _options.Layout;
+
+    /// <summary>Joins the queue and waits for the lease. Returns null if others held it until the timeout.</summary>
+    /// <param name="kind">What to ask for.</param>
+    /// <param name="timeout">How long to wait in all sessions together; null or infinite for no limit.</param>
+    /// <param name="joining">Receives the contender of each session before it starts.</param>
+    /// <param name="withdrawn">Ends a wait for a session, during which there is no contender to release.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public async Task<ContenderHandle?> Acquire(
+        LeaseKind kind, TimeSpan? timeout, Action<ContenderHandle>? joining, CancellationToken withdrawn,
+        CancellationToken cancellationToken)
+    {
+        if (timeout == Timeout.InfiniteTimeSpan)
+            timeout = null;
+        if (timeout is { } waitMax)
+            ArgumentOutOfRangeException.ThrowIfLessThan(waitMax, TimeSpan.Zero, nameof(timeout));
+        var begun = sessions.Time.GetTimestamp();
+        using var late = new CancellationTokenSource(SessionWait(timeout), sessions.Time);
+        using var givenUp = CancellationTokenSource.CreateLinkedTokenSource(late.Token, withdrawn, cancellationToken);
+        var handle = await LeaseTelemetry.ObserveWait(kind, Path, sessions.Time, Wait).ConfigureAwait(IsSimulated);
+        if (handle is not null)
+        {
+            LeaseTelemetry.ObserveLease(kind, Path, handle);
+            handle.Client.Transport.Acquired(kind, Path, handle);
+        }
+        return handle;
+
+        async Task<ContenderHandle?> Wait()
+        {
+            try
+            {
+                return await sessions.Run(Join, givenUp.Token).ConfigureAwait(IsSimulated);
+            }
+            catch (OperationCanceledException ended) when (ended.CancellationToken == givenUp.Token && !withdrawn.IsCancellationRequested)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                throw ClientErrors.NoSession(Path, sessions.Connection!);
+            }
+        }
+
+        Task<ContenderHandle?> Join(ZooClient client)
+        {
+            var left = timeout - sessions.Time.GetElapsedTime(begun);
+            var contender = ContenderHandle.Begin(client, Path, kind.Mode, _options, left < TimeSpan.Zero ? TimeSpan.Zero : left);
+            joining?.Invoke(contender);
+            return contender.WaitForTurn(cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Returns how long to wait for a session. A timeout of zero must still get a free lock from a connection that has just been created,
+    /// so the servers have as long to open a session as a contender gives them to answer.
+    /// </summary>
+    private TimeSpan SessionWait(TimeSpan? timeout) => timeout is { } waitMax && sessions.Connection is { } connection
+        ? ZooClientOptions.Counted(new(Math.Max(waitMax.Ticks, connection.Options.SessionTimeout.Ticks / 3)))
+        : Timeout.InfiniteTimeSpan;
+
+    private static string Checked(string path)
+    {
+        ArgumentNullException.ThrowIfNull(path);
+        var fault = path == "/" ? "is the root, which holds other znodes" : ZnodePath.Fault(path);
+        return fault is null ? path : throw new ArgumentException($"'{path}' is not a path for a queue: it {fault}.", nameof(path));
+    }
+}

@@ -1,0 +1,36 @@
+namespace Quorate;
+
+/// <summary>The sessions in which a recipe works: the single session of a client, or all sessions of a connection.</summary>
+internal sealed class SessionSource
+{
+    private readonly ZooClient? _client;
+
+    public SessionSource(ZooClient client) => _client = client ?? throw new ArgumentNullException(nameof(client));
+
+    public SessionSource(QuorateConnection connection) => Connection = connection ?? throw new ArgumentNullException(nameof(connection));
+
+    /// <summary>The connection; null for a single session.</summary>
+    public QuorateConnection? Connection { get; }
+
+    public TimeProvider Time => _client?.Time ?? Connection!.Time;
+
+    /// <summary>Runs an operation of a recipe. On a connection, it starts again in the next session if its session ends.</summary>
+    /// <param name="operation">The operation. If it fails because its session has ended, it must have left no lasting change.</param>
+    /// <param name="cancellationToken">Cancels the wait for a session.</param>
+    public Task<T> Run<T>(Func<ZooClient, Task<T>> operation, CancellationToken cancellationToken) =>
+        _client is null ? RunAcrossSessions(operation, cancellationToken) : operation(_client);
+
+    private async Task<T> RunAcrossSessions<T>(Func<ZooClient, Task<T>> operation, CancellationToken cancellationToken)
+    {
+        await foreach (var client in Connection!.GetSessionsAsync(cancellationToken).ConfigureAwait(IsSimulated))
+            try
+            {
+                return await operation(client).ConfigureAwait(IsSimulated);
+            }
+            catch (Exception ended) when (ended is SessionExpiredException or ObjectDisposedException)
+            {
+                // A write that may have been carried out ends with UnknownOutcomeException, so no write is repeated.
+            }
+        throw new ObjectDisposedException(nameof(QuorateConnection));
+    }
+}
