@@ -68,4 +68,7 @@ internal static partial class ConnectionLog
 
     [LoggerMessage(7, LogLevel.Error, "A callback of the connection to Quorate threw an exception. The client continues.")]
     private static partial void Threw(ILogger logger, Exception problem);
+
+    [LoggerMessage(15, LogLevel.Warning, "Ignoring the instance {Path}. {Reason} Check its program and QuorateClient:ServicesLayout.")]
+    public static partial void EntryUnreadable(ILogger logger, string path, string reason);
 }

@@ -41,7 +41,7 @@ internal sealed record ConnectionRegistration(string? Key)
     {
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<QuorateClientOptions>, QuorateClientValidation>());
         services.TryAddKeyedSingleton(Key, (provider, _) => Connect(provider));
-        services.TryAddKeyedSingleton(Key, (provider, _) => new ServiceRegistry(Connection(provider), Options(provider).ServicesRoot));
+        services.TryAddKeyedSingleton(Key, (provider, _) => Registry(provider));
         services.AddSingleton<IHostedService>(provider => new HostedConnection(Connection(provider)));
     }
 
@@ -64,6 +64,16 @@ internal sealed record ConnectionRegistration(string? Key)
             if (!Options(provider).DisableMetrics)
                 metrics.AddMeter(ClientTelemetry.Name);
         });
+    }
+
+    private ServiceRegistry Registry(IServiceProvider provider)
+    {
+        var (options, logger) = (Options(provider), provider.GetRequiredService<ILogger<ServiceRegistry>>());
+        return new(Connection(provider), options.ServicesRoot)
+        {
+            Layout = options.ServicesLayout,
+            EntryUnreadable = (path, reason) => ConnectionLog.EntryUnreadable(logger, path, reason),
+        };
     }
 
     private QuorateConnection Connect(IServiceProvider provider)

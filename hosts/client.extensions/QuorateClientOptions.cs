@@ -27,6 +27,9 @@ public sealed class QuorateClientOptions
     /// <summary>The znode below which services are registered.</summary>
     public string ServicesRoot { get; set; } = ServiceRegistry.DefaultRoot;
 
+    /// <summary>The paths and data of the registered instances.</summary>
+    public ServiceLayout ServicesLayout { get; set; }
+
     /// <summary>
     /// The URI at which clients reach this application if it is registered as an instance of a service, such as
     /// <c>http://10.0.0.7:8080</c>. If null, it consists of the web server's port and the local address of the connection to the ensemble.

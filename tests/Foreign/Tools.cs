@@ -103,6 +103,12 @@ internal static class Tools
 
     public static void NeedCurator() => Need(HasZooKeeper && HasCurator && JavaCompiler is not null, "libcurator-recipes-java and a JDK");
 
+    public static void NeedCuratorDiscovery()
+    {
+        NeedCurator();
+        Need(File.Exists($"{JarFolder}/curator-x-discovery.jar"), "libcurator-discovery-java");
+    }
+
     public static void NeedSecureJava() =>
         Need(HasZooKeeper && JavaCompiler is not null && File.Exists($"{JarFolder}/netty-all.jar"), "zookeeper, libnetty-java and a JDK");
 

@@ -3,7 +3,7 @@ using System.Net;
 
 namespace Quorate.Tests.Foreign;
 
-/// <summary>The real Apache ZooKeeper from the Debian package. It can run in a network namespace.</summary>
+/// <summary>The real Apache ZooKeeper from the Debian package, or from ZOOKEEPER_CLASSPATH. It can run in a network namespace.</summary>
 internal sealed class ZooKeeperProcess(IReadOnlyDictionary<string, string> settings, IPAddress? address = null, string? space = null)
     : ServerProcess(settings, address)
 {
@@ -20,7 +20,8 @@ internal sealed class ZooKeeperProcess(IReadOnlyDictionary<string, string> setti
             command.ArgumentList.Add("-cp");
             // The jars of Netty are optional, because only a secure port needs them. The AdminServer needs servlet-api.
             string[] jars = ["zookeeper", "netty-codec", "netty-resolver", "slf4j-simple", "servlet-api"];
-            command.ArgumentList.Add(string.Join(':', jars.Select(static jar => $"{Tools.JarFolder}/{jar}.jar")));
+            command.ArgumentList.Add(Environment.GetEnvironmentVariable("ZOOKEEPER_CLASSPATH")
+                ?? string.Join(':', jars.Select(static jar => $"{Tools.JarFolder}/{jar}.jar")));
             command.ArgumentList.Add("org.apache.zookeeper.server.quorum.QuorumPeerMain");
             command.ArgumentList.Add(Config);
             return command;

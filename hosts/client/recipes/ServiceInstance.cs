@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -8,7 +7,7 @@ namespace Quorate;
 /// <remarks>
 /// The data of its znode are JSON, <c>{"endpoint":"http://10.0.0.7:8080","metadata":{"zone":"a"}}</c>. The endpoint is an absolute URI, the
 /// metadata are optional, and other members are ignored. Plain text from other programs is read as well: <c>http://10.0.0.7:8080</c>, or
-/// <c>10.0.0.7:8080</c>, which gets the scheme tcp.
+/// <c>10.0.0.7:8080</c>, which gets the scheme tcp. <see cref="ServiceLayout"/> has the formats of Curator and Dubbo.
 /// </remarks>
 public sealed record ServiceInstance
 {
@@ -40,33 +39,6 @@ public sealed record ServiceInstance
             sorted.Add(key, value);
         var document = new ServiceDocument { Endpoint = Endpoint.OriginalString, Metadata = sorted.Count == 0 ? null : sorted };
         return JsonSerializer.SerializeToUtf8Bytes(document, ServiceDocuments.Default.ServiceDocument);
-    }
-
-    /// <summary>Decodes the data of a znode. Returns null if they contain no endpoint.</summary>
-    internal static ServiceInstance? Decode(string service, string id, ReadOnlySpan<byte> data)
-    {
-        try
-        {
-            var document = data.Length > 0 && data[0] == '{'
-                ? JsonSerializer.Deserialize(data, ServiceDocuments.Default.ServiceDocument)
-                : null;
-            var text = document is null ? Encoding.UTF8.GetString(data).Trim() : document.Endpoint;
-            var says = string.IsNullOrEmpty(text) || text.Contains("://", StringComparison.Ordinal) ? text : $"tcp://{text}";
-            if (!Uri.TryCreate(says, UriKind.Absolute, out var endpoint))
-                return null;
-            return new()
-            {
-                Service = service,
-                Id = id,
-                Endpoint = endpoint,
-                Metadata = document?.Metadata ?? new Dictionary<string,
-                string>()
-            };
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
     }
 }
 

@@ -14,6 +14,16 @@ public sealed class ServiceRegistry(QuorateConnection connection, string root = 
     /// <summary>The default znode below which services are registered.</summary>
     public const string DefaultRoot = "/services";
 
+    /// <summary>The paths and data of the instances. Choose the layout of the programs that must find your instances.</summary>
+    public ServiceLayout Layout { get; init; }
+
+    /// <summary>
+    /// The callback for a znode that a view ignores because it cannot read it. It gets the path and the reason, again after a reconnect.
+    /// It must be quick and thread-safe. The default writes to the standard error stream; the generic host logs a warning.
+    /// </summary>
+    public Action<string, string> EntryUnreadable { get; init; } = static (path, reason) =>
+        Console.Error.WriteLine($"Quorate: Ignoring the instance {path}. {reason} Check its program and the layout of the registry.");
+
     /// <summary>
     /// Registers an instance, and keeps it registered until it is disposed: across lost connections and sessions, and if another client
     /// deletes it. When the call returns, clients can find the instance.
@@ -25,9 +35,13 @@ public sealed class ServiceRegistry(QuorateConnection connection, string root = 
     /// unspecified address (0.0.0.0), or a loopback address (localhost) while the servers are on other computers.
     /// </exception>
     /// <exception cref="ZooException">A server refused a request; the message says why.</exception>
+    /// <exception cref="NotSupportedException">The layout is <see cref="ServiceLayout.Dubbo"/>.</exception>
     public async ValueTask<ServiceRegistration> RegisterAsync(ServiceInstance instance, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(instance);
+        if (Layout == ServiceLayout.Dubbo)
+            throw new NotSupportedException(
+                $"Cannot register {instance.Service} below {root}: the layout Dubbo is only for discovery. Use another layout.");
         if (await FaultOf(instance.Endpoint, cancellationToken).ConfigureAwait(IsSimulated) is { } fault)
             throw new ArgumentException(
                 $"Callers cannot reach '{instance.Endpoint.OriginalString}': {fault}. Name an address of this computer, such as "
@@ -35,7 +49,8 @@ public sealed class ServiceRegistry(QuorateConnection connection, string root = 
                 nameof(instance));
         if (instance.Id.Length == 0)
             instance = instance with { Id = connection.NewRandom().Next().ToString("x16", CultureInfo.InvariantCulture) };
-        var node = new PersistentEphemeral(connection, ZnodePath.Child(PathOf(instance.Service), Named(instance.Id)), instance.Encode());
+        var data = Layout == ServiceLayout.Curator ? CuratorEntries.Encode(instance) : instance.Encode();
+        var node = new PersistentEphemeral(connection, ZnodePath.Child(PathOf(instance.Service), Named(instance.Id)), data);
         var registration = new ServiceRegistration(instance, node);
         try
         {
@@ -54,10 +69,19 @@ public sealed class ServiceRegistry(QuorateConnection connection, string root = 
     /// </summary>
     /// <exception cref="ArgumentException">The service name cannot be the name of a znode.</exception>
     /// <exception cref="ZooException">A server refused a request; the message says why.</exception>
-    public async ValueTask<ServiceView> DiscoverAsync(string service, CancellationToken cancellationToken = default) =>
-        new(
-            service, await TreeCache.OpenAsync(connection, PathOf(service), depth: 1, cancellationToken).ConfigureAwait(IsSimulated),
-            connection.NewRandom());
+    public async ValueTask<ServiceView> DiscoverAsync(string service, CancellationToken cancellationToken = default)
+    {
+        var parent = Layout == ServiceLayout.Dubbo ? ZnodePath.Child(PathOf(service), "providers") : PathOf(service);
+        var cache = await TreeCache.Open(connection, parent, depth: 1, ReportIfUnreadable, cancellationToken).ConfigureAwait(IsSimulated);
+        return new(service, Layout, cache, connection.NewRandom());
+
+        void ReportIfUnreadable(string path, byte[]? data)
+        {
+            var fault = data is null ? "Its ACL does not let this client read it." : ServiceEntry.Decode(Layout, service, path, data).Fault;
+            if (path != parent && fault is not null)
+                connection.Callbacks.Call(reason => EntryUnreadable(path, reason), fault);
+        }
+    }
 
     /// <summary>
     /// Returns the names of the services, and watches for their first change. The list may include a service whose last instance has just

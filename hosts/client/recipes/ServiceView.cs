@@ -5,15 +5,16 @@ namespace Quorate;
 /// <summary>The live instances of a service, updated by watches. While the connection is lost, it has the last known instances.</summary>
 public sealed class ServiceView : IAsyncDisposable
 {
+    private readonly ServiceLayout _layout;
     private readonly TreeCache _cache;
     private readonly SeededRandom _random;
     private readonly Lock _gate = new();
     private (TreeSnapshot Snapshot, IReadOnlyList<ServiceInstance> Instances) _read;
     private ulong _nextIndex;
 
-    internal ServiceView(string service, TreeCache cache, SeededRandom random)
+    internal ServiceView(string service, ServiceLayout layout, TreeCache cache, SeededRandom random)
     {
-        (Service, _cache, _random) = (service, cache, random);
+        (Service, _layout, _cache, _random) = (service, layout, cache, random);
         _read = (TreeSnapshot.Empty, []);
         _nextIndex = random.Below(1 << 16);
     }
@@ -81,7 +82,7 @@ public sealed class ServiceView : IAsyncDisposable
         var instances = new List<ServiceInstance>();
         foreach (var path in snapshot.Paths)
             if (path != _cache.Path && snapshot.TryGet(path, out var node)
-                && ServiceInstance.Decode(Service, ZnodePath.Name(path), node.Data) is { } instance)
+                && ServiceEntry.Decode(_layout, Service, path, node.Data).Instance is { } instance)
                 instances.Add(instance);
         return instances;
     }

@@ -23,6 +23,7 @@ public sealed class TreeCache : IAsyncDisposable
 
     private readonly QuorateConnection _connection;
     private readonly int _depth;
+    private readonly ReadObserver? _observer;
     private readonly CancellationTokenSource _disposing = new();
     private readonly TaskCompletionSource<SnapshotNode> _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _loop;
@@ -33,6 +34,9 @@ public sealed class TreeCache : IAsyncDisposable
     private ZooClient? _followed;   // null while everything must be read again
     private bool _isAllDue;
 
+    /// <summary>A callback for each znode that the cache has read. The data are null if the ACL has refused the read.</summary>
+    internal delegate void ReadObserver(string path, byte[]? data);
+
     /// <summary>A snapshot, and the link to the next one.</summary>
     private sealed class SnapshotNode(TreeSnapshot snapshot)
     {
@@ -41,9 +45,9 @@ public sealed class TreeCache : IAsyncDisposable
         public TaskCompletionSource<SnapshotNode> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
-    private TreeCache(QuorateConnection connection, string path, int depth)
+    private TreeCache(QuorateConnection connection, string path, int depth, ReadObserver? observer)
     {
-        (_connection, Path, _depth) = (connection, path, depth);
+        (_connection, Path, _depth, _observer) = (connection, path, depth, observer);
         _loop = RunLoop();
     }
 
@@ -54,15 +58,19 @@ public sealed class TreeCache : IAsyncDisposable
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="ArgumentException">The path is invalid.</exception>
     /// <exception cref="ZooException">A server refused a request; the message says why.</exception>
-    public static async ValueTask<TreeCache> OpenAsync(
-        QuorateConnection connection, string path, int depth = int.MaxValue, CancellationToken cancellationToken = default)
+    public static ValueTask<TreeCache> OpenAsync(
+        QuorateConnection connection, string path, int depth = int.MaxValue, CancellationToken cancellationToken = default) =>
+        Open(connection, path, depth, observer: null, cancellationToken);
+
+    internal static async ValueTask<TreeCache> Open(
+        QuorateConnection connection, string path, int depth, ReadObserver? observer, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(connection);
         ArgumentNullException.ThrowIfNull(path);
         ArgumentOutOfRangeException.ThrowIfNegative(depth);
         if (ZnodePath.Fault(path) is { } fault)
             throw new ArgumentException($"'{path}' is not a path of a znode: it {fault}.", nameof(path));
-        var cache = new TreeCache(connection, path, depth);
+        var cache = new TreeCache(connection, path, depth, observer);
         try
         {
             await cache._first.Task.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
@@ -295,7 +303,9 @@ public sealed class TreeCache : IAsyncDisposable
         try
         {
             await Task.WhenAll(data, children).ConfigureAwait(IsSimulated);
-            return (path, await data.ConfigureAwait(IsSimulated), (await children.ConfigureAwait(IsSimulated)).Names);
+            var node = await data.ConfigureAwait(IsSimulated);
+            _observer?.Invoke(path, node.Data);
+            return (path, node, (await children.ConfigureAwait(IsSimulated)).Names);
         }
         catch (NoNodeException)
         {
@@ -303,6 +313,7 @@ public sealed class TreeCache : IAsyncDisposable
         }
         catch (NoAuthException) when (path != Path)
         {
+            _observer?.Invoke(path, null);
             return (path, null, []);   // the session may not read this znode
         }
     }

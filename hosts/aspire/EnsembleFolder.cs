@@ -1,0 +1,40 @@
+using System.Security.Cryptography;
+
+namespace Aspire.Hosting;
+
+/// <summary>The temporary folder of an ensemble, which only its owner can read. It is deleted with the app host's services.</summary>
+internal sealed class EnsembleFolder : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("quorate-aspire-");
+
+    public EnsembleFolder()
+    {
+        File.WriteAllText(SecretFile, RandomNumberGenerator.GetHexString(64));
+        if (!OperatingSystem.IsWindows())
+            File.SetUnixFileMode(SecretFile, UnixFileMode.UserRead);
+    }
+
+    public string SecretFile => Path.Combine(_folder.FullName, "peer-secret");
+
+    /// <summary>Returns the data folder of a member. A member that restarts gets the same folder.</summary>
+    public string CreateDataDir(int id)
+    {
+        var data = _folder.CreateSubdirectory($"member-{id}");
+        if (!OperatingSystem.IsWindows())
+            data.UnixFileMode = _folder.UnixFileMode;
+        File.WriteAllText(Path.Combine(data.FullName, "myid"), $"{id}\n");
+        return data.FullName;
+    }
+
+    public void Dispose()
+    {
+        try
+        {
+            _folder.Delete(recursive: true);
+        }
+        catch (IOException)
+        {
+            // A member is still stopping. That must not fail the app host.
+        }
+    }
+}

@@ -1,0 +1,77 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using static Quorate.ServiceEntry;
+
+namespace Quorate;
+
+/// <summary>The JSON of an instance in Curator's x-discovery: hosts/docs/compatibility.md#curator-and-spring-cloud.</summary>
+internal static class CuratorEntries
+{
+    private const string JavaClass = "@class";
+
+    /// <inheritdoc cref="ServiceInstance.Encode"/>
+    public static byte[] Encode(ServiceInstance instance)
+    {
+        var payload = new JsonObject { [JavaClass] = "java.util.LinkedHashMap" };
+        foreach (var (key, value) in instance.Metadata.OrderBy(static pair => pair.Key, StringComparer.Ordinal))
+            payload[key] = value;
+        var endpoint = instance.Endpoint;
+        var document = new JsonObject
+        {
+            ["name"] = instance.Service,
+            ["id"] = instance.Id,
+            ["address"] = endpoint.DnsSafeHost,
+            [endpoint.Scheme == Uri.UriSchemeHttps ? "sslPort" : "port"] = endpoint.Port < 0 ? null : endpoint.Port,
+            // Curator casts the payload to the class that its caller expects. Only null fits all classes.
+            ["payload"] = instance.Metadata.Count == 0 ? null : payload,
+            ["registrationTimeUTC"] = 0,
+            ["serviceType"] = "DYNAMIC",
+            ["uriSpec"] = new JsonObject
+            {
+                ["parts"] = new JsonArray(new JsonObject { ["value"] = endpoint.OriginalString, ["variable"] = false }),
+            },
+        };
+        return Encoding.UTF8.GetBytes(document.ToJsonString());
+    }
+
+    public static ServiceEntry Decode(JsonElement document)
+    {
+        var payload = Member(document, "payload");
+        // Spring Cloud and Dubbo 3 keep their metadata in a member of the payload.
+        var metadata = Member(payload, "metadata") is { ValueKind: JsonValueKind.Object } inner ? MetadataOf(inner)
+            : payload is { ValueKind: not JsonValueKind.Object } value ? new() { ["payload"] = TextOf(value) }
+            : MetadataOf(payload);
+        metadata.Remove(JavaClass);
+        var isEnabled = Member(document, "enabled")?.GetBoolean() != false
+            && metadata.GetValueOrDefault("instance_status") != "OUT_OF_SERVICE";
+        return new(EndpointOf(document), metadata, isEnabled);
+    }
+
+    private static string EndpointOf(JsonElement document)
+    {
+        var isSecure = Member(document, "sslPort")?.GetDouble() > 0;
+        if (Member(Member(document, "uriSpec"), "parts") is not { } spec)
+            return isSecure ? $"https://{Host()}:{Field("sslPort")}" : $"{Host()}:{Field("port")}";
+        var parts = spec.EnumerateArray()
+            .Select(static part => (Text: part.GetProperty("value").GetString(), IsVariable: part.GetProperty("variable").GetBoolean()))
+            .ToList();
+        return string.Concat(parts.Select(part => !part.IsVariable ? part.Text : part.Text switch
+        {
+            "scheme" => isSecure ? "https" : "http",
+            "address" => Host(),
+            // Otherwise the usual {scheme}://{address}:{port} would lead to the plain port with TLS.
+            "port" when isSecure && parts.Contains(("scheme", true)) => Field("sslPort"),
+            "port" or "name" or "id" => Field(part.Text),
+            "ssl-port" => Field("sslPort"),
+            "registration-time-utc" => Field("registrationTimeUTC"),
+            "service-type" => Field("serviceType").ToLowerInvariant(),
+            _ => throw new JsonException($"The variable {{{part.Text}}} of its uriSpec is unknown."),
+        }));
+
+        string Field(string name) =>
+            Member(document, name) is { } field ? TextOf(field) : throw new JsonException($"It has neither 'endpoint' nor '{name}'.");
+
+        string Host() => Field("address") is var address && address.Contains(':') && address[0] != '[' ? $"[{address}]" : address;
+    }
+}

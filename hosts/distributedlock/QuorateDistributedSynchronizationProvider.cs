@@ -1,0 +1,42 @@
+using Medallion.Threading;
+
+namespace Quorate;
+
+/// <summary>The locks, reader-writer locks and semaphores of a connection, with the interfaces of the DistributedLock library.</summary>
+/// <remarks>Each handle is a <see cref="QuorateSynchronizationHandle"/>. Names are case-sensitive, and can be any text.</remarks>
+/// <param name="connection">The connection to use. It is not disposed with the provider.</param>
+/// <param name="root">The znode below which the locks are.</param>
+public sealed class QuorateDistributedSynchronizationProvider(QuorateConnection connection, string root = "/distributed-lock")
+    : IDistributedLockProvider, IDistributedReaderWriterLockProvider, IDistributedSemaphoreProvider
+{
+    /// <inheritdoc/>
+    public IDistributedLock CreateLock(string name)
+    {
+        var queue = connection.Lock(PathOf("locks", name));
+        return new LockAdapter(name, queue.AcquireAsync, queue.TryAcquireAsync);
+    }
+
+    /// <inheritdoc/>
+    public IDistributedReaderWriterLock CreateReaderWriterLock(string name)
+    {
+        var queue = connection.ReadWriteLock(PathOf("reader-writer-locks", name));
+        return new ReaderWriterLockAdapter(
+            new(name, queue.AcquireReadLockAsync, queue.TryAcquireReadLockAsync),
+            new(name, queue.AcquireWriteLockAsync, queue.TryAcquireWriteLockAsync));
+    }
+
+    /// <inheritdoc/>
+    public IDistributedSemaphore CreateSemaphore(string name, int maxCount)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxCount);
+        var queue = connection.Semaphore(PathOf("semaphores", name), maxCount);
+        return new LockAdapter(name, queue.AcquireAsync, queue.TryAcquireAsync) { MaxCount = maxCount };
+    }
+
+    private string PathOf(string kind, string name)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        // A znode cannot have these three names. Percent-encoding never yields their replacements.
+        return $"{root.TrimEnd('/')}/{kind}/{(name is "" or "." or ".." ? $"%{name}" : Uri.EscapeDataString(name))}";
+    }
+}

@@ -1,0 +1,124 @@
+using System.Net;
+using Quorate.Hosts.Memory;
+
+namespace Quorate.Tests.Integrations.Clustering;
+
+/// <summary>The contract of Orleans' IMembershipTable.</summary>
+public sealed class MembershipTableTests : IAsyncLifetime
+{
+    private static readonly DateTime Start = new(2026, 1, 1, 0, 0, 0, DateTimeKind.Utc);
+
+    private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start();
+    private readonly QuorateConnection _connection;
+    private readonly MembershipTable _table;
+
+    public MembershipTableTests()
+    {
+        _connection = MemoryConnections.Over(new(_ensemble));
+        _table = new(_connection, "/orleans", "shop/eu");
+    }
+
+    public ValueTask InitializeAsync() => new(_table.InitializeMembershipTable(true));
+
+    public async ValueTask DisposeAsync()
+    {
+        await _connection.DisposeAsync();
+        _ensemble.Dispose();
+    }
+
+    [Fact]
+    public async Task A_row_keeps_all_fields_across_sessions()
+    {
+        var silo = Silo(1);
+        silo.AddSuspector(Silo(2).SiloAddress, Start.AddTicks(7));
+        await Insert(silo, Silo(2));
+        _ensemble.ExpireSession(_connection.Current!.Session.Value);
+        var read = Assert.Single((await _table.ReadRow(silo.SiloAddress)).Members).Item1;
+        Assert.All(typeof(MembershipEntry).GetProperties(), field => Assert.Equal(field.GetValue(silo), field.GetValue(read)));
+        Assert.Empty((await _table.ReadRow(Silo(3).SiloAddress)).Members);
+    }
+
+    [Fact]
+    public async Task A_change_needs_the_current_etags_and_a_heartbeat_changes_none()
+    {
+        var stale = await Next();
+        await Insert(Silo(1));
+        var (etag, next) = ((await _table.ReadAll()).Members[0].Item2, await Next());
+        Assert.False(await _table.InsertRow(Silo(2), stale));
+        Assert.False(await _table.InsertRow(Silo(1), next));
+        Assert.False(await _table.UpdateRow(Silo(1), etag, stale));
+        Assert.False(await _table.UpdateRow(Silo(2), etag, next));
+
+        await _table.UpdateIAmAlive(new() { SiloAddress = Silo(1).SiloAddress, IAmAliveTime = Start.AddDays(1) });
+        await _table.UpdateIAmAlive(Silo(2));
+        Assert.True(await _table.UpdateRow(Silo(1, SiloStatus.Dead), etag, next));
+        Assert.False(await _table.UpdateRow(Silo(1), etag, await Next()));
+        var all = await _table.ReadAll();
+        var row = Assert.Single(all.Members).Item1;
+        Assert.Equal((2, SiloStatus.Dead, Start.AddDays(1)), (all.Version.Version, row.Status, row.IAmAliveTime));
+    }
+
+    [Fact]
+    public async Task Each_read_has_the_rows_of_its_version_while_silos_join()
+    {
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(async writer =>
+        {
+            for (var joined = 0; joined < 10;)
+            {
+                var all = await _table.ReadAll();
+                Assert.Equal(all.Version.Version, all.Members.Count);
+                // Other requests in between, so that the writers do not run in step.
+                for (var request = 0; request < writer * 2; request++)
+                    await _table.UpdateIAmAlive(Silo(1));
+                joined += await _table.InsertRow(Silo((writer * 10) + joined + 1), all.Version.Next()) ? 1 : 0;
+            }
+        }));
+        Assert.Equal(40, (await _table.ReadAll()).Members.Count);
+    }
+
+    [Fact]
+    public async Task The_cleanup_deletes_only_silos_that_have_been_dead_for_long()
+    {
+        var (justDeclared, justAlive) = (Silo(3, SiloStatus.Dead), Silo(4, SiloStatus.Dead));
+        justDeclared.AddSuspector(Silo(1).SiloAddress, Start.AddDays(1));
+        justAlive.IAmAliveTime = Start.AddDays(1);
+        await Insert(Silo(1), Silo(2, SiloStatus.Dead), justDeclared, justAlive);
+        await _table.CleanupDefunctSiloEntries(Start.AddDays(1));
+        await _table.DeleteMembershipTableEntries("shop");
+        Assert.Equal([1, 3, 4], (await _table.ReadAll()).Members.Select(static row => row.Item1.SiloAddress.Endpoint.Port).Order());
+        await _table.DeleteMembershipTableEntries("shop/eu");
+        Assert.Empty((await _table.ReadAll()).Members);
+    }
+
+    [Fact]
+    public async Task The_gateways_are_the_active_silos_with_a_gateway_port()
+    {
+        var withoutGateway = Silo(3);
+        withoutGateway.ProxyPort = 0;
+        await Insert(Silo(1), Silo(2, SiloStatus.Joining), withoutGateway);
+        Assert.Equal([new Uri("gwy.tcp://[::1]:30001/5")], await new GatewayList(_table, default).GetGateways());
+        Assert.Empty(await new GatewayList(new(_connection, "/orleans", "not-started"), default).GetGateways());
+    }
+
+    private static MembershipEntry Silo(int port, SiloStatus status = SiloStatus.Active) => new()
+    {
+        SiloAddress = SiloAddress.New(IPAddress.IPv6Loopback, port, 5),
+        Status = status,
+        ProxyPort = 30_000 + port,
+        HostName = "host",
+        SiloName = "silo",
+        RoleName = "role",
+        UpdateZone = 2,
+        FaultZone = 3,
+        StartTime = Start,
+        IAmAliveTime = Start.AddTicks(1),
+    };
+
+    private async Task<TableVersion> Next() => (await _table.ReadAll()).Version.Next();
+
+    private async Task Insert(params MembershipEntry[] silos)
+    {
+        foreach (var silo in silos)
+            Assert.True(await _table.InsertRow(silo, await Next()));
+    }
+}

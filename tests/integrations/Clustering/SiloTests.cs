@@ -1,0 +1,71 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Messaging;
+using Quorate.Hosts.Memory;
+using Quorate.Tests.Foreign;
+
+namespace Quorate.Tests.Integrations.Clustering;
+
+/// <summary>A grain that tells on which silo it is.</summary>
+public interface ILocatedGrain : IGrainWithIntegerKey
+{
+    Task<SiloAddress> Silo();
+}
+
+public sealed class LocatedGrain(ILocalSiloDetails silo) : Grain, ILocatedGrain
+{
+    public Task<SiloAddress> Silo() => Task.FromResult(silo.SiloAddress);
+}
+
+/// <summary>Real silos and a client, which are connected over TCP, and an ensemble of three members.</summary>
+public sealed class SiloTests
+{
+    [Fact]
+    public async Task A_cluster_loses_a_member_and_a_silo_and_moves_its_grains()
+    {
+        using var ensemble = MemoryEnsemble.Start(members: 3);
+        using var survivor = await StartSilo(new(ensemble));
+        using var lost = await StartSilo(new(ensemble));
+        using var client = await Start(new(ensemble), static host => host.UseOrleansClient(static client => client.UseQuorateClustering()));
+        var gateways = client.Services.GetRequiredService<IGatewayListProvider>();
+        Assert.Equal(2, (await gateways.GetGatewaysAsync(Cancel)).Count);
+        var (grains, key) = (client.Services.GetRequiredService<IGrainFactory>(), 0);
+        await Until(async () => AddressOf(lost).Equals(await grains.GetGrain<ILocatedGrain>(++key).Silo()));
+
+        // The silo cannot write its own end into the table. The survivor must notice it, and vote under a new leader.
+        await Until(() => ensemble.Leader is not null);
+        ensemble.Leader!.Kill();
+        await lost.Services.GetRequiredService<QuorateConnection>().DisposeAsync();
+        await lost.Services.GetRequiredService<Silo>().StopAsync(new(canceled: true));
+        await Until(async () => (await gateways.GetGatewaysAsync(Cancel)).Count == 1);
+        var table = await survivor.Services.GetRequiredService<IMembershipTable>().ReadAllAsync(Cancel);
+        var row = table.TryGet(AddressOf(lost))!.Item1;
+        Assert.Equal(SiloStatus.Dead, row.Status);
+        Assert.Contains(AddressOf(survivor), row.SuspectTimes!.Select(static vote => vote.Item1));
+
+        // Calls fail until the client and the directory have learned of the loss.
+        var grain = grains.GetGrain<ILocatedGrain>(key);
+        await Until(async () => await Record.ExceptionAsync(grain.Silo) is null);
+        Assert.Equal(AddressOf(survivor), await grain.Silo());
+        await client.StopAsync(Cancel);
+        await survivor.StopAsync(Cancel);
+    }
+
+    private static SiloAddress AddressOf(IHost silo) => silo.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+
+    private static Task<IHost> StartSilo(MemoryTransport network) => Start(network, static host => host.UseOrleans(static silo => silo
+        .UseQuorateClustering()
+        .ConfigureEndpoints(IPAddress.Loopback, ServerProcess.FreePort(), ServerProcess.FreePort())));
+
+    private static async Task<IHost> Start(MemoryTransport network, Action<HostApplicationBuilder> addOrleans)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(new() { Args = ["--ConnectionStrings:quorate=member-1,member-2,member-3"] });
+        builder.Services.AddSingleton<ClientTransport>(network);
+        builder.AddQuorateClient("quorate");
+        addOrleans(builder);
+        var host = builder.Build();
+        await host.StartAsync(Cancel);
+        return host;
+    }
+}
