@@ -48,7 +48,7 @@ public class ClientExtensionsTests
     }
 
     [Theory]
-    [InlineData("ConnectionString", "", "QuorateClient:ConnectionString is not set")]
+    [InlineData("ConnectionString", "", "ConnectionStrings:quorate is not set")]
     [InlineData("ConnectionString", "host:no", "'host:no'")]
     [InlineData("SessionTimeout", "00:00:00", "QuorateClient:SessionTimeout is 00:00:00")]
     [InlineData("ServicesRoot", "services", "QuorateClient:ServicesRoot is 'services'")]
@@ -68,7 +68,6 @@ public class ClientExtensionsTests
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         var builder = Application(ensemble, ("QuorateClient:ConnectTimeout", "00:00:00.2"));
-        builder.Services.AddHealthChecks().AddQuorate();
         using var host = builder.Build();
         var health = host.Services.GetRequiredService<HealthCheckService>();
         var connection = host.Services.GetRequiredService<QuorateConnection>();
@@ -101,9 +100,7 @@ public class ClientExtensionsTests
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         var builder = Application(ensemble);
-        builder.Services.AddServiceDiscovery();
-        builder.Services.AddQuorateServiceEndpointProvider();
-        builder.Services.AddHttpClient("orders", http => http.BaseAddress = new("http://orderService")).AddServiceDiscovery();
+        builder.Services.AddHttpClient("orders", http => http.BaseAddress = new("http://orderService")).AddQuorateServiceDiscovery();
         using var callers = builder.Build();
         await callers.StartAsync(Cancel);
         using var orders = callers.Services.GetRequiredService<IHttpClientFactory>().CreateClient("orders");
@@ -422,7 +419,7 @@ public class ClientExtensionsTests
         others.AddQuorate("/app", optional: true, Configure, new MemoryTransport(ensemble));
         Assert.Null(others["anything"]);
         using var none = new ConfigurationManager();
-        Assert.Contains("QuorateClient:ConnectionString", Assert.Throws<ArgumentException>(() => none.AddQuorate("/app")).Message,
+        Assert.Contains("ConnectionStrings:quorate", Assert.Throws<ArgumentException>(() => none.AddQuorate("/app")).Message,
             StringComparison.Ordinal);
     }
 
@@ -441,7 +438,7 @@ public class ClientExtensionsTests
             ActivityStopped = activity =>
             {
                 if ((string?)activity.GetTagItem("quorate.path") == path)
-                    activities.Add($"{activity.DisplayName} {activity.Status} {activity.GetTagItem("error.type")}".Replace(path, "PATH", StringComparison.Ordinal).Trim());
+                    activities.Add($"{activity.DisplayName} {activity.Status} {activity.GetTagItem("error.type")}".Trim());
             },
         };
         var durations = 0;
@@ -459,7 +456,8 @@ public class ClientExtensionsTests
         await client.CreateAsync(path, cancellationToken: Cancel);
         await Assert.ThrowsAsync<NodeExistsException>(async () => await client.CreateAsync(path, cancellationToken: Cancel));
         await client.DeleteAsync(path, cancellationToken: Cancel);
-        Assert.Equal(["Create2 PATH Unset", "Create2 PATH Error NodeExists", "Delete PATH Unset"], activities);
+        await Assert.ThrowsAsync<InvalidAclException>(() => client.CreateAsync(path, acl: AclRule.Creator, cancellationToken: Cancel).AsTask());
+        Assert.Equal(["Create Unset", "Create Unset", "Delete Unset", "Create Error InvalidAcl"], activities);
         Assert.InRange(durations, 3, int.MaxValue);
     }
 }

@@ -1,6 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Features;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -46,7 +49,7 @@ public sealed class InstanceTests : IDisposable
     public async Task Callers_get_the_address_at_which_an_application_can_be_reached(string local, string found, params string[] listening)
     {
         var builder = Application(local);
-        builder.Services.AddQuorateServiceInstance("orderService", _ => listening);
+        builder.Services.AddQuorateServiceInstance("orderService").AddSingleton<IServer>(new Listening(listening));
         Assert.Equal(found, (await Found(builder)).AbsoluteUri);
     }
 
@@ -55,7 +58,7 @@ public sealed class InstanceTests : IDisposable
     {
         var builder = Application("10.0.0.7");
         builder.Configuration.AddInMemoryCollection([new("QuorateClient:ServiceEndpoint", "https://orders.example:444")]);
-        builder.Services.AddQuorateServiceInstance("orderService", static _ => ["http://[::]:8080"]);
+        builder.Services.AddQuorateServiceInstance("orderService").AddSingleton<IServer>(new Listening("http://[::]:8080"));
         Assert.Equal("https://orders.example:444/", (await Found(builder)).AbsoluteUri);
     }
 
@@ -63,7 +66,7 @@ public sealed class InstanceTests : IDisposable
     public async Task An_application_without_a_port_runs_and_is_not_registered()
     {
         var builder = Application();
-        builder.Services.AddQuorateServiceInstance("orderService", static _ => null);
+        builder.Services.AddQuorateServiceInstance("orderService");
         using var host = builder.Build();
         await host.StartAsync(Cancel);
         while (!_log.Lines.Any(static line => line.Text.Contains("listens on no port", StringComparison.Ordinal)))
@@ -76,7 +79,7 @@ public sealed class InstanceTests : IDisposable
     public async Task An_unreachable_application_is_not_registered_and_the_log_says_why()
     {
         var builder = Application("10.0.0.7");
-        builder.Services.AddQuorateServiceInstance("orderService", static _ => ["http://localhost:5000"]);
+        builder.Services.AddQuorateServiceInstance("orderService").AddSingleton<IServer>(new Listening("http://localhost:5000"));
         using var host = builder.Build();
         await host.StartAsync(Cancel);
         while (!_log.Complaints.Any(static line => line.Contains("localhost:5000", StringComparison.Ordinal)))
@@ -114,7 +117,7 @@ public sealed class InstanceTests : IDisposable
     public async Task An_orderly_stop_logs_neither_a_warning_nor_an_error()
     {
         var builder = Application();
-        builder.Services.AddQuorateServiceInstance("orderService", static _ => ["http://[::]:8080"]);
+        builder.Services.AddQuorateServiceInstance("orderService").AddSingleton<IServer>(new Listening("http://[::]:8080"));
         builder.Configuration.AddQuorate(
             "/settings", configure: static options => options.ConnectionString = "member-1", transport: new MemoryTransport(_ensemble));
         await Found(builder);
@@ -126,7 +129,7 @@ public sealed class InstanceTests : IDisposable
     {
         _ensemble.Members[0].Kill();
         var builder = Application();
-        builder.Services.AddQuorateServiceInstance("orderService", static _ => ["http://[::]:8080"]);
+        builder.Services.AddQuorateServiceInstance("orderService").AddSingleton<IServer>(new Listening("http://[::]:8080"));
         using (var host = builder.Build())
         {
             await host.StartAsync(Cancel);
@@ -139,9 +142,7 @@ public sealed class InstanceTests : IDisposable
     public async Task A_stop_of_an_application_that_calls_others_logs_neither_a_warning_nor_an_error()
     {
         var builder = Application();
-        builder.Services.AddServiceDiscovery();
-        builder.Services.AddQuorateServiceEndpointProvider();
-        builder.Services.AddHttpClient("orders", static http => http.BaseAddress = new("http://orderService")).AddServiceDiscovery();
+        builder.Services.AddHttpClient("orders", static http => http.BaseAddress = new("http://orderService")).AddQuorateServiceDiscovery();
         var host = builder.Build();
         await host.StartAsync(Cancel);
         var registry = host.Services.GetRequiredService<ServiceRegistry>();
@@ -172,7 +173,7 @@ public sealed class InstanceTests : IDisposable
             builder.Services.AddQuorateServer(server);
         builder.Services.AddSingleton<IHostedService>(services => new Holder(services.GetRequiredService<QuorateConnection>(), holds));
         builder.Services.AddQuorateClient(options => options.ConnectionString = $"127.0.0.1:{port}");
-        builder.Services.AddQuorateServiceInstance("orderService", static _ => ["http://[::]:8080"]);
+        builder.Services.AddQuorateServiceInstance("orderService").AddSingleton<IServer>(new Listening("http://[::]:8080"));
         if (!serverFirst)
             builder.Services.AddQuorateServer(server);
         var host = builder.Build();
@@ -214,6 +215,23 @@ public sealed class InstanceTests : IDisposable
         }
         await ((IAsyncDisposable)host).DisposeAsync();
         return found!;
+    }
+
+    /// <summary>A web server that reports addresses on which this computer could not listen.</summary>
+    private sealed class Listening(params string[] addresses) : IServer, IServerAddressesFeature
+    {
+        public IFeatureCollection Features => new FeatureCollection { [typeof(IServerAddressesFeature)] = this };
+
+        public ICollection<string> Addresses => addresses;
+
+        public bool PreferHostingUrls { get; set; }
+
+        public Task StartAsync<TContext>(IHttpApplication<TContext> application, CancellationToken cancellationToken)
+            where TContext : notnull => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public void Dispose() { }
     }
 
     /// <summary>Connections of another transport, with a local address that the test chooses.</summary>
