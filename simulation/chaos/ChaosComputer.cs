@@ -33,8 +33,9 @@ public sealed class ChaosComputer
 
     /// <summary>
     /// Installs a program that runs when the computer starts. A computer can have several programs. A program that ends with
-    /// <see cref="ConnectionLossException"/>, <see cref="UnknownOutcomeException"/> or <see cref="SessionExpiredException"/> restarts after
-    /// a second, as under a supervisor. Any other exception fails the run, also in a task that the program does not await.
+    /// <see cref="ConnectionLossException"/>, <see cref="UnknownOutcomeException"/>, <see cref="SessionExpiredException"/> or
+    /// <see cref="StaleFencingTokenException"/> restarts after a second, as under a supervisor. Any other exception fails the run, also in
+    /// a task that the program does not await.
     /// </summary>
     /// <exception cref="InvalidOperationException">Time has started in the world.</exception>
     public void Run(Func<ChaosComputer, Task> program)

@@ -21,6 +21,9 @@ public sealed class ChaosException : Exception
     /// </summary>
     public string? Scenario { get; }
 
-    /// <summary>The path of the diagram of that scenario's run, or null if it was not drawn.</summary>
+    /// <summary>The events of that scenario that explain the failure, a line for each, or null.</summary>
+    public string? Story { get; internal init; }
+
+    /// <summary>The path of the page that shows the story, or null if it was not drawn.</summary>
     public string? Page { get; }
 }

@@ -3,10 +3,11 @@ using System.Text;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Shrinking;
+using Quorate.Simulation.Stories;
 
 namespace Quorate.Simulation;
 
-/// <summary>Builds the report of a failed run: the violation, a command that repeats it, the smallest scenario and a diagram.</summary>
+/// <summary>Builds the report of a failed run: its story, a command that repeats it, the smallest scenario and a page.</summary>
 internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Outcome outcome)
 {
     /// <summary>Limits of the search for a smaller scenario, in runs and in events. They keep it to a few seconds.</summary>
@@ -33,9 +34,15 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Out
         text.Append(CultureInfo.InvariantCulture, $"\n{what}, for Chaos.Replay(text, world):\n{words}");
         if (verdict.Text != _violation.Text)
             text.Append(CultureInfo.InvariantCulture, $"# {verdict.Checker} at {verdict.At}: {verdict.Text}\n");
-        var page = Draw(scenario, verdict, out var why);
+        var (story, diagram) = Record(scenario, verdict);
+        var page = Draw(scenario, story, diagram, out var why);
         text.Append(CultureInfo.InvariantCulture, $"\n{(page is null ? $"The run could not be drawn: {why}" : $"Drawn in {page}")}");
-        return new(_violation.Checker, seed, text.ToString(), words, page);
+        var told = Story.Print(story.Events);
+        var (heading, details) = runs == 0 ? ("", "") : (", reduced to the faults that matter", "With all faults: ");
+        return new(_violation.Checker, seed, $"{verdict.Checker} with seed {seed}{heading}:\n{told}\n\n{details}{text}", words, page)
+        {
+            Story = told,
+        };
     }
 
     /// <summary>Creates the exception for two different runs of the same seed. It names the first difference.</summary>
@@ -72,7 +79,21 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Out
         }
     }
 
-    private string? Draw(Scenario scenario, Violation verdict, out string why)
+    /// <summary>Runs the scenario again, for its story and the diagram of its messages.</summary>
+    private (Story Story, string Diagram) Record(Scenario scenario, Violation verdict)
+    {
+        Story story = null!;
+        var (diagram, _) = SpaceTimeDiagram.Draw(scenario, verdict, $"{Chaos.SeedVariable}={outcome.Scenario.Seed}, {name}", recording =>
+        {
+            var run = new ChaosRun(world, scenario, verdict.Checker, recording);
+            var again = run.Run();
+            story = new(new(run, recording), again.Violation ?? verdict);
+            return again;
+        });
+        return (story, diagram);
+    }
+
+    private string? Draw(Scenario scenario, Story story, string diagram, out string why)
     {
         why = "";
         var letters = name.Select(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' ? letter : '-');
@@ -80,11 +101,10 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Out
         var file = Path.Combine(AppContext.BaseDirectory, "chaos", title);
         try
         {
-            var (page, _) = SpaceTimeDiagram.Draw(
-                scenario, verdict, $"{Chaos.SeedVariable}={outcome.Scenario.Seed}, {name}",
-                recording => new ChaosRun(world, scenario, verdict.Checker, recording).Run());
+            var messages = Path.ChangeExtension(file, "messages.html");
             Directory.CreateDirectory(Path.GetDirectoryName(file)!);
-            File.WriteAllText(file, page);
+            File.WriteAllText(messages, diagram);
+            File.WriteAllText(file, StoryPage.Of(story, name, scenario, Path.GetFileName(messages)));
             return file;
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException)

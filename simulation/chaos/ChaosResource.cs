@@ -1,5 +1,7 @@
 using System.Globalization;
 using Quorate.Simulation.Resources;
+using Quorate.Simulation.Stories;
+using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation;
 
@@ -7,7 +9,7 @@ namespace Quorate.Simulation;
 /// A resource that programs write to while they hold a lock or lead, such as a ledger or a file store. It records each action with its true
 /// time. It refuses fencing tokens older than the newest it has seen, unless it cannot compare tokens.
 /// </summary>
-public sealed class ChaosResource
+public class ChaosResource
 {
     private static readonly TimeSpan UsualDelay = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan LongestDelay = TimeSpan.FromSeconds(30);
@@ -46,13 +48,19 @@ public sealed class ChaosResource
 
     internal FencedResource Fenced { get; }
 
+    /// <summary>All actions in the order in which they were sent.</summary>
+    internal List<TimedAct> History { get; } = [];
+
+    /// <summary>The first action that violated each of the two checkers.</summary>
+    internal List<(string Name, TrueTime At, TimedAct Act)> Violations { get; } = [];
+
     /// <summary>
     /// Acts on the resource at once, in the name of the calling program. Returns false if the resource has seen a newer token and refuses.
     /// </summary>
     /// <param name="token">The fencing token: the czxid of the znode that makes the program the leader or lock holder.</param>
     /// <param name="mayAct">Whether the program believes that it may act.</param>
     /// <param name="what">A description for reports.</param>
-    public bool Act(long token, bool mayAct = true, string what = "") => Fenced.Act(_run.CurrentProgram, new(token), mayAct, what);
+    public bool Act(long token, bool mayAct = true, string what = "") => Arrive(Begin(token, mayAct, what, isDelayed: false));
 
     /// <summary>
     /// Acts on the resource at once, with the fencing token of a lock or leadership. Returns false if the resource refuses.
@@ -81,10 +89,8 @@ public sealed class ChaosResource
     {
         if (delay is { } given)
             ArgumentOutOfRangeException.ThrowIfLessThan(given, TimeSpan.Zero, nameof(delay));
-        var who = _run.CurrentProgram;
-        Fenced.Sent(who, new(token), mayAct, what);
         var answer = new TaskCompletionSource<bool>();
-        _run.Deliver(delay ?? DrawDelay(who), () => answer.SetResult(Fenced.Act(who, new(token), mayAct, what, isLate: true)));
+        Dispatch(token, mayAct, what, delay, answer.SetResult);
         return new(answer.Task);
     }
 
@@ -106,6 +112,61 @@ public sealed class ChaosResource
     /// <summary>Sends an action as <see cref="SendAsync(Lease, string, TimeSpan?)"/> does, and does not wait for its arrival.</summary>
     /// <inheritdoc cref="SendAsync(Lease, string, TimeSpan?)"/>
     public void Send(Lease lease, string what = "", TimeSpan? delay = null) => _ = SendAsync(lease, what, delay).AsTask();
+
+    /// <summary>Sends a request, and returns its answer. The lease that the calling program has for the token says if it may act.</summary>
+    /// <remarks>
+    /// The task always ends in an event of the world, where there is no synchronization context. So libraries that await it with
+    /// ConfigureAwait(false), such as HttpClient, continue at once on the thread of the world.
+    /// </remarks>
+    private protected Task<T> Call<T>(long token, string what, Func<bool, T> respond, CancellationToken cancellationToken)
+    {
+        if (cancellationToken.IsCancellationRequested)
+            return Task.FromCanceled<T>(cancellationToken);
+        var answer = new TaskCompletionSource<T>();
+        var cancelling = cancellationToken.Register(() => _run.Deliver(TimeSpan.Zero, () => answer.TrySetCanceled(cancellationToken)));
+        var mayAct = _run.WorldThread.Current?.Leases.FindLast(lease => lease.Token == token)?.MayAct ?? true;
+        Dispatch(token, mayAct, what, delay: null, accepted =>
+        {
+            cancelling.Dispose();
+            try
+            {
+                answer.TrySetResult(respond(accepted));
+            }
+            catch (Exception problem)
+            {
+                answer.TrySetException(problem);
+            }
+        });
+        return answer.Task;
+    }
+
+    private void Dispatch(long token, bool mayAct, string what, TimeSpan? delay, Action<bool> arrived)
+    {
+        var act = Begin(token, mayAct, what, isDelayed: true);
+        Fenced.Sent(act.Who, new(token), mayAct, what);
+        NoteViolations(act);
+        _run.Deliver(delay ?? DrawDelay(act.Who), () => arrived(Arrive(act)));
+    }
+
+    private TimedAct Begin(long token, bool mayAct, string what, bool isDelayed)
+    {
+        History.Add(new(Name, _run.CurrentProgram, token, mayAct, what, _run.Now, isDelayed));
+        return History[^1];
+    }
+
+    private bool Arrive(TimedAct act)
+    {
+        (act.Arrived, act.IsAccepted) = (_run.Now, Fenced.Act(act.Who, new(act.Token), act.MayAct, act.What, act.IsDelayed));
+        NoteViolations(act);
+        return act.IsAccepted;
+    }
+
+    private void NoteViolations(TimedAct act)
+    {
+        foreach (var requirement in (ReadOnlySpan<Requirement>)[NeverTwoActors, NeverAcceptsOlder])
+            if (requirement.Find() is not null && !Violations.Exists(found => found.Name == requirement.Name))
+                Violations.Add((requirement.Name, _run.Now, act));
+    }
 
     private TimeSpan DrawDelay(string who)
     {

@@ -85,6 +85,8 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>The name of the program that runs now.</summary>
     public string CurrentProgram => WorldThread.Current?.Name ?? _queue.Name;
 
+    public IEnumerable<ChaosResource> Resources => _resources.Values;
+
     /// <summary>The calm periods so far, including the current one.</summary>
     public IReadOnlyList<(TrueTime From, TrueTime To)> Calms => _calms;
 
@@ -145,15 +147,17 @@ internal sealed class ChaosRun : IEventTarget
         return computer;
     }
 
-    public ChaosResource ResourceOf(string name, bool comparesTokens)
+    public T ResourceOf<T>(string name, Func<T> create)
+        where T : ChaosResource
     {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
         if (!_resources.TryGetValue(name, out var resource))
-            _resources.Add(name, resource = new(this, name, comparesTokens));
+            _resources.Add(name, resource = create());
         if (_verdict is not null)
             foreach (var checker in (Checker[])[resource.Fenced.StaleMaster, resource.Fenced.TokenOrder])
                 if (checker.Name == _verdict)
                     checker.Reported = found => _world?.Checkers.Report(found.Name, found.Finding!);
-        return resource;
+        return resource as T ?? throw new ArgumentException($"{name} is another kind of resource. Choose another name.", nameof(name));
     }
 
     /// <summary>Throws if time has started, since the world can no longer be set up then.</summary>

@@ -36,11 +36,21 @@ public sealed class ChaosWorld
     /// Whether the resource refuses tokens older than the newest it has seen. Many real resources cannot do this;
     /// <see cref="ChaosResource.NeverAcceptsOlder"/> shows the consequences. Only the first call for a name sets this.
     /// </param>
-    public ChaosResource Resource(string name, bool comparesTokens = true)
-    {
-        ArgumentException.ThrowIfNullOrWhiteSpace(name);
-        return _run.ResourceOf(name, comparesTokens);
-    }
+    public ChaosResource Resource(string name, bool comparesTokens = true) =>
+        _run.ResourceOf(name, () => new ChaosResource(_run, name, comparesTokens));
+
+    /// <summary>Returns the guarded database with this name, and adds it if there is none.</summary>
+    /// <inheritdoc cref="Resource"/>
+    public ChaosDatabase Database(string name, bool comparesTokens = true) =>
+        _run.ResourceOf(name, () => new ChaosDatabase(_run, name, comparesTokens));
+
+    /// <summary>Returns the fenced web service with this name, and adds it if there is none.</summary>
+    /// <param name="name">The name of the service.</param>
+    /// <param name="respond">Handles an accepted request, given with its body as UTF-8 text. By default the answer is 200.</param>
+    /// <param name="comparesTokens">Whether the service refuses tokens older than the newest it has seen.</param>
+    public ChaosWebService WebService(
+        string name, Func<HttpRequestMessage, string, HttpResponseMessage>? respond = null, bool comparesTokens = true) =>
+        _run.ResourceOf(name, () => new ChaosWebService(_run, name, respond, comparesTokens));
 
     /// <summary>
     /// Excludes a type from the scan for real time, randomness and hash codes, such as DateTime.UtcNow or Guid.NewGuid. Use it for code

@@ -51,7 +51,8 @@ internal static class SpaceTimeDiagram
         return first <= LeadIn ? TrueTime.Start : TrueTime.Start + (first - LeadIn);
     }
 
-    private static string Text(string name)
+    /// <summary>Returns an embedded file.</summary>
+    public static string Text(string name)
     {
         using var stream = typeof(SpaceTimeDiagram).Assembly.GetManifestResourceStream(name)!;
         var bytes = new byte[stream.Length];

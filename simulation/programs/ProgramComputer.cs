@@ -51,6 +51,9 @@ internal sealed class ProgramComputer : ClientComputer
     /// <summary>The programs since the last start, or null while the computer is off.</summary>
     public ProgramRun? Running { get; private set; }
 
+    /// <summary>The locks and leaderships that the programs have acquired, also before crashes.</summary>
+    public List<ProgramLease> Leases { get; } = [];
+
     /// <summary>The current time of both clocks.</summary>
     public ClockReading Now => Clock.Read(World.Now);
 
@@ -135,6 +138,8 @@ internal sealed class ProgramComputer : ClientComputer
 
     protected override void Unload()
     {
+        foreach (var lease in Leases)
+            lease.Close(Ending.None);
         if (Running is { } life)
         {
             life.End();
@@ -188,8 +193,8 @@ internal sealed class ProgramComputer : ClientComputer
     }
 
     /// <summary>
-    /// Runs a program while the computer is on. If it ends because of a lost connection or session, it starts again, as under a supervisor.
-    /// Any other exception fails the run.
+    /// Runs a program while the computer is on. If it ends because of a lost connection, session or lease, it starts again, as under a
+    /// supervisor. Any other exception fails the run.
     /// </summary>
     private async Task RunProgram(ProgramRun life, Func<Task> program)
     {
@@ -202,7 +207,8 @@ internal sealed class ProgramComputer : ClientComputer
                 await root;
                 return;
             }
-            catch (ZooException problem) when (problem is ConnectionLossException or UnknownOutcomeException or SessionExpiredException)
+            catch (Exception problem) when (
+                problem is ConnectionLossException or UnknownOutcomeException or SessionExpiredException or StaleFencingTokenException)
             {
                 World.Checkers.Write($"{Name} ended and is restarted: {problem.Message}");
             }

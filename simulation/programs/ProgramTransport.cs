@@ -30,6 +30,9 @@ internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun life
     protected internal override void Run(IThreadPoolWorkItem work) =>
         life.Post(static work => ((IThreadPoolWorkItem)work!).Execute(), work);
 
+    internal override void Acquired(LeaseKind kind, string path, ContenderHandle lease) =>
+        computer.Leases.Add(new(computer, kind, path, lease));
+
     /// <summary>A connection to an address without a member.</summary>
     private sealed class UnreachableLink : IClientLink
     {

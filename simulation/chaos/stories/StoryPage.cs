@@ -1,0 +1,45 @@
+using Quorate.Simulation.Drawing;
+using Quorate.Simulation.Times;
+using static System.Net.WebUtility;
+
+namespace Quorate.Simulation.Stories;
+
+/// <summary>The HTML page of a failed chaos test: its story and a picture of it. All other details are folded away.</summary>
+internal static class StoryPage
+{
+    /// <summary>Returns the page.</summary>
+    /// <param name="story">The story.</param>
+    /// <param name="test">The name of the test.</param>
+    /// <param name="scenario">The scenario of the story.</param>
+    /// <param name="diagram">The name of the file with the diagram of all messages.</param>
+    public static string Of(Story story, string test, Scenario scenario, string diagram)
+    {
+        var picture = new StoryPicture(story);
+        var title = HtmlEncode($"{story.Violation.Checker}: {test.Replace('_', ' ')}");
+        var items = story.Events.Select(static told =>
+            $"<li><span>{Timeline.Seconds(told.At - TrueTime.Start)}</span> {HtmlEncode(told.Text)}</li>");
+        var all = Story.Print(story.Timeline.Events.Where(told => told.At >= picture.From && told.At <= story.Moment));
+        return $"""
+            <!doctype html>
+            <html lang="en">
+            <meta charset="utf-8">
+            <meta name="viewport" content="width=device-width, initial-scale=1">
+            <title>{title}</title>
+            <style>{SpaceTimeDiagram.Text("page.story.css")}</style>
+            <main>
+            <h1>{title}</h1>
+            <ol>{string.Join('\n', items)}</ol>
+            <figure>{picture.Draw()}
+            <figcaption>Bars are leases, and shaded areas are faults. ◆ is an accepted action, ◇ was not accepted. The red line is the
+            failure. Tokens are numbered in their order.</figcaption></figure>
+            <details><summary>All events of this period</summary><pre>{HtmlEncode(all)}</pre></details>
+            <details><summary>Repeat this run</summary>
+            <p>Run the test with <code>{Chaos.SeedVariable}={scenario.Seed}</code>, or pass this text to <code>Chaos.Replay</code>:</p>
+            <pre>{HtmlEncode(ScenarioText.Print(scenario))}</pre></details>
+            <details><summary>Servers, messages and disks</summary>
+            <p>{HtmlEncode(story.Violation.Text)}</p><p><a href="{HtmlEncode(diagram)}">Open the diagram of all messages</a></p></details>
+            </main>
+            </html>
+            """;
+    }
+}

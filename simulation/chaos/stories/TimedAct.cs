@@ -1,0 +1,12 @@
+using Quorate.Simulation.Times;
+
+namespace Quorate.Simulation.Stories;
+
+/// <summary>An action from the decision of its program to its arrival at the resource.</summary>
+internal sealed record TimedAct(string Resource, string Who, long Token, bool MayAct, string What, TrueTime Sent, bool IsDelayed)
+{
+    /// <summary>When the action arrived; <see cref="TrueTime.Never"/> while it is on its way.</summary>
+    public TrueTime Arrived { get; set; } = TrueTime.Never;
+
+    public bool IsAccepted { get; set; }
+}

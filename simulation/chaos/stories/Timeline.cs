@@ -1,0 +1,100 @@
+using System.Globalization;
+using Quorate.Simulation.Drawing;
+using Quorate.Simulation.Programs;
+using Quorate.Simulation.Times;
+
+namespace Quorate.Simulation.Stories;
+
+/// <summary>An event in the words of the application.</summary>
+/// <param name="At">The time of the event.</param>
+/// <param name="Lane">The computer or resource at which it happened.</param>
+/// <param name="Text">A sentence without the time.</param>
+internal sealed record StoryEvent(TrueTime At, string Lane, string Text);
+
+/// <summary>The leases, actions and faults of a finished run, and a sentence for each of them.</summary>
+internal sealed class Timeline
+{
+    /// <summary>The lane of all members.</summary>
+    public const string Ensemble = "the ensemble";
+
+    private readonly World _world;
+    private readonly List<long> _tokens;
+
+    public Timeline(ChaosRun run, Recording recording)
+    {
+        (_world, Faults, Resources) = (recording.World, recording.Faults, [.. run.Resources]);
+        Leases = [.. _world.Computers.OfType<ProgramComputer>().SelectMany(static at => at.Leases).OrderBy(static lease => lease.Begun)];
+        Acts = [.. Resources.SelectMany(static resource => resource.History).OrderBy(static act => act.Sent)];
+        _tokens = [.. Leases.Select(static lease => lease.Token).Union(Acts.Select(static act => act.Token)).Order()];
+    }
+
+    public IReadOnlyList<ChaosResource> Resources { get; }
+
+    public IReadOnlyList<ProgramLease> Leases { get; }
+
+    public IReadOnlyList<TimedAct> Acts { get; }
+
+    public IReadOnlyList<FaultSpan> Faults { get; }
+
+    /// <summary>All events in the order of time.</summary>
+    public IEnumerable<StoryEvent> Events =>
+        Faults.Select(Describe).Concat(Leases.SelectMany(Describe)).Concat(Acts.SelectMany(Describe)).OrderBy(static told => told.At);
+
+    public static string Seconds(TimeSpan span) => string.Create(CultureInfo.InvariantCulture, $"{span.TotalSeconds:0.000} s");
+
+    /// <summary>Names a token by its rank in the run. Only the order of tokens matters, and real tokens are too long to compare.</summary>
+    public string NameOf(long token) => $"token {_tokens.BinarySearch(token) + 1}";
+
+    public ProgramLease? LeaseOf(TimedAct act) => Leases.FirstOrDefault(lease => lease.Token == act.Token);
+
+    /// <summary>Returns the computers that a fault affects, or else the lane of the ensemble.</summary>
+    public IEnumerable<string> LanesOf(FaultSpan fault) => fault.Targets.Union(fault.Directions.Select(static link => link.To))
+        .Select(node => _world.Computers[node]).OfType<ProgramComputer>().Select(static computer => computer.Name).DefaultIfEmpty(Ensemble);
+
+    public IEnumerable<StoryEvent> Describe(ProgramLease lease)
+    {
+        var (who, what) = (lease.Who, $"the {lease.Kind} {lease.Path}");
+        yield return new(lease.Begun, who, $"{who} took {what} with {NameOf(lease.Token)}");
+        if (lease.End is (var at, var reason and not Ending.None))
+            yield return new(at, who, reason switch
+            {
+                Ending.Released => $"{who} released {what}",
+                Ending.Fenced => $"the lease of {who} ended at its deadline",
+                Ending.Deleted => $"the lease of {who} ended, because its znode was deleted",
+                Ending.SessionOver => $"the lease of {who} ended with its session",
+                _ => $"the lease of {who} ended, because a server refused a request",
+            });
+    }
+
+    public IEnumerable<StoryEvent> Describe(TimedAct act)
+    {
+        var (what, token) = (act.What.Length == 0 ? "an action" : $"\"{act.What}\"", NameOf(act.Token));
+        var late = act.MayAct ? "" : ", after its lease had ended";
+        yield return new(act.Sent, act.Who, act.IsDelayed
+            ? $"{act.Who} sent {what} to {act.Resource} with {token}{late}"
+            : $"{act.Who} did {what} on {act.Resource} with {token}{late}{(act.IsAccepted ? "" : ", and was refused")}");
+        if (act.IsDelayed && act.Arrived != TrueTime.Never)
+            yield return new(
+                act.Arrived, act.Resource, $"{act.Resource} {(act.IsAccepted ? "accepted" : "refused")} {what} of {act.Who} with {token}");
+    }
+
+    public StoryEvent Describe(FaultSpan fault)
+    {
+        var (who, was) = (Names(fault.Targets), fault.Targets.Count == 1 ? "was" : "were");
+        var others = Names([.. fault.Directions.Select(static link => link.To).Except(fault.Targets)]);
+        var time = fault.Ended == TrueTime.Never || fault.Ended == fault.Begun ? "" : $" for {Seconds(fault.Ended - fault.Begun)}";
+        return new(fault.Begun, LanesOf(fault).First(), fault.Kind switch
+        {
+            "pause" => $"{who} {was} paused{time}",
+            "crash" or "kill" => $"{who} crashed and {was} down{time}",
+            "restart" => $"{who} {was} restarted",
+            "cut" => $"{who} could not reach {others}{time}",
+            "clog" => $"messages from {who} to {others} were delayed{time}",
+            "jump" => $"the wall clock of {who} jumped",
+            "rate" => $"the clock of {who} changed its speed{time}",
+            _ => $"{who} had the fault '{fault.Kind}'{time}",
+        });
+    }
+
+    private string Names(IReadOnlyList<int> nodes) => string.Join(" and ", nodes.Select(node => _world.Computers[node].Name));
+}

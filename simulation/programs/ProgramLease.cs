@@ -1,0 +1,42 @@
+using Quorate.Simulation.Times;
+
+namespace Quorate.Simulation.Programs;
+
+/// <summary>A lock or leadership that a program has acquired, in true time.</summary>
+internal sealed class ProgramLease
+{
+    private readonly ProgramComputer _computer;
+    private readonly ContenderHandle _handle;
+    private (TrueTime At, Ending Reason)? _end;
+
+    public ProgramLease(ProgramComputer computer, LeaseKind kind, string path, ContenderHandle handle)
+    {
+        (_computer, _handle, Kind, Path, Begun) = (computer, handle, kind.Name, path, computer.World.Now);
+        handle.Ended.UnsafeRegister(_ => Close(handle.Ending), null);
+    }
+
+    public string Who => _computer.Name;
+
+    public string Kind { get; }
+
+    public string Path { get; }
+
+    public long Token => _handle.Token.Value;
+
+    public bool MayAct => _end is null && _handle.MayAct;
+
+    public TrueTime Begun { get; }
+
+    /// <summary>
+    /// When and why the lease ended. The reason is <see cref="Ending.None"/> if it was valid when the computer or the run stopped.
+    /// </summary>
+    public (TrueTime At, Ending Reason) End => _end ?? EndNow(Ending.None);
+
+    /// <summary>Records the end, unless the lease has ended before.</summary>
+    public void Close(Ending reason) => _end ??= EndNow(reason);
+
+    /// <summary>Returns the end for an event that happens now. A paused program notices its deadline long after it has passed.</summary>
+    private (TrueTime, Ending) EndNow(Ending reason) => _handle.Ending == Ending.Fenced
+        ? (TrueTime.Later(Begun, TrueTime.Earlier(_computer.Clock.When(_handle.Deadline), _computer.World.Now)), Ending.Fenced)
+        : (_computer.World.Now, reason);
+}

@@ -1,0 +1,92 @@
+using Quorate.Simulation;
+
+namespace Quorate.Tests.Simulation.ChaosKit;
+
+/// <summary>The recipes of a connection continue across sessions, in virtual time.</summary>
+public class ConnectionRecipeTests
+{
+    [Fact]
+    public void Waits_continue_in_the_next_session_and_keep_their_timeout() => Run("at 4s pause c2 for 20s", async holder =>
+    {
+        await using var held = await holder.Lock("/lock").AcquireAsync();
+        await new DistributedBarrier(holder, "/barrier").RaiseAsync();
+        await Task.Delay(TimeSpan.FromSeconds(40), holder.Time);
+        await new DistributedBarrier(holder, "/barrier").LiftAsync();
+        await new DistributedQueue(holder, "/queue").EnqueueAsync("item"u8.ToArray());
+    }, static async waiter =>
+    {
+        await Task.Delay(TimeSpan.FromSeconds(3), waiter.Time);
+        var (first, begun) = (await waiter.GetAsync(), waiter.Time.GetTimestamp());
+        var patient = waiter.Lock("/lock").AcquireAsync(TimeSpan.MaxValue).AsTask();
+        var barrier = new DistributedBarrier(waiter, "/barrier").WaitAsync().AsTask();
+        var item = new DistributedQueue(waiter, "/queue").DequeueAsync().AsTask();
+        Assert.Null(await waiter.Lock("/lock").TryAcquireAsync(TimeSpan.FromSeconds(30)));
+        Assert.Equal(30, waiter.Time.GetElapsedTime(begun).TotalSeconds, tolerance: 0.1);
+        Assert.NotSame(first, waiter.Current);
+        Assert.False(patient.IsCompleted || barrier.IsCompleted || item.IsCompleted);
+        Assert.True((await patient).MayAct);
+        await barrier;
+        Assert.Equal("item"u8.ToArray(), await item);
+    });
+
+    [Fact]
+    public void A_wait_without_a_session_ends_by_timeout_cancellation_or_disposal() => Run("at 4s kill 1 for 50s", static async connection =>
+    {
+        await Task.Delay(TimeSpan.FromSeconds(5), connection.Time);
+        var late = await Failure(connection.Lock("/lock").TryAcquireAsync());
+        Assert.Contains("no session with 'member-1", Assert.IsType<ConnectionLossException>(late).Message, StringComparison.Ordinal);
+        using var soon = new CancellationTokenSource(TimeSpan.FromSeconds(1), connection.Time);
+        var cancelled = await Failure(connection.Semaphore("/slots", 2).AcquireAsync(null, soon.Token));
+        Assert.Equal(soon.Token, Assert.IsType<OperationCanceledException>(cancelled).CancellationToken);
+        var election = connection.Election("/leader");
+        var withdrawn = Failure(election.AcquireLeadershipAsync());
+        await election.DisposeAsync();
+        Assert.IsType<OperationCanceledException>(await withdrawn, exactMatch: false);
+        var closed = Failure(connection.ReadWriteLock("/table").AcquireReadLockAsync());
+        await connection.DisposeAsync();
+        Assert.IsType<ObjectDisposedException>(await closed);
+    });
+
+    [Fact]
+    public void A_free_lock_is_acquired_without_a_timeout_before_the_first_session() =>
+        Run("", static async connection => Assert.NotNull(await connection.Lock("/lock").TryAcquireAsync()));
+
+    [Fact]
+    public void A_leader_whose_work_has_returned_remains_the_leader_through_a_short_outage() =>
+        Run("at 10s kill 1 for 2s", static async connection =>
+        {
+            var leaderships = new List<Leadership>();
+            _ = connection.Election("/leader").RunAsync(async (leadership, _) => leaderships.Add(leadership));
+            await Task.Delay(TimeSpan.FromSeconds(40), connection.Time);
+            Assert.True(Assert.Single(leaderships).MayAct);
+        });
+
+    private static async Task<Exception?> Failure<T>(ValueTask<T> wait)
+    {
+        try
+        {
+            await wait;
+            return null;
+        }
+        catch (Exception problem)
+        {
+            return problem;
+        }
+    }
+
+    /// <summary>Runs each program on its own computer. All must reach their end without a restart.</summary>
+    private static void Run(string fault, params Func<QuorateConnection, Task>[] programs) => Chaos.Replay(
+        $"seed 1\nmembers 1\n{string.Concat(programs.Select(static (_, i) => $"client {i + 1} program=app-{i}\n"))}{fault}", async world =>
+        {
+            var (ensemble, begun, ended) = (world.Ensemble(), 0, 0);
+            foreach (var (i, program) in programs.Index())
+                world.Computer($"app-{i}").Run(async computer =>
+                {
+                    begun++;
+                    await program(new(computer.Options(ensemble)));
+                    ended++;
+                });
+            await world.StormAsync(Faults.All, TimeSpan.FromMinutes(1));
+            Assert.Equal((programs.Length, programs.Length), (begun, ended));
+        });
+}
