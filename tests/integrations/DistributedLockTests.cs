@@ -93,7 +93,7 @@ public sealed class DistributedLockTests : IAsyncDisposable
         while (handle.Lease.MayAct)
         {
             Assert.False(handle.HandleLostToken.IsCancellationRequested);
-            _ensemble.Advance(TimeSpan.FromSeconds(1));
+            _ensemble.Advance(TimeSpan.FromMilliseconds(20));   // the fence is 40 ms before the end of the session
         }
         await Until(() => handle.HandleLostToken.IsCancellationRequested);
         Assert.Null(await successor.TryAcquireAsync(default, Cancel));
