@@ -7,7 +7,12 @@ internal static partial class ConnectionLog
 {
     public static void Attach(QuorateConnection connection, ILogger logger)
     {
-        connection.StateChanged += state => LogState(logger, state, connection.Current);
+        var last = SessionState.Connecting;
+        connection.StateChanged += state =>
+        {
+            if (Interlocked.Exchange(ref last, state) != state)   // both a new session and its connection can report the first state
+                LogState(logger, state, connection.Current);
+        };
         connection.AttemptFailed += problem => Failed(logger, problem.Message);
     }
 

@@ -9,6 +9,8 @@ internal sealed partial class RegisteredInstance(
     : IHostedLifecycleService, IDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
+    private readonly Lock _gate = new();
+    private Task? _removing;
     private Task _registering = Task.CompletedTask;
     private ServiceRegistration? _registration;
 
@@ -18,14 +20,11 @@ internal sealed partial class RegisteredInstance(
         return Task.CompletedTask;
     }
 
-    public async Task StoppingAsync(CancellationToken cancellationToken)
+    /// <summary>Removes the instance once. Under WebApplicationFactory, both the test and the application stop the host.</summary>
+    public Task StoppingAsync(CancellationToken cancellationToken)
     {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _registering.ConfigureAwait(false);
-        if (_registration is not { } registration)
-            return;
-        registration.StateChanged -= LogState;   // the end of the registration is expected now
-        await registration.DisposeAsync().ConfigureAwait(false);
+        lock (_gate)
+            return _removing ??= Remove();
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -59,6 +58,16 @@ internal sealed partial class RegisteredInstance(
         {
             NotRegistered(problem.Message);
         }
+    }
+
+    private async Task Remove()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _registering.ConfigureAwait(false);
+        if (_registration is not { } registration)
+            return;
+        registration.StateChanged -= LogState;   // the end of the registration is expected now
+        await registration.DisposeAsync().ConfigureAwait(false);
     }
 
     private void LogState(RegistrationState state)

@@ -25,6 +25,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     private SessionNode _session = new(null);
     private TaskCompletionSource<ZooClient> _attempt = NewAttempt();
     private Task? _loop;
+    private bool _isDisposed;
 
     /// <summary>A session, and the link to the next one.</summary>
     private sealed class SessionNode(ZooClient? client)
@@ -92,7 +93,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     {
         lock (_gate)
         {
-            ObjectDisposedException.ThrowIf(_disposing.IsCancellationRequested, this);
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
             _loop ??= RunLoop(_disposing.Token);
         }
     }
@@ -138,8 +139,9 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         Task? life;
         lock (_gate)
         {
-            if (_disposing.IsCancellationRequested)
+            if (_isDisposed)
                 return;
+            _isDisposed = true;
             life = _loop;
             _loop ??= Task.CompletedTask;
         }

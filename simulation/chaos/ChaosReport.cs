@@ -104,7 +104,7 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Out
             var messages = Path.ChangeExtension(file, "messages.html");
             Directory.CreateDirectory(Path.GetDirectoryName(file)!);
             File.WriteAllText(messages, diagram);
-            File.WriteAllText(file, StoryPage.Of(story, name, scenario, Path.GetFileName(messages)));
+            File.WriteAllText(file, StoryPage.Of(story, name, outcome.Scenario.Seed, scenario, Path.GetFileName(messages)));
             return file;
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException)

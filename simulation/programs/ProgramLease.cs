@@ -25,6 +25,8 @@ internal sealed class ProgramLease
 
     public bool MayAct => _end is null && _handle.MayAct;
 
+    public bool IsNearDeadline => _handle.IsNearDeadline;
+
     public TrueTime Begun { get; }
 
     /// <summary>

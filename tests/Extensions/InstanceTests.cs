@@ -75,6 +75,20 @@ public sealed class InstanceTests : IDisposable
         Assert.Empty(_log.Complaints);
     }
 
+    /// <summary>WebApplicationFactory stops the host while the application stops and disposes it.</summary>
+    [Fact]
+    public async Task A_second_stop_after_the_disposal_does_not_fail()
+    {
+        var builder = Application();
+        builder.Services.AddQuorateServiceInstance("orderService");
+        var host = builder.Build();
+        await host.StartAsync(Cancel);
+        await host.StopAsync(Cancel);
+        host.Dispose();
+        await host.StopAsync(Cancel);
+        Assert.Empty(_log.Complaints);
+    }
+
     [Fact]
     public async Task An_unreachable_application_is_not_registered_and_the_log_says_why()
     {

@@ -53,7 +53,8 @@ internal sealed class Story
         events.AddRange(Timeline.Faults.Where(fault => fault.Begun <= Moment && fault.Ended >= since)
             .OrderBy(fault => Timeline.LanesOf(fault).Contains(stale.Who)).TakeLast(FaultsMax).Select(Timeline.Describe));
         var newer = acts.Where(act => act.Token > stale.Token || (act.Token == stale.Token && act.Who != stale.Who));
-        if (newer.MinBy(static act => act.Arrived) is { } next)
+        // The same action by a successor shows the harm best.
+        if (newer.MinBy(act => (act.What != stale.What, act.Arrived)) is { } next)
             events.Add(Timeline.Describe(next).Last(IsKnown));
         events.AddRange(Timeline.Describe(stale));
         return events;

@@ -10,9 +10,10 @@ internal static class StoryPage
     /// <summary>Returns the page.</summary>
     /// <param name="story">The story.</param>
     /// <param name="test">The name of the test.</param>
+    /// <param name="seed">The seed that failed. The reduced scenario may have another seed.</param>
     /// <param name="scenario">The scenario of the story.</param>
     /// <param name="diagram">The name of the file with the diagram of all messages.</param>
-    public static string Of(Story story, string test, Scenario scenario, string diagram)
+    public static string Of(Story story, string test, ulong seed, Scenario scenario, string diagram)
     {
         var picture = new StoryPicture(story);
         var title = HtmlEncode($"{story.Violation.Checker}: {test.Replace('_', ' ')}");
@@ -34,7 +35,7 @@ internal static class StoryPage
             failure. Tokens are numbered in their order.</figcaption></figure>
             <details><summary>All events of this period</summary><pre>{HtmlEncode(all)}</pre></details>
             <details><summary>Repeat this run</summary>
-            <p>Run the test with <code>{Chaos.SeedVariable}={scenario.Seed}</code>, or pass this text to <code>Chaos.Replay</code>:</p>
+            <p>Run the test with <code>{Chaos.SeedVariable}={seed}</code>, or pass this text to <code>Chaos.Replay</code>:</p>
             <pre>{HtmlEncode(ScenarioText.Print(scenario))}</pre></details>
             <details><summary>Servers, messages and disks</summary>
             <p>{HtmlEncode(story.Violation.Text)}</p><p><a href="{HtmlEncode(diagram)}">Open the diagram of all messages</a></p></details>

@@ -58,6 +58,7 @@ internal sealed class Timeline
         if (lease.End is (var at, var reason and not Ending.None))
             yield return new(at, who, reason switch
             {
+                Ending.Released when lease.IsNearDeadline => $"{who} gave up {what}, because its lease was about to end",
                 Ending.Released => $"{who} released {what}",
                 Ending.Fenced => $"the lease of {who} ended at its deadline",
                 Ending.Deleted => $"the lease of {who} ended, because its znode was deleted",

@@ -31,6 +31,7 @@ public class FencedReceiverTests
         var found = Assert.Throws<ChaosException>(
             () => Chaos.Check(seeds: 20, world => Invoices(world, isHttp: true, cancels: true, comparesTokens: false)));
         Assert.Equal("Unique", found.Verdict);
+        Assert.Contains($"QUORATE_SEED={found.Seed}<", File.ReadAllText(found.Page!), StringComparison.Ordinal);
         Assert.Matches("receiver accepted \"POST /invoices\" of billing-. with token .\n.*twice", found.Story);
     }
 
