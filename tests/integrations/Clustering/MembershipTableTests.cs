@@ -77,6 +77,29 @@ public sealed class MembershipTableTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_read_through_a_member_that_is_behind_has_all_confirmed_changes()
+    {
+        using var trio = MemoryEnsemble.Start(new() { Time = new ManualTime(Start) }, members: 3);
+        trio.Advance(TimeSpan.FromSeconds(10));
+        var behind = trio.Members.First(static member => !member.Leads).Id.Value;
+        await using var toLeader = MemoryConnections.Over(new(trio), $"member-{trio.Leader!.Id.Value}");
+        await using var toFollower = MemoryConnections.Over(new(trio), $"member-{behind}");
+        MembershipTable writer = new(toLeader, "/", "shop"), reader = new(toFollower, "/", "shop");
+        await reader.InitializeMembershipTable(true);
+        trio.Partition(behind);
+        Assert.True(await writer.InsertRow(Silo(1), (await writer.ReadAll()).Version.Next()));
+        var (reading, steps) = (reader.ReadAll(), 0);
+        await Until(() =>
+        {
+            trio.Advance(TimeSpan.FromMilliseconds(100));
+            if (++steps == 10)
+                trio.Heal();
+            return reading.IsCompleted;
+        });
+        Assert.Single((await reading).Members);
+    }
+
+    [Fact]
     public async Task The_cleanup_deletes_only_silos_that_have_been_dead_for_long()
     {
         var (justDeclared, justAlive) = (Silo(3, SiloStatus.Dead), Silo(4, SiloStatus.Dead));

@@ -1,6 +1,9 @@
 using System.Net;
+using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Messaging;
 using Quorate.Hosts.Memory;
 using Quorate.Tests.Foreign;
@@ -36,7 +39,8 @@ public sealed class SiloTests
         // The silo cannot write its own end into the table. The survivor must notice it, and vote under a new leader.
         await Until(() => ensemble.Leader is not null);
         ensemble.Leader!.Kill();
-        await lost.Services.GetRequiredService<QuorateConnection>().DisposeAsync();
+        ((CrashingTable)lost.Services.GetRequiredService<IMembershipTable>()).HasCrashed = true;
+        lost.Services.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value.UseLivenessGossip = false;
         await lost.Services.GetRequiredService<Silo>().StopAsync(new(canceled: true));
         await Until(async () => (await gateways.GetGatewaysAsync(Cancel)).Count == 1);
         var table = await survivor.Services.GetRequiredService<IMembershipTable>().ReadAllAsync(Cancel);
@@ -56,7 +60,19 @@ public sealed class SiloTests
 
     private static Task<IHost> StartSilo(MemoryTransport network) => Start(network, static host => host.UseOrleans(static silo => silo
         .UseQuorateClustering()
+        .ConfigureServices(AllowCrashes)
         .ConfigureEndpoints(IPAddress.Loopback, ServerProcess.FreePort(), ServerProcess.FreePort())));
+
+    private static void AllowCrashes(IServiceCollection services)
+    {
+        var createReal = services.Last(static service => service.ServiceType == typeof(IMembershipTable)).ImplementationFactory!;
+        services.AddSingleton(provider =>
+        {
+            var table = DispatchProxy.Create<IMembershipTable, CrashingTable>();
+            ((CrashingTable)table).Real = (IMembershipTable)createReal(provider);
+            return table;
+        });
+    }
 
     private static async Task<IHost> Start(MemoryTransport network, Action<HostApplicationBuilder> addOrleans)
     {
