@@ -3,7 +3,7 @@ using static Quorate.SimulatedContext;
 
 namespace Quorate;
 
-/// <summary>A lock or semaphore for the DistributedLock library. It can block, because the client never needs its caller's thread.</summary>
+/// <summary>A lock or semaphore for the DistributedLock library. Blocking is safe: the client never needs its caller's thread.</summary>
 internal sealed class LockAdapter(
     string name,
     Func<TimeSpan?, CancellationToken, ValueTask<LockLease>> acquire,

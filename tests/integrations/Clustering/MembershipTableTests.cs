@@ -94,7 +94,8 @@ public sealed class MembershipTableTests : IAsyncLifetime
             trio.Advance(TimeSpan.FromMilliseconds(100));
             if (++steps == 10)
                 trio.Heal();
-            return reading.IsCompleted;
+            // A connection can close only after its member has caught up.
+            return reading.IsCompleted && steps >= 50;
         });
         Assert.Single((await reading).Members);
     }

@@ -54,7 +54,8 @@ internal sealed record Database(SqlFence Fence, DbProviderFactory Driver, string
     /// <summary>Waits until an operation waits for a lock in PostgreSQL. Fails if it ends instead.</summary>
     public async Task AssertWaits(Task operation)
     {
-        await Until(async () => operation.IsCompleted || (await Query($"SELECT pid FROM {Sessions} AND wait_event_type = 'Lock'")).Count > 0);
+        await Until(async () =>
+            operation.IsCompleted || (await Query($"SELECT pid FROM {Sessions} AND wait_event_type = 'Lock'")).Count > 0);
         Assert.False(operation.IsCompleted, $"The operation did not wait. {operation.Exception}");
     }
 }

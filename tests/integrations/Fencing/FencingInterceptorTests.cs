@@ -81,7 +81,9 @@ public sealed class FencingInterceptorTests(Databases databases)
         }
 
         protected override void OnConfiguring(DbContextOptionsBuilder options) =>
-            (database.Fence == SqlFence.Sqlite ? options.UseSqlite(database.ConnectionString) : options.UseNpgsql(database.ConnectionString))
-                .AddInterceptors(new FencingInterceptor(database.Fence, "ledger"));
+            (database.Fence == SqlFence.Sqlite
+                ? options.UseSqlite(database.ConnectionString)
+                : options.UseNpgsql(database.ConnectionString))
+            .AddInterceptors(new FencingInterceptor(database.Fence, "ledger"));
     }
 }
