@@ -456,7 +456,8 @@ public class ClientExtensionsTests
         await client.CreateAsync(path, cancellationToken: Cancel);
         await Assert.ThrowsAsync<NodeExistsException>(async () => await client.CreateAsync(path, cancellationToken: Cancel));
         await client.DeleteAsync(path, cancellationToken: Cancel);
-        await Assert.ThrowsAsync<InvalidAclException>(() => client.CreateAsync(path, acl: AclRule.Creator, cancellationToken: Cancel).AsTask());
+        await Assert.ThrowsAsync<InvalidAclException>(
+            () => client.CreateAsync(path, acl: AclRule.Creator, cancellationToken: Cancel).AsTask());
         Assert.Equal(["Create Unset", "Create Unset", "Delete Unset", "Create Error InvalidAcl"], activities);
         Assert.InRange(durations, 3, int.MaxValue);
     }

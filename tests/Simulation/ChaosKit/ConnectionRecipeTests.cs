@@ -30,7 +30,7 @@ public class ConnectionRecipeTests
     });
 
     [Fact]
-    public void A_wait_without_a_session_ends_by_timeout_cancellation_or_disposal() => Run("at 4s kill 1 for 50s", static async connection =>
+    public void Waits_without_a_session_end_by_timeout_cancellation_or_disposal() => Run("at 4s kill 1 for 50s", static async connection =>
     {
         await Task.Delay(TimeSpan.FromSeconds(5), connection.Time);
         var late = await Failure(connection.Lock("/lock").TryAcquireAsync());

@@ -46,7 +46,9 @@ public class FencedReceiverTests
     private static async Task<ChaosResource> Invoices(ChaosWorld world, bool isHttp, bool cancels, bool comparesTokens)
     {
         var (ensemble, numbers) = (world.Ensemble(members: 1), new List<string>());
-        ChaosResource receiver = isHttp ? world.WebService("receiver", Respond, comparesTokens) : world.Database("receiver", comparesTokens);
+        ChaosResource receiver = isHttp
+            ? world.WebService("receiver", Respond, comparesTokens)
+            : world.Database("receiver", comparesTokens);
         foreach (var name in (string[])["billing-1", "billing-2"])
             world.Computer(name).Run(async computer =>
             {
