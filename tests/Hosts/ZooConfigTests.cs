@@ -73,6 +73,7 @@ public class ZooConfigTests
         { "preAllocSize", "64", o => o.Settings.SegmentBytes, 4L << 20 },
         { "autopurge.snapRetainCount", "5", o => o.Settings.SnapshotsKept, 5 },
         { "autopurge.snapRetainCount", "1", o => o.Settings.SnapshotsKept, 3 },
+        { "quorate.recordingBytes", "20000000", o => o.Recording!.Bytes, 20_000_000L },
         { "forceSync", "no", o => o.Settings.FlushBeforeReply, false },
         { "fsync.warningthresholdms", "20", o => o.SlowFlush, TimeSpan.FromMilliseconds(20) },
         { "4lw.commands.whitelist", "stat, ruok ,*", o => string.Join('|', o.Settings.FourLetterWordsAllowed), "stat|ruok|*" },
@@ -207,11 +208,18 @@ public class ZooConfigTests
     }
 
     [Fact]
+    public void A_recording_can_have_its_own_folder()
+    {
+        var options = new ZooConfig().AddOption("quorate.recordingBytes", "20000000").AddOption("quorate.recordingDir", "other").Build();
+        Assert.Equal(Path.GetFullPath("other"), options.Recording!.Folder);
+    }
+
+    [Fact]
     public void The_table_above_has_every_honoured_key()
     {
         string[] elsewhere = ["enforce.auth.enabled", "enforce.auth.schemes", "sessionRequireClientSASLAuth", "sasl.serverconfig",
             "kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal", "ssl.keyStore.passwordPath", "ssl.trustStore.passwordPath"];
-        elsewhere = [.. elsewhere, "client.certReload", "sslQuorumReloadCertFiles"];
+        elsewhere = [.. elsewhere, "client.certReload", "sslQuorumReloadCertFiles", "quorate.recordingDir"];
         elsewhere = [.. elsewhere, .. EnsembleConfigTests.Keys];
         var tested = Honoured.Select(row => row.Data.Item1.Replace("zookeeper.", "", StringComparison.Ordinal)).Concat(elsewhere).ToHashSet();
         Assert.Empty(ZooConfig.Keys.Select(key => key.Name).Except(tested));

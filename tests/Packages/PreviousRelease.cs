@@ -1,4 +1,6 @@
+using System.Formats.Tar;
 using Quorate.Tests.Foreign;
+using Quorate.Tests.Hosts;
 
 namespace Quorate.Tests.Packages;
 
@@ -15,17 +17,17 @@ internal static class PreviousRelease
     public static async Task<string> Build(CancellationToken cancel)
     {
         var folder = Path.Combine(DotnetCommand.Root, "artifacts", "previous", Commit);
-        var command = Path.Combine(folder, "hosts", "quorate", "bin", "Release", "net10.0", "quorate.dll");
+        var command = Path.Combine(folder, "quorate.dll");
         if (File.Exists(command))
             return command;
         Assert.SkipUnless(
             (await Git("cat-file", "-e", Commit)).Code == 0,
             $"This copy of the repository has no commit {Commit}, the previous release. Fetch the whole history: git fetch --unshallow");
-        Directory.CreateDirectory(folder);
-        var archive = Path.Combine(folder, "sources.tar");
-        Assert.Equal((0, ""), await Git("archive", "--output", archive, Commit));
-        await System.Formats.Tar.TarFile.ExtractToDirectoryAsync(archive, folder, overwriteFiles: true, cancel);
-        await DotnetCommand.Run(folder, cancel, "build", "hosts/quorate", "-c", "Release", "-v", "q", "-p:RunAnalyzers=false");
+        using var sources = new TempFolder();
+        var (code, output) = await Git("archive", "--output", sources["sources.tar"], Commit);
+        Assert.True(code == 0, output);
+        await TarFile.ExtractToDirectoryAsync(sources["sources.tar"], sources.Path, overwriteFiles: false, cancel);
+        await DotnetCommand.Run(sources.Path, cancel, "publish", "hosts/quorate", "-v", "q", "-p:RunAnalyzers=false", "-o", folder);
         return command;
 
         Task<(int Code, string Output)> Git(params string[] arguments) =>

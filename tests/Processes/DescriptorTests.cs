@@ -30,6 +30,7 @@ public sealed class DescriptorTests
             settings["quorate.reservedDescriptors"] = setting;
         var http = ServerProcess.FreePort();
         (settings["admin.serverPort"], settings["quorate.maxHttpConnections"]) = ($"{http}", $"{2 * Descriptors}");
+        settings["admin.enableServer"] = "true";
         await using var server = new LimitedProcess(settings, Descriptors);
         await server.Start(cancel);
         using var client = await RawClient.Connect(server.Port, Timeout, cancel);

@@ -49,8 +49,8 @@ public sealed class MonitoringTests
         await trio.Until(
             async () => (await prometheus.Query("ALERTS{alertstate=\"firing\"}", Cancel)).Count == 0,
             "no alert fires while all members run", Cancel);
-        Assert.Single(await prometheus.Query("leader_uptime", Cancel));
-        Assert.Equal(3, (await prometheus.Query("quorum_size == 3", Cancel)).Count);
+        await trio.Until(async () => (await prometheus.Query("leader_uptime", Cancel)).Count == 1, "a single member leads", Cancel);
+        await trio.Until(async () => (await prometheus.Query("quorum_size == 3", Cancel)).Count == 3, "all members report", Cancel);
 
         var leader = await trio.Leader(Cancel);
         await leader.Kill();

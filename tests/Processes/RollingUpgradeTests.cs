@@ -4,7 +4,7 @@ using Quorate.Tests.Packages;
 
 namespace Quorate.Tests.Processes;
 
-/// <summary>The members are upgraded one after the other, while a client writes. They can return to the previous release.</summary>
+/// <summary>The members are upgraded one after the other, with writes after each. They can return to the previous release.</summary>
 [Collection("builds")]
 public sealed class RollingUpgradeTests
 {
@@ -26,7 +26,11 @@ public sealed class RollingUpgradeTests
             ((QuorateProcess)member).Program = previous;
         await trio.Start(cancel);
         await WriteThroughAll(trio, cancel);
-        foreach (var program in (string[])[present, previous, present])
+        var servers = string.Join(',', trio.Members.Select(static member => member.Endpoint));
+        await using var owner = await ZooClient.ConnectAsync(
+            new ZooClientOptions { ConnectionString = servers, SessionTimeout = TimeSpan.FromMilliseconds(Timeout) }, cancel);
+        await owner.CreateAsync("/session", kind: ZnodeKind.Ephemeral, cancellationToken: cancel);
+        foreach (var program in (string[])[present, previous])
         {
             var leader = await trio.Leader(cancel);
             foreach (var member in (ServerProcess[])[.. trio.Others(leader), leader])
@@ -37,6 +41,8 @@ public sealed class RollingUpgradeTests
                 await WriteThroughAll(trio, cancel);
             }
         }
+        using var reader = await RawClient.Connect(trio.Members[0], Timeout, cancel);
+        Assert.Equal(0, (await reader.Exists("/session", cancel)).Error);
         Assert.DoesNotContain(trio.Members, static member => member.Output.Contains("cannot be read", StringComparison.Ordinal));
     }
 

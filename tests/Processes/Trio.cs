@@ -83,7 +83,7 @@ internal sealed class Trio : IAsyncDisposable
     {
         for (var waited = Stopwatch.StartNew(); !await condition(); await Task.Delay(10, cancel))
             if (waited.Elapsed > TestTimeout)
-                Assert.Fail($"In vain it was waited until {what}.");
+                Assert.Fail($"Timed out waiting until {what}.");
     }
 
     /// <summary>Waits until a condition is true.</summary>
