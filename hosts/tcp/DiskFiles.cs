@@ -32,6 +32,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     private static readonly TimeSpan DescriptorWait = TimeSpan.FromMilliseconds(50);
 
     private readonly Dictionary<DiskFile, SafeFileHandle> _open = [];
+    private SegmentPadding? _padding;   // of the newest segment
     private Exception? _failedFlush;   // the first failure that may affect other files
 
     public DiskOutcome Write(DiskFile file, long offset, IReadOnlyList<ReadOnlyMemory<byte>> buffers)
@@ -44,6 +45,8 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
                 RandomAccess.Write(handle, buffers[0].Span, offset);
             else
                 RandomAccess.Write(handle, buffers, offset);
+            if (_padding?.File == file)
+                Pad(handle, _padding, offset, buffers);
             return DiskOutcome.Done;
         }
         catch (Exception e) when (DiskErrors.IsFileError(e))
@@ -183,8 +186,18 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         var handle = WithDescriptor(
             PathOf(file), path => new FileStream(path, PrivateFiles.Options(FileMode.CreateNew, Shared, reserved)).SafeFileHandle);
         _open.Add(file, handle);
+        if (file.Kind == DiskFileKind.Journal)
+            _padding = new(file, segmentBytes);
         WithDescriptor(FolderOf(file.Kind), FileSync.FlushFolder);
         return handle;
+    }
+
+    private static void Pad(SafeFileHandle handle, SegmentPadding padding, long offset, IReadOnlyList<ReadOnlyMemory<byte>> written)
+    {
+        var bytes = 0L;
+        for (var i = 0; i < written.Count; i++)
+            bytes += written[i].Length;
+        RandomAccess.Write(handle, padding.After(offset, bytes), offset + bytes);
     }
 
     private void WithDescriptor(string path, Action<string> act) => WithDescriptor(path, path =>

@@ -35,7 +35,7 @@ internal static partial class FileSync
     /// <exception cref="FlushFailedException">The device may not have stored everything.</exception>
     public static void Flush(SafeFileHandle file, string path)
     {
-        Wait(file, path);
+        Wait(file, path, isFolder: false);
         if (OperatingSystem.IsLinux() && WriteEmpty(file, 0, 0, 0) != 0)
             throw new FlushFailedException(Failure(path));
     }
@@ -49,7 +49,7 @@ internal static partial class FileSync
         if (OperatingSystem.IsWindows())
             return;
         using var folder = OpenFolder(path);
-        Wait(folder, path);
+        Wait(folder, path, isFolder: true);
     }
 
     /// <summary>Opens a folder, which .NET cannot do. Not supported on Windows.</summary>
@@ -121,17 +121,20 @@ internal static partial class FileSync
         FlushFolder(Path.GetDirectoryName(path)!);
     }
 
-    private static void Wait(SafeFileHandle file, string path)
+    private static void Wait(SafeFileHandle file, string path, bool isFolder)
     {
-        while (!TryFlush(file))
+        while (!TryFlush(file, isFolder))
             if (OperatingSystem.IsWindows() || Marshal.GetLastPInvokeError() != Interrupted)
                 throw new FlushFailedException(Failure(path));
     }
 
-    private static bool TryFlush(SafeFileHandle file)
+    private static bool TryFlush(SafeFileHandle file, bool isFolder)
     {
         if (OperatingSystem.IsWindows())
             return FlushFileBuffers(file) != 0;
+        // fdatasync stores the data and the length, and saves the write for the time of the last change.
+        if (OperatingSystem.IsLinux() && !isFolder)
+            return SynchronizeData(file) == 0;
         if (!OperatingSystem.IsMacOS())
             return Synchronize(file) == 0;
         // On macOS fsync does not flush the device's own cache. Some file systems support only fsync.
@@ -150,6 +153,9 @@ internal static partial class FileSync
 
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static partial int Synchronize(SafeFileHandle file);
+
+    [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
+    private static partial int SynchronizeData(SafeFileHandle file);
 
     [LibraryImport("libc", EntryPoint = "pwrite", SetLastError = true)]
     private static partial nint WriteEmpty(SafeFileHandle file, nint buffer, nint count, long offset);

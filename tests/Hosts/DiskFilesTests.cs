@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using CsCheck;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
@@ -114,6 +115,41 @@ public sealed class DiskFilesTests : IDisposable
     {
         _files.Write(Journal, 0, ["abc"u8.ToArray()]);
         Assert.Equal(3, new FileInfo(_folder["log/journal-000000000000002a"]).Length);
+    }
+
+    [Fact]
+    public void A_series_of_small_records_rarely_changes_the_length_of_its_segment()
+    {
+        var lengths = new HashSet<long>();
+        for (var i = 0; i < 500; i++)
+        {
+            _files.Write(Journal, i * 100, [new byte[100]]);
+            lengths.Add(new FileInfo(_folder["log/journal-000000000000002a"]).Length);
+        }
+        Assert.Equal(SegmentPadding.SmallWritesMin, lengths.Count);
+    }
+
+    [Fact]
+    public void Padding_never_covers_written_bytes_and_stays_within_the_segment()
+    {
+        var length = Gen.Frequency((30, Gen.Int[1, 4096]), (1, Gen.Int[4097, 200_000]));
+        Gen.Select(length, Gen.Int[0, 9]).Array[1, 400].Sample(writes =>
+        {
+            _files.Drop(Journal);
+            using var model = new MemoryStream();
+            foreach (var (bytes, place) in writes)
+            {
+                model.Position = place == 0 ? 0 : model.Length;   // marks are written to the start of a segment
+                var record = new byte[bytes];
+                record.AsSpan().Fill((byte)(place + 1));
+                Assert.Equal(DiskOutcome.Done, _files.Write(Journal, model.Position, [record.AsMemory(0, 1), record.AsMemory(1)]));
+                model.Write(record);
+            }
+            var read = new byte[model.Length + (2 << 20)];
+            _files.Read(Journal, 0, read, out var found);
+            Assert.InRange(found, model.Length, Math.Max(model.Length, 1 << 20));
+            Assert.True(read.AsSpan().TrimEnd((byte)0).SequenceEqual(model.ToArray()));
+        }, iter: 30, threads: 1);
     }
 
     [Fact]
