@@ -32,7 +32,7 @@ internal enum HoldReasons : byte
 /// </remarks>
 internal sealed class ClientSocket
 {
-    private const int ReceiveBytesMin = ReceiveBuffers.UsualBytes;
+    private const int ReceiveBytesMin = ReceiveBuffers.SmallBytes;
     private const int ReceiveBytesMax = 32 << 10;
 
     /// <summary>Stop reading at this many unprocessed bytes; resume at half.</summary>
@@ -44,6 +44,7 @@ internal sealed class ClientSocket
 
     private readonly object _gate = new();
     private readonly Transport _transport;
+    private readonly SocketInputs _inputs;
     private readonly ClientServices _services;
     private FrameSplitter _splitter;
     private int _receiveBytes = ReceiveBytesMin;
@@ -60,6 +61,7 @@ internal sealed class ClientSocket
     public ClientSocket(Transport transport, IPEndPoint remote, ReadOnlyMemory<byte> verifiedIdentities, ClientServices services)
     {
         _transport = transport;
+        _inputs = new(transport, services.Mailbox);
         _services = services;
         _splitter = new(services.FrameBytesMax);
         Remote = remote;
@@ -89,7 +91,7 @@ internal sealed class ClientSocket
     public async Task Run()
     {
         var fault = "";
-        if (await _services.Mailbox.Put(Opened()))
+        if (await _inputs.Deliver(Opened()))
         {
             try
             {
@@ -106,7 +108,8 @@ internal sealed class ClientSocket
         }
         if (fault.Length > 0)
             HostLog.ClientRefused(_services.Log, Remote, fault);
-        if (!_services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.ClientClosed, this)))
+        var closed = QueuedInput.Of(InputKind.ClientClosed, this);
+        if (!_services.Mailbox.TryProcessInline([closed]) && !_services.Mailbox.PutUrgent(closed))
             Output.End();
         EndDirection();
     }
@@ -187,7 +190,7 @@ internal sealed class ClientSocket
                     buffer = Larger(buffer, held);
                 if (!Count(buffer))
                     return "the incomplete requests of all clients use too much memory (quorate.maxPartialRequestBytes)";
-                var received = await _transport.Receive(buffer.AsMemory(held));
+                var received = await _inputs.Receive(buffer.AsMemory(held));
                 if (received == 0)
                     return "";
                 HostMeters.BytesReceived.Add(received);
@@ -212,7 +215,7 @@ internal sealed class ClientSocket
                         isWord ? InputKind.ClientFourLetterWord : InputKind.ClientFrame, this, buffer, length);
                     Received(input.MemorySize);
                     buffer = next;
-                    if (!await _services.Mailbox.Put(input))
+                    if (!await _inputs.Deliver(input))
                         return "";
                 }
                 _begun |= whole > 0;
@@ -315,7 +318,7 @@ internal sealed class ClientSocket
     private void Adapt(int received, int room)
     {
         if (received == room)
-            _receiveBytes = Math.Min(_receiveBytes * 2, ReceiveBytesMax);
+            _receiveBytes = Math.Clamp(_receiveBytes * 2, ReceiveBuffers.UsualBytes, ReceiveBytesMax);
         else if (received < _receiveBytes / 4)
             _receiveBytes = Math.Max(_receiveBytes / 2, ReceiveBytesMin);
     }

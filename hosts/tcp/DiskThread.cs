@@ -9,7 +9,7 @@ namespace Quorate.Hosts.Tcp;
 /// <remarks>
 /// The kernel does the group commit: one flush is outstanding, and all writes that arrive in the meantime belong to the next. This thread
 /// combines adjacent writes into one system call. It reports a write together with the request after it: nothing can be acknowledged before
-/// the flush, and each report may wake the kernel thread.
+/// the flush, and each report costs a batch of the kernel.
 /// </remarks>
 internal sealed class DiskThread
 {
@@ -130,7 +130,9 @@ internal sealed class DiskThread
 
     private void SendAnswers()
     {
-        _mailbox.PutAllUrgent(_answers.AsSpan(0, _answered));
+        var answers = _answers.AsSpan(0, _answered);
+        if (!answers.IsEmpty && !_mailbox.TryProcessInline(answers))
+            _mailbox.PutAllUrgent(answers);
         Array.Clear(_answers, 0, _answered);
         _answered = 0;
     }

@@ -1,88 +1,21 @@
-using System.Buffers.Binary;
 using Microsoft.Extensions.Logging;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>
-/// The thread that runs the kernel. It takes a batch of inputs, reads the clock, delivers each input, settles, and flushes the replies.
-/// Then it waits for the next input or the kernel's next deadline.
-/// </summary>
+/// <summary>The thread that runs the kernel. It waits for inputs or the kernel's next deadline, and runs a batch.</summary>
 /// <remarks>
-/// <para>
-/// The clock is read once per batch, after the batch was taken (kernel/docs/design.md#clock-readings). So a request is never older than its
-/// time.
-/// </para>
-/// <para>
-/// Connections are served round robin, a few frames at a time. So a burst from one client neither delays the others nor is answered faster
-/// than the client reads. A client with too many unsent replies is not served, and its socket is not read, until it has read them. That
-/// applies the back pressure of a socket's output to its input. The kernel is told as well, since it already has requests of that client.
-/// Input after a ConnectRequest waits here until that is answered.
-/// </para>
+/// Waking this thread takes longer than a request does. So while it waits and the load is low, the thread that brings an input runs the
+/// batch inline (hosts/README.md#threads). Batches never overlap. "Kernel thread only" in other classes means: only in a batch.
 /// </remarks>
-internal sealed class KernelThread
+internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mailbox, ILogger log) : IInlineConsumer<QueuedInput>
 {
     private const int BatchInputs = 256;
-    private const int FramesPerBatch = 512;
-    private const int FramesPerClient = 32;
 
-    private readonly Server _server;
-    private readonly Mailbox<QueuedInput> _mailbox;
-    private readonly Driver<TcpPorts> _driver;
-    private readonly KernelMeters _meters;
-    private readonly BackupRequests _backups;
-    private readonly KernelQueries _queries;
-    private readonly PeerLinks? _links;
-    private readonly ServerListeners _listeners;
-    private readonly QueueBudget _queues;
-    private readonly SaslExchanges? _sasl;
-    private readonly Recorder? _recorder;
-    private readonly ILogger _log;
-    private readonly Clients _clients = new();
-    private readonly Peers _peers = new();
-    private readonly List<ClientSocket> _unflushed = [];
-    private readonly List<ClientSocket> _closing = [];
-    private readonly List<ClientSocket> _stalled = [];
-    private readonly Queue<ClientSocket> _scheduled = new();
     private readonly QueuedInput[] _batch = new QueuedInput[BatchInputs];
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<string?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Thread _thread;
-    private IReadOnlyList<EnsembleMember> _contacts = [];
-    private MemberList? _list;
-
-    /// <summary>Creates the thread; <see cref="Start"/> starts it.</summary>
-    /// <param name="server">The kernel.</param>
-    /// <param name="mailbox">The input queue.</param>
-    /// <param name="disk">The disk thread.</param>
-    /// <param name="meters">Publishes the counters.</param>
-    /// <param name="backups">The operator's backup requests.</param>
-    /// <param name="queries">The operator's queries.</param>
-    /// <param name="links">The links with other members; null in an ensemble of one.</param>
-    /// <param name="listeners">The listeners for members and clients.</param>
-    /// <param name="budget">The limit for unsent replies.</param>
-    /// <param name="queues">The limit for queued requests.</param>
-    /// <param name="sasl">The SASL exchanges with clients; null if SASL is not configured.</param>
-    /// <param name="recorder">Records the inputs; null for no recording.</param>
-    /// <param name="log">The log for internal errors.</param>
-    public KernelThread(
-        Server server, Mailbox<QueuedInput> mailbox, DiskThread disk, KernelMeters meters, BackupRequests backups,
-        KernelQueries queries, PeerLinks? links, ServerListeners listeners, OutputBudget budget, QueueBudget queues,
-        SaslExchanges? sasl, Recorder? recorder, ILogger log)
-    {
-        _server = server;
-        _mailbox = mailbox;
-        _driver = new(server, new TcpPorts(_clients, _unflushed, _peers, disk, budget, recorder?.Effects));
-        _meters = meters;
-        _backups = backups;
-        _queries = queries;
-        _links = links;
-        _listeners = listeners;
-        _queues = queues;
-        _sasl = sasl;
-        _recorder = recorder;
-        _log = log;
-        _thread = new(Run) { IsBackground = true, Name = "quorate kernel" };
-    }
+    private Instant _waitsUntil = Instant.Origin;   // the first tick is due at once
+    private Exception? _exception;
 
     /// <summary>
     /// Completes when the server has recovered and, in an ensemble of one, serves clients; also when it has ended before that.
@@ -92,314 +25,49 @@ internal sealed class KernelThread
     /// <summary>Completes when the server has ended: with null after a normal stop, otherwise with the reason.</summary>
     public Task<string?> Ended => _ended.Task;
 
-    /// <summary>Starts the thread. The first input is a tick, which starts the server.</summary>
-    public void Start() => _thread.Start();
+    private bool HasEnded => _exception is not null || runner.HasEnded;
 
-    private void Run()
+    /// <summary>Starts the thread. The first input is a tick, which starts the server.</summary>
+    public void Start() => new Thread(Run) { IsBackground = true, Name = "quorate kernel" }.Start();
+
+    /// <summary>Runs batches until the server ends.</summary>
+    public void Run()
     {
-        string? failure = null;
-        var broken = false;
-        try
+        while (!HasEnded)
         {
-            failure = Loop();
+            var timeout = _waitsUntil == Instant.Never ? TimeSpan.MaxValue : _waitsUntil - SystemClock.Instant();
+            var count = mailbox.Take(_batch, timeout, runner.AllowsInline ? this : null);
+            if (HasEnded)
+                break;   // in an inline batch
+            RunBatch(_batch.AsSpan(0, count));
+            Array.Clear(_batch, 0, count);
+            _waitsUntil = runner.NextDeadline;
+            if (!HasEnded && runner.HasStarted)
+                _started.TrySetResult();
         }
-        catch (Exception e)
-        {
-            HostLog.KernelFailed(_log, e);
-            _recorder?.Failed();
-            failure = $"the kernel failed: {e.Message}";
-            broken = true;
-        }
-        _mailbox.Close();
-        _queries.End();
-        foreach (var client in _clients.All().ToArray())
-        {
-            // After an internal error the replies of the batch may be wrong. Do not send them.
-            if (broken)
-                client.Abort();
-            else
-                client.HangUp(stops: true);
-        }
-        // The end of the links tells the other members that this one no longer leads. After an internal error the last frames are not sent.
-        _peers.CloseAll(broken);
-        _ended.SetResult(failure);     // first, so that a start that failed is not taken for one that succeeded
+        mailbox.Close();
+        runner.Close(afterException: _exception is not null);
+        // First, so that a start that failed is not taken for one that succeeded.
+        _ended.SetResult(_exception is null ? runner.Failure : $"the kernel failed: {_exception.Message}");
         _started.TrySetResult();
     }
 
-    private string? Loop()
+    bool IInlineConsumer<QueuedInput>.Process(ReadOnlySpan<QueuedInput> items)
     {
-        // The first tick is due at once.
-        for (var patience = TimeSpan.Zero; ; patience = WaitTime())
+        RunBatch(items);
+        return !HasEnded && runner.AllowsInline && runner.NextDeadline >= _waitsUntil;
+    }
+
+    private void RunBatch(ReadOnlySpan<QueuedInput> inputs)
+    {
+        try
         {
-            var count = _mailbox.Take(_batch, patience);
-            var now = SystemClock.Now();
-            var served = _server.State is ServerState.Serving;   // recovery may take long, and no client waits for it
-            if (count == 0)
-                Deliver(InputKind.Tick, now, 0, []);
-            ReportStalled(now);
-            for (var i = 0; i < count; i++)
-                Receive(in _batch[i], now);
-            Array.Clear(_batch, 0, count);
-            ServeScheduled(now);
-            _driver.EndBatch();
-            Flush();
-            _recorder?.EndBatch(_server);   // after the replies are sent
-            UpdateMembers();
-            if (served)
-                HostMeters.Batch(count, SystemClock.Instant() - now.Instant);
-            _meters.Served(_server, now.Instant, count > 0);
-            if (_backups.IsWatching)
-                _backups.Observe(_server);
-            _queries.Answer(_server);
-
-            switch (_server.State)
-            {
-                case ServerState.Stopped:
-                    return null;
-                case ServerState.Failed:
-                    return _server.Failure ?? "the server failed";
-                case ServerState.Looking when _links is not null:
-                case ServerState.Serving:
-                    _started.TrySetResult();
-                    break;
-            }
+            runner.Run(inputs);
         }
-    }
-
-    /// <summary>Applies a change of the member list: connects to the members, and listens on the ports that the others use.</summary>
-    private void UpdateMembers()
-    {
-        if (_links is null)
-            return;
-        if (!ReferenceEquals(_contacts, _server.Contacts))
-            _links.UpdateMembers(_contacts = _server.Contacts);
-        if (!ReferenceEquals(_list, _server.MemberList))
-            _listeners.Follow((_list = _server.MemberList)!);
-    }
-
-    private TimeSpan WaitTime()
-    {
-        if (_scheduled.Count > 0)
-            return TimeSpan.Zero;
-        var deadline = Instant.Earlier(_server.NextDeadline, _meters.NextPublish);
-        return deadline == Instant.Never ? TimeSpan.MaxValue : deadline - SystemClock.Instant();
-    }
-
-    private void Receive(in QueuedInput input, ClockReading now)
-    {
-        switch (input.Kind)
+        catch (Exception e)
         {
-            case InputKind.ClientOpened:
-                Deliver(input.Kind, now, _clients.Add(input.Client!).Value, input.Bytes);
-                break;
-            case InputKind.ClientFrame or InputKind.ClientFourLetterWord or InputKind.ClientClosed:
-                Enqueue(input.Client!, in input);
-                return;
-            case InputKind.ClientSasl:
-                SaslEvaluated(input.Client!, input.Bytes, now);
-                break;
-            case InputKind.PeerFrame:
-                DeliverFrames(in input, now);
-                break;
-            case InputKind.PeerConnected:
-                _peers.Add(input.Peer!);
-                Deliver(input.Kind, now, input.Subject, []);
-                break;
-            case InputKind.PeerDisconnected:
-                _peers.Remove(input.Peer!);
-                Deliver(input.Kind, now, input.Subject, []);
-                break;
-            case InputKind.Tick when input.Client is { } client:
-                Drained(client, now);
-                break;
-            default:
-                Deliver(input.Kind, now, input.Subject, input.Bytes, input.Outcome);
-                break;
+            _exception = e;
+            HostLog.KernelFailed(log, e);
         }
-        if (input.Buffer is not null)
-            ReceiveBuffers.Return(input.Buffer);
-    }
-
-    /// <summary>
-    /// Delivers all frames from another member at once. They are at most one buffer, and must not wait for the inputs of clients.
-    /// </summary>
-    private void DeliverFrames(in QueuedInput input, ClockReading now)
-    {
-        foreach (var frame in new PeerFrames(input.Bytes))
-            Deliver(input.Kind, now, input.Subject, frame);
-    }
-
-    /// <summary>Queues an input until the connection is served.</summary>
-    private void Enqueue(ClientSocket client, in QueuedInput input)
-    {
-        _queues.Enqueue(client, in input);
-        client.Queue.HasEnd |= input.Kind == InputKind.ClientClosed;
-        Schedule(client);
-    }
-
-    /// <summary>Removes an input that was processed.</summary>
-    private void Dequeue(ClientSocket client)
-    {
-        var input = _queues.Dequeue(client);
-        client.Queue.Position = 0;
-        if (input.Buffer is not null)
-            ReceiveBuffers.Return(input.Buffer);
-    }
-
-    private void ReportStalled(ClockReading now)
-    {
-        foreach (var client in _stalled)
-            Deliver(InputKind.ClientStalled, now, client.Queue.Id.Value, []);
-        _stalled.Clear();
-    }
-
-    private void Drained(ClientSocket client, ClockReading now)
-    {
-        // If the connection has failed, its read loop must continue to the end. The client stays stalled, so that the kernel creates no
-        // replies for it.
-        var isOver = client.Output.IsOver;
-        client.Hold(isOver ? HoldReasons.All : HoldReasons.UnreadReplies, false);
-        if (client.Queue.IsStalled && !isOver)
-        {
-            client.Queue.IsStalled = false;
-            Deliver(InputKind.ClientDrained, now, client.Queue.Id.Value, []);
-        }
-        Schedule(client);
-    }
-
-    private void SaslEvaluated(ClientSocket client, ReadOnlySpan<byte> step, ClockReading now)
-    {
-        client.Queue.AwaitsSasl = false;
-        if (client.Queue.Id != ConnectionId.None)
-            Deliver(InputKind.ClientSasl, now, client.Queue.Id.Value, step);
-        Schedule(client);
-    }
-
-    private void Schedule(ClientSocket client)
-    {
-        if (client.Queue.IsScheduled || client.Queue.Waiting.Count == 0)
-            return;
-        client.Queue.IsScheduled = true;
-        _scheduled.Enqueue(client);
-    }
-
-    /// <summary>
-    /// Serves each scheduled connection once, until the batch is full. Connections with further input are scheduled again.
-    /// </summary>
-    private void ServeScheduled(ClockReading now)
-    {
-        var frames = 0;
-        for (var turns = _scheduled.Count; turns > 0 && frames < FramesPerBatch; turns--)
-        {
-            var client = _scheduled.Dequeue();
-            client.Queue.IsScheduled = false;
-            if (!CanServe(client))
-                continue;
-            frames += Serve(client, now);
-            Schedule(client);
-        }
-    }
-
-    /// <summary>Whether a connection can be served. If not, it is scheduled again when the reason has ended.</summary>
-    private static bool CanServe(ClientSocket client)
-    {
-        var turn = client.Queue;
-        if (IsLost(client))
-            return true;
-        if (client.Output.Congested)
-        {
-            // Its inputs stay queued until it has read its replies. Pausing it prevents further ones.
-            client.Hold(HoldReasons.UnreadReplies, true);
-            return false;
-        }
-        return !turn.IsHeld && !turn.AwaitsSasl && (turn.HasReply || turn.HasEnd || !turn.HasDeliveredFirst);
-    }
-
-    /// <summary>
-    /// Whether the inputs of a connection can be dropped: it is being closed, or it has ended and the client had not read its replies. If a
-    /// client has read its replies before the connection ended, its last requests are still processed.
-    /// </summary>
-    private static bool IsLost(ClientSocket client) =>
-        client.HungUp || (client.Queue.IsStalled && client.Output.IsOver)
-        || (client.Queue.HasEnd && (client.Queue.IsStalled || client.Output.Congested));
-
-    private int Serve(ClientSocket client, ClockReading now)
-    {
-        var turn = client.Queue;
-        var frames = 0;
-        var lost = IsLost(client);
-        var most = lost ? int.MaxValue : turn.HasDeliveredFirst ? FramesPerClient : 1;
-        turn.HasDeliveredFirst = true;
-        while (frames < most && (lost || !turn.AwaitsSasl) && turn.Waiting.TryPeek(out var input))
-        {
-            if (input.Kind == InputKind.ClientFrame)
-                turn.Position = lost ? input.Length : DeliverFrame(client, in input, now);
-            else
-                DeliverLast(client, in input, now);
-            frames++;
-            if (turn.Position == input.Length)
-                Dequeue(client);
-        }
-        return frames;
-    }
-
-    /// <summary>Delivers the next frame of an input, and returns the position of the one after it.</summary>
-    private int DeliverFrame(ClientSocket client, in QueuedInput input, ClockReading now)
-    {
-        var start = client.Queue.Position + sizeof(int);
-        var length = BinaryPrimitives.ReadInt32BigEndian(input.Bytes[client.Queue.Position..]);
-        var frame = input.Bytes.Slice(start, length);
-        foreach (var counts in _queries.Counts)
-            counts.Add(client.Remote, frame);
-        // The first frame of a client is a ConnectRequest, even if its bytes look like a sasl packet.
-        if (_sasl is null || !client.Queue.HasReply || !_sasl.TryBegin(client, frame))
-            Deliver(input.Kind, now, client.Queue.Id.Value, frame);
-        return start + length;
-    }
-
-    /// <summary>Delivers a four-letter word or the end of the connection, after all earlier inputs.</summary>
-    private void DeliverLast(ClientSocket client, in QueuedInput input, ClockReading now)
-    {
-        Deliver(input.Kind, now, client.Queue.Id.Value, input.Bytes);
-        client.Queue.Position = input.Length;
-        if (input.Kind == InputKind.ClientClosed)
-            _closing.Add(client);
-    }
-
-    private void Flush()
-    {
-        // First send to the members: a write is answered only after a majority has stored it.
-        _peers.Flush();
-        foreach (var client in _unflushed)
-        {
-            client.Output.Unflushed = false;
-            client.Output.Flush();
-            Replied(client);
-        }
-        _unflushed.Clear();
-        foreach (var client in _closing)
-        {
-            _clients.Remove(client);
-            client.HangUp();
-        }
-        _closing.Clear();
-    }
-
-    /// <summary>Handles a reply to a client, or a request by the kernel to resume it.</summary>
-    private void Replied(ClientSocket client)
-    {
-        Schedule(client);
-        if (client.Queue.IsStalled || !client.Output.Congested)
-            return;
-        client.Queue.IsStalled = true;
-        _stalled.Add(client);
-    }
-
-    private void Deliver(
-        InputKind kind, ClockReading now, ulong subject, ReadOnlySpan<byte> bytes, DiskOutcome outcome = DiskOutcome.Done)
-    {
-        var input = new Input { Now = now, Kind = kind, Subject = subject, Outcome = outcome, Bytes = bytes };
-        _recorder?.Add(in input);
-        _driver.Deliver(in input);
     }
 }

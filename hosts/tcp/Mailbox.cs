@@ -17,6 +17,10 @@ namespace Quorate.Hosts.Tcp;
 /// The consumer waits on an event: waking it costs a third of <see cref="Monitor.Wait(object)"/>, and the wake-up is most of the latency of
 /// a single request. The class uses only locks, events and tasks, so that Coyote can test it directly.
 /// </para>
+/// <para>
+/// While the consumer waits, it can let producers do its work, which needs no wake-up at all: <see cref="TryProcessInline"/>. Only one
+/// thread at a time processes items, and no item overtakes another.
+/// </para>
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "A sender may set the event after the mailbox was closed: its finalizer frees it.")]
 internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct, IQueueItem
@@ -28,7 +32,9 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
     private int _first;
     private int _count;
     private long _weight;
-    private bool _isWaiting;
+    private IInlineConsumer<T>? _inline;
+    private bool _isWaiting;   // the queue is empty, and the consumer has no reason to wake
+    private bool _isProcessingInline;
     private bool _closed;
 
     /// <summary>Whether the queue is closed and empty.</summary>
@@ -57,14 +63,14 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
     /// <summary>Adds an item even if the queue is full. Returns false if the queue is closed.</summary>
     public bool PutUrgent(in T item)
     {
-        bool ring;
+        bool signals;
         lock (_gate)
         {
             if (_closed)
                 return false;
-            ring = Add(in item);
+            signals = Add(in item);
         }
-        if (ring)
+        if (signals)
             _wakeUp.Set();
         return true;
     }
@@ -72,36 +78,50 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
     /// <summary>Adds several items at once, even if the queue is full. Returns false if the queue is closed.</summary>
     public bool PutAllUrgent(ReadOnlySpan<T> items)
     {
-        var ring = false;
+        var signals = false;
         lock (_gate)
         {
             if (_closed)
                 return false;
             foreach (ref readonly var item in items)
-                ring |= Add(in item);
+                signals |= Add(in item);
         }
-        if (ring)
+        if (signals)
+            _wakeUp.Set();
+        return true;
+    }
+
+    /// <summary>Processes items on this thread, if the consumer waits and allows it. The caller must hold no lock.</summary>
+    /// <returns>False if nothing was done. Then add the items to the queue.</returns>
+    public bool TryProcessInline(ReadOnlySpan<T> items)
+    {
+        if (BeginInline() is not { } consumer)
+            return false;
+        if (EndInline(mayWait: consumer.Process(items)))
             _wakeUp.Set();
         return true;
     }
 
     /// <summary>Takes the oldest items, up to the length of <paramref name="into"/>. Waits if there are none.</summary>
+    /// <param name="into">Receives the items.</param>
+    /// <param name="timeout">The longest time to wait for an item.</param>
+    /// <param name="inline">What producers may call during the wait. Such a call ends before this method returns.</param>
     /// <returns>
     /// The number of items. 0 after <paramref name="timeout"/>, after a spurious wake-up, or when the queue is closed and empty.
     /// </returns>
-    public int Take(T[] into, TimeSpan timeout)
+    public int Take(T[] into, TimeSpan timeout, IInlineConsumer<T>? inline = null)
     {
-        if (timeout > TimeSpan.Zero && BeginWait())
+        if (timeout > TimeSpan.Zero && BeginWait(inline))
             Wait(timeout);
-        lock (_gate)
+        while (true)
         {
-            _isWaiting = false;
-            var taken = Math.Min(into.Length, _count);
-            for (var i = 0; i < taken; i++)
-                into[i] = Remove();
-            if (_waitingProducers.Count > 0 && _count <= capacity / 2 && _weight <= weightMax / 2)
-                ReleaseProducers(capacity - _count);
-            return taken;
+            lock (_gate)
+            {
+                _isWaiting = false;
+                if (!_isProcessingInline)
+                    return RemoveInto(into);
+            }
+            _wakeUp.WaitOne();
         }
     }
 
@@ -119,7 +139,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
     private bool TryPut(in T item, out Task? room)
     {
         room = null;
-        bool ring;
+        bool signals;
         lock (_gate)
         {
             if (_closed)
@@ -131,19 +151,44 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
                 room = turn.Task;
                 return false;
             }
-            ring = Add(in item);
+            signals = Add(in item);
         }
         // Outside the lock, which the consumer needs at once.
-        if (ring)
+        if (signals)
             _wakeUp.Set();
         return true;
     }
 
     /// <summary>Requests a signal for the next item. Returns false if there is an item already.</summary>
-    private bool BeginWait()
+    private bool BeginWait(IInlineConsumer<T>? inline)
     {
         lock (_gate)
+        {
+            _inline = inline;
             return _isWaiting = _count == 0 && !_closed;
+        }
+    }
+
+    private IInlineConsumer<T>? BeginInline()
+    {
+        lock (_gate)
+        {
+            if (!_isWaiting || _isProcessingInline || _closed || _inline is null)
+                return null;
+            _isProcessingInline = true;
+            return _inline;
+        }
+    }
+
+    /// <summary>Returns whether the consumer must be signalled: it may not wait, its wait has ended, or an item has arrived.</summary>
+    private bool EndInline(bool mayWait)
+    {
+        lock (_gate)
+        {
+            _isProcessingInline = false;
+            _isWaiting &= mayWait;
+            return !_isWaiting;
+        }
     }
 
     private void Wait(TimeSpan timeout)
@@ -163,9 +208,19 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
             Grow();
         _ring[(_first + _count++) & (_ring.Length - 1)] = item;
         _weight += item.MemorySize;
-        var ring = _isWaiting;
+        var signals = _isWaiting && !_isProcessingInline;
         _isWaiting = false;
-        return ring;
+        return signals;
+    }
+
+    private int RemoveInto(T[] into)
+    {
+        var taken = Math.Min(into.Length, _count);
+        for (var i = 0; i < taken; i++)
+            into[i] = Remove();
+        if (_waitingProducers.Count > 0 && _count <= capacity / 2 && _weight <= weightMax / 2)
+            ReleaseProducers(capacity - _count);
+        return taken;
     }
 
     private T Remove()

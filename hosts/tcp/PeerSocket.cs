@@ -21,6 +21,7 @@ internal sealed class PeerSocket
     private static readonly byte[] EmptyFrame = new byte[PeerFrames.HeadLength];
 
     private readonly Transport _transport;
+    private readonly SocketInputs _inputs;
     private readonly PeerServices _services;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TaskCompletionSource? _answer;
@@ -40,6 +41,7 @@ internal sealed class PeerSocket
         ProcessId = run;
         RemoteAddress = place;
         _transport = transport;
+        _inputs = new(transport, services.Mailbox);
         _services = services;
         Output = new(transport, new(long.MaxValue, services.UnsentBytesMax, long.MaxValue))
         {
@@ -146,7 +148,7 @@ internal sealed class PeerSocket
             {
                 if (held == buffer.Length)
                     buffer = Larger(buffer, held, buffer.Length * 2);
-                var received = await _transport.Receive(buffer.AsMemory(held));
+                var received = await _inputs.Receive(buffer.AsMemory(held));
                 if (received == 0)
                     return ("it closed the connection", false);
                 HostMeters.BytesReceived.Add(received);
@@ -163,7 +165,7 @@ internal sealed class PeerSocket
                     held -= whole;
                     var input = QueuedInput.Of(InputKind.PeerFrame, this, buffer, whole);
                     buffer = next;
-                    if (!await _services.Mailbox.Put(input))
+                    if (!await _inputs.Deliver(input))
                         return ("this server stops", false);
                 }
                 if (tooLong > 0)

@@ -19,7 +19,10 @@ internal sealed class FakeTransport : Transport
 
     public bool IsWaiting => _room is not null;
 
-    public override ValueTask<int> Receive(Memory<byte> buffer) => throw new NotSupportedException();
+    /// <summary>The result of each receive.</summary>
+    public Task<int> Received { get; set; } = Task.FromResult(0);
+
+    public override ValueTask<int> Receive(Memory<byte> buffer) => new(Received);
 
     public override int TrySend(ReadOnlySpan<byte> bytes)
     {

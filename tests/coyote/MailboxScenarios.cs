@@ -31,7 +31,7 @@ public class MailboxScenarios
         var senders = Enumerable.Range(0, 2).Select(sender => Task.Run(async () =>
         {
             for (var i = 0; i < Each; i++)
-                Specification.Assert(await box.Put(new(sender * 100 + i)), "an open box refused a letter");
+                Specification.Assert(await box.Put(new(sender * 100 + i)), "an open mailbox refused an item");
         })).ToArray();
 
         var next = new[] { 0, 0 };
@@ -40,7 +40,7 @@ public class MailboxScenarios
         {
             var count = box.Take(taken, TimeSpan.MaxValue);
             for (var i = 0; i < count; i++)
-                Specification.Assert(taken[i].Number % 100 == next[taken[i].Number / 100]++, "a letter came out of order");
+                Specification.Assert(taken[i].Number % 100 == next[taken[i].Number / 100]++, "an item came out of order");
             all += count;
         }
         await Task.WhenAll(senders);

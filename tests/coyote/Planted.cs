@@ -10,6 +10,16 @@ internal enum Race
     SleepAfterLooking,
     /// <summary>Closing the mailbox does not wake producers that wait for space.</summary>
     CloseForgetsProducers,
+    /// <summary>A producer begins an inline batch although the kernel thread does not wait any more.</summary>
+    InlineWhileAwake,
+    /// <summary>The kernel thread wakes, and does not wait for the end of an inline batch.</summary>
+    WakeDuringInline,
+    /// <summary>Inputs that arrive during an inline batch do not wake the kernel thread.</summary>
+    InlineForgetsInputs,
+    /// <summary>An inline batch sets an earlier deadline, and the kernel thread goes on waiting for the former one.</summary>
+    InlineForgetsDeadline,
+    /// <summary>The kernel thread runs another batch after an inline batch has thrown.</summary>
+    BatchAfterException,
     /// <summary>The sender finds no more data, releases the lock, and only then records that it has stopped.</summary>
     StopAfterLooking,
     /// <summary>The congestion of a client is checked before the sent bytes are subtracted.</summary>

@@ -1,0 +1,27 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>A server as the <see cref="KernelThread"/> sees it. Only one thread at a time uses it.</summary>
+internal interface IBatchRunner
+{
+    /// <summary>Whether the server has recovered and, in an ensemble of one, serves clients.</summary>
+    bool HasStarted { get; }
+
+    /// <summary>Whether the server has stopped or failed.</summary>
+    bool HasEnded { get; }
+
+    /// <summary>Why the server has failed; null if it has not.</summary>
+    string? Failure { get; }
+
+    /// <summary>Whether the thread that brings an input should run its batch.</summary>
+    bool AllowsInline { get; }
+
+    /// <summary>The time at which the next batch is due without an input.</summary>
+    Instant NextDeadline { get; }
+
+    /// <summary>Runs a batch. Without inputs, the server gets a tick.</summary>
+    void Run(ReadOnlySpan<QueuedInput> inputs);
+
+    /// <summary>Closes the connections of all clients and members.</summary>
+    /// <param name="afterException">Whether the last batch has thrown. Its replies may be wrong, so they are not sent.</param>
+    void Close(bool afterException);
+}

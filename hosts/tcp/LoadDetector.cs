@@ -1,0 +1,42 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>A measure of whether so many requests arrive together that batches of them are faster than one batch for each.</summary>
+/// <remarks>
+/// A client that waits for each reply gains nothing from batches, however fast it is. So a request does not count if it is the first of its
+/// batch, and the previous one came from the same connection.
+/// </remarks>
+internal sealed class LoadDetector
+{
+    /// <summary>The number of requests in a <see cref="Window"/> from which the load is high. They use about a fifth of a core.</summary>
+    public const int HighRequests = 200;
+
+    /// <summary>The time in which requests are counted.</summary>
+    public static readonly TimeSpan Window = TimeSpan.FromMilliseconds(10);
+
+    private Instant _windowEnd = Instant.Origin;
+    private int _requests;
+    private bool _wasHigh;
+    private bool _isFirstOfBatch;
+    private ConnectionId _previous;
+
+    /// <summary>Whether the load is high in this window, or was in the one before.</summary>
+    public bool IsHigh => _wasHigh || _requests >= HighRequests;
+
+    /// <summary>Begins a batch.</summary>
+    public void BeginBatch(Instant now)
+    {
+        _isFirstOfBatch = true;
+        if (now < _windowEnd)
+            return;
+        _wasHigh = _requests >= HighRequests && now < _windowEnd + Window;
+        (_requests, _windowEnd) = (0, now + Window);
+    }
+
+    /// <summary>Counts a request.</summary>
+    public void Count(ConnectionId from)
+    {
+        if (!_isFirstOfBatch || from != _previous)
+            _requests++;
+        (_isFirstOfBatch, _previous) = (false, from);
+    }
+}
