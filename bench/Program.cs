@@ -15,6 +15,8 @@ switch (args.FirstOrDefault())
 {
     case "client":
         return await ClientLoad.Run(args[1..]);
+    case "recipes":
+        return await RecipeLatency.Run(args[1..]);
     case "flood":
         return await Flood.Run(args[1..]);
     case "memory-start":

@@ -77,8 +77,6 @@ await() {
     done
 }
 
-mode_of() { "$ZKLOAD" 4lw srvr --servers "$1" 2>/dev/null | sed -n 's/^Mode: //p'; }
-
 # heal q|z: restarts the members that have ended
 heal() {
     local i

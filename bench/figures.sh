@@ -1,4 +1,4 @@
-# The common functions of compare.sh and ensemble.sh, which source this file: preparation, recorded values and their medians.
+# The common functions of the scripts here, which source this file: preparation, recorded values and their medians.
 # q is Quorate, z is ZooKeeper. The file $results has a line for each record: KEY q|z VALUE...
 
 me=$(basename "$0")
@@ -33,6 +33,8 @@ machine() {
 }
 
 name_of() { [ "$1" = q ] && echo Quorate || echo ZooKeeper; }
+# mode_of HOST:PORT: leader, follower or standalone; nothing if the server does not serve
+mode_of() { "$ZKLOAD" 4lw srvr --servers "$1" 2>/dev/null | sed -n 's/^Mode: //p'; }
 # field NAME JSON: prints a number in a line of JSON
 field() { grep -oE "\"$1\":-?[0-9.]+" <<<"$2" | head -1 | cut -d: -f2; }
 note() { echo "$*" >>"$results"; }
