@@ -31,7 +31,6 @@ public sealed class Server : IReplica
     private readonly Proposer _proposer;
     private readonly NonMembers _nonMembers;
     private readonly Contacts _contacts;
-    private readonly AddressExchange _addresses;
     private readonly Reconfigurer _reconfigurer;
     private readonly Bootstrap _bootstrap;
     private readonly Checkpointer _checkpointer;
@@ -70,9 +69,9 @@ public sealed class Server : IReplica
         _proposer = new(_context, _forwarder, _readIndex, _pendingReconfig, _notes);
         _nonMembers = new(_context);
         _contacts = new(_context, _pendingReconfig);
-        _addresses = new(_context);
-        _reconfigurer = new(_context, _pendingReconfig, _proposer, _nonMembers, _contacts, _addresses);
-        _bootstrap = new(_context, _contacts, _addresses, _nonMembers);
+        var addresses = new AddressExchange(_context);
+        _reconfigurer = new(_context, _pendingReconfig, _proposer, _nonMembers, _contacts, addresses);
+        _bootstrap = new(_context, _contacts, addresses, _nonMembers);
         Backup = new(_context, _readIndex);
         _checkpointer = new(_context, Backup);
         _catchUp = new(_context, _checkpointer);
@@ -277,24 +276,9 @@ public sealed class Server : IReplica
             return;
         }
         _nonMembers.Remember(from, message.Sender);
-        switch (message.Kind)
-        {
-            case PeerKind.Hello:
-                _bootstrap.HelloReceived(from, message, effects);
-                break;
-            case PeerKind.JoinOffer:
-                _bootstrap.JoinOfferReceived(from, message, effects);
-                break;
-            case PeerKind.AddressQuery:
-                _addresses.Answer(from, effects);
-                break;
-            case PeerKind.Address:
-                _bootstrap.AddressReceived(from, message, effects);
-                break;
-            case var _ when _context.IsInEnsemble && message.Sender.Ensemble != 0:   // else one of the two does not know its ensemble yet
-                _memberMessages.Process(from, message, effects);
-                break;
-        }
+        // Other messages are ignored until both servers know their ensemble.
+        if (!_bootstrap.TryProcess(from, message, effects) && _context.IsInEnsemble && message.Sender.Ensemble != 0)
+            _memberMessages.Process(from, message, effects);
     }
 
     /// <summary>Processes all consequences of an input. The order of the phases matters.</summary>

@@ -91,8 +91,30 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
             SendHello(peer, effects);
     }
 
+    /// <summary>Processes a message by which servers find their ensemble. Returns false for all other messages.</summary>
+    public bool TryProcess(ServerId from, in PeerMessage message, Effects effects)
+    {
+        switch (message.Kind)
+        {
+            case PeerKind.Hello:
+                HelloReceived(from, message, effects);
+                return true;
+            case PeerKind.JoinOffer:
+                JoinOfferReceived(from, message, effects);
+                return true;
+            case PeerKind.AddressQuery:
+                addresses.Answer(from, effects);
+                return true;
+            case PeerKind.Address:
+                AddressReceived(from, message, effects);
+                return true;
+            default:
+                return false;
+        }
+    }
+
     /// <summary>Processes the identity of another server, and what it says about its ensemble.</summary>
-    public void HelloReceived(ServerId from, in PeerMessage message, Effects effects)
+    private void HelloReceived(ServerId from, in PeerMessage message, Effects effects)
     {
         addresses.Ask(from, effects);   // this server may not have been ready for the question when the link was established
         if (context.IsInEnsemble)
@@ -153,7 +175,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     }
 
     /// <summary>Processes an address of this member that another one has sent. The ensemble may have waited for it.</summary>
-    public void AddressReceived(ServerId from, in PeerMessage message, Effects effects)
+    private void AddressReceived(ServerId from, in PeerMessage message, Effects effects)
     {
         if (addresses.AnswerReceived(from, message) && !context.IsInEnsemble)
             TryStart(effects);
@@ -253,7 +275,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     }
 
     /// <summary>Processes a join offer of the leader to this empty server.</summary>
-    public void JoinOfferReceived(ServerId from, in PeerMessage message, Effects effects)
+    private void JoinOfferReceived(ServerId from, in PeerMessage message, Effects effects)
     {
         if (context.IsInEnsemble || context.HardState.IsWritten(HardStateChange.Ensemble) || message.Sender.Ensemble == 0
             || message.Body.Length < sizeof(ulong))
