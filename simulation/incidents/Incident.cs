@@ -134,7 +134,7 @@ internal sealed class Incident
         if (wait.Unanswered > 0)
             text += $" {wait.Unanswered} got no reply.";
         var reasons = ReasonsOf(wait).ToList();
-        return reasons.Count == 0 ? text : $"{text} Meanwhile, {string.Join("; ", reasons)}.";
+        return reasons.Count == 0 ? text : $"{text} At that time, {string.Join("; ", reasons)}.";
     }
 
     /// <summary>What was wrong while clients waited: in any member, since a write needs a majority.</summary>

@@ -10,7 +10,7 @@ namespace Quorate.Simulation.Net;
 /// </summary>
 /// <remarks>
 /// The sides are 0 and 1. An epoch is a connection, and events of earlier epochs are ignored. A cut does not break the connection at once.
-/// Frames sent meanwhile wait, and continue if the cut ends before it is detected.
+/// Frames sent during the cut wait, and continue if the cut ends before it is detected.
 /// </remarks>
 internal sealed class PeerLink : IEventTarget, ILink
 {

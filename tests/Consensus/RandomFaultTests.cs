@@ -222,7 +222,12 @@ public class RandomFaultTests
                     one.Step(() => one.Raft.Linked(other.Id, up: true, one.Now));
             for (var round = 0; ; round++)
             {
-                Assert.True(round < 100, $"no agreement: {string.Join("; ", _world.All.Select(member => $"{member.Id} {member.Raft.Role} {member.Raft.Term} {member.Raft.Committed}/{member.Raft.Log.Last} of {member.Raft.Membership} base {member.Raft.Log.Base} journal {member.JournalFrom} asked {string.Join(',', member.JournalReads)} {string.Join(',', member.SnapshotsAsked)} [{string.Join(' ', member.Raft.Peers.Select(peer => $"{peer.Id}:{peer.State}{(peer.IsPaused ? "!" : "")} {peer.Match}-{peer.Next}"))}]"))}");
+                Assert.True(round < 100, "no agreement: " + string.Join("; ", _world.All.Select(static member =>
+                    $"{member.Id} {member.Raft.Role} {member.Raft.Term} {member.Raft.Committed}/{member.Raft.Log.Last} "
+                    + $"of {member.Raft.Membership} base {member.Raft.Log.Base} journal {member.JournalFrom} "
+                    + $"asked {string.Join(',', member.JournalReads)} {string.Join(',', member.SnapshotsAsked)} peers "
+                    + string.Join(' ', member.Raft.Peers.Select(static peer =>
+                        $"{peer.Id}:{peer.State}{(peer.IsPaused ? "!" : "")} {peer.Match}-{peer.Next}")))));
                 _world.Run(_world.ElectionTimeout);
                 Serve();
                 SendLogEnd();

@@ -75,8 +75,8 @@ public class ReconfigTests
         Assert.Equal(ErrorCode.NoAuth, (ErrorCode)client.Await(client.BeginReconfig(leaving: "3", version: 1)).Error);
         Assert.Equal("1 2 3", trio.Leader.Server.Membership.ToString());
         using var open = new Trio(settings: ReconfigHelpers.Settings with { SkipAcl = true });
-        var anybody = open.Connect(open.Follower);
-        Assert.Equal(ErrorCode.Ok, (ErrorCode)anybody.Await(anybody.BeginReconfig(leaving: "3")).Error);
+        var anonymous = open.Connect(open.Follower);
+        Assert.Equal(ErrorCode.Ok, (ErrorCode)anonymous.Await(anonymous.BeginReconfig(leaving: "3")).Error);
     }
 
     [Fact]

@@ -52,7 +52,7 @@ internal static class AclBytes
 public class AccessTests
 {
     private const string BobHash = "bob:ikIaKsbtGweaHnb/jKn7OHqbunM=";
-    private static readonly byte[] Nobody = [];
+    private static readonly byte[] NoIdentities = [];
     private static readonly byte[] FromLocalhost = AclBytes.Identities(("ip", "127.0.0.1"));
 
     [Fact]
@@ -60,22 +60,22 @@ public class AccessTests
     {
         for (var granted = 0; granted < 32; granted++)
             for (var wanted = 1; wanted < 32; wanted++)
-                Assert.Equal((granted & wanted) != 0, Allows([(granted, "world", "anyone")], (Permissions)wanted, Nobody));
+                Assert.Equal((granted & wanted) != 0, Allows([(granted, "world", "anyone")], (Permissions)wanted, NoIdentities));
     }
 
     [Fact]
     public void One_of_several_permissions_is_sufficient()
     {
-        Assert.True(Allows([(16, "world", "anyone")], Permissions.Read | Permissions.Admin, Nobody));
-        Assert.True(Allows([(1, "world", "anyone")], Permissions.Read | Permissions.Admin, Nobody));
-        Assert.False(Allows([(2, "world", "anyone")], Permissions.Read | Permissions.Admin, Nobody));
+        Assert.True(Allows([(16, "world", "anyone")], Permissions.Read | Permissions.Admin, NoIdentities));
+        Assert.True(Allows([(1, "world", "anyone")], Permissions.Read | Permissions.Admin, NoIdentities));
+        Assert.False(Allows([(2, "world", "anyone")], Permissions.Read | Permissions.Admin, NoIdentities));
     }
 
     [Fact]
     public void A_null_and_an_empty_list_permit_everything()
     {
-        Assert.True(Allows([0xFF, 0xFF, 0xFF, 0xFF], Permissions.Write, Nobody));
-        Assert.True(Allows([], Permissions.Write, Nobody));
+        Assert.True(Allows([0xFF, 0xFF, 0xFF, 0xFF], Permissions.Write, NoIdentities));
+        Assert.True(Allows([], Permissions.Write, NoIdentities));
     }
 
     [Fact]

@@ -43,7 +43,7 @@ public sealed class ManifestTests
         foreach (var host in hosts.All)
             Assert.True(await Answers(container.Text("livenessProbe", "httpGet", "path"), host));
 
-        // A pod that is replaced has its volume and its name again, and another member may lead meanwhile.
+        // A pod that is replaced has its volume and its name again, and another member may lead by then.
         hosts.All[0].Restart();
         await Until(() => Answers(container.Text("readinessProbe", "httpGet", "path"), hosts.All[0]));
 

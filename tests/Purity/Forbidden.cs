@@ -51,6 +51,6 @@ internal static class Forbidden
     ];
 
     private static bool IsForbiddenType(string type) =>
-        Array.Exists(Types, one => type == one || type.StartsWith(one + "+", StringComparison.Ordinal))
-        || Array.Exists(Namespaces, one => type.StartsWith(one, StringComparison.Ordinal));
+        Array.Exists(Types, name => type == name || type.StartsWith(name + "+", StringComparison.Ordinal))
+        || Array.Exists(Namespaces, name => type.StartsWith(name, StringComparison.Ordinal));
 }

@@ -11,10 +11,10 @@ namespace Quorate.Tests.Storage;
 public class RecoveryProperties
 {
     /// <summary>A flushed batch: the lengths of its entries, and whether the journal was idle afterwards.</summary>
-    private readonly record struct Batch(int[] Lengths, bool Rests);
+    private readonly record struct Batch(int[] Lengths, bool IsIdleAfter);
 
     private static readonly Gen<Batch> GenBatch =
-        Gen.Select(Gen.Int[0, 700].Array[1, 5], Gen.Bool, (lengths, rests) => new Batch(lengths, rests));
+        Gen.Select(Gen.Int[0, 700].Array[1, 5], Gen.Bool, (lengths, isIdleAfter) => new Batch(lengths, isIdleAfter));
     private static readonly Gen<long> GenSegmentBytes =
         Gen.OneOf(Gen.Const(4184L), Gen.Const(5084L), Gen.Const(7680L), Gen.Const(1L << 20));
 
@@ -25,7 +25,7 @@ public class RecoveryProperties
         foreach (var batch in batches)
         {
             Append(folder, bodies, batch.Lengths);
-            if (batch.Rests)
+            if (batch.IsIdleAfter)
                 folder.Rest();
             else
                 folder.Settle();
@@ -133,30 +133,10 @@ public class RecoveryProperties
     public void Any_changed_sector_is_harmless_or_truncated_after_the_witnesses_or_refused_by_name()
     {
         Gen.Select(GenSegmentBytes, GenBatch.Array[1, 5], Gen.Int[0, 4], Gen.Bool, Gen.Bool).Sample((segmentBytes, batches, snapshotAt,
-            restarts, old) =>
+            restarts, hasOlder) =>
         {
-            var folder = StorageHarness.Founded(segmentBytes);
-            var bodies = new List<string>();
-            var snapshot = 0;
-            for (var i = 0; i < batches.Length; i++)
-            {
-                Append(folder, bodies, batches[i].Lengths);
-                if (batches[i].Rests)
-                    folder.Rest();
-                else
-                    folder.Settle();
-                folder.Pass(Journal.MarkInterval);
-                if (i != snapshotAt)
-                    continue;
-                if (old)
-                    folder.TakeSnapshot(2, "old");
-                snapshot = bodies.Count;
-                folder.TakeSnapshot(2, $"state at {snapshot}");
-                if (restarts)
-                    folder = folder.Restarted();
-            }
+            var (folder, bodies, _, snapshot, lastBatch) = RunMember(segmentBytes, batches, snapshotAt, restarts, hasOlder, isAlone: true);
             var marked = folder.Journal.Marked.Index;
-            var lastBatch = batches[^1].Lengths.Length;
             foreach (var (kind, number) in folder.Disk.Files)
                 for (var sector = 0; sector * MemoryDisk.SectorBytes < folder.Disk[kind, number].Length; sector++)
                 {
@@ -193,9 +173,9 @@ public class RecoveryProperties
         public LogPosition PositionOf(int entries) => entries == 0 ? LogPosition.Start : Log[entries - 1];
     }
 
-    private static MemberHistory RunMember(long segmentBytes, Batch[] batches, int snapshotAt, bool restarts, bool old)
+    private static MemberHistory RunMember(long segmentBytes, Batch[] batches, int snapshotAt, bool restarts, bool hasOlder, bool isAlone = false)
     {
-        var folder = StorageHarness.Founded(segmentBytes, isAlone: false);
+        var folder = StorageHarness.Founded(segmentBytes, isAlone: isAlone);
         var (bodies, log, snapshot) = (new List<string>(), new List<LogPosition>(), 0);
         for (var i = 0; i < batches.Length; i++)
         {
@@ -204,14 +184,14 @@ public class RecoveryProperties
                 Append(folder, bodies, [length]);
                 log.Add(folder.Last);
             }
-            if (batches[i].Rests)
+            if (batches[i].IsIdleAfter)
                 folder.Rest();
             else
                 folder.Settle();
             folder.Pass(Journal.MarkInterval);
             if (i != snapshotAt)
                 continue;
-            if (old)
+            if (hasOlder)
                 folder.TakeSnapshot(2, "old");
             snapshot = bodies.Count;
             folder.TakeSnapshot(2, $"state at {snapshot}");
@@ -225,11 +205,11 @@ public class RecoveryProperties
     public void In_an_ensemble_no_changed_sector_is_refused_and_lost_records_have_a_repair_target()
     {
         Gen.Select(GenSegmentBytes, GenBatch.Array[1, 5], Gen.Int[0, 4], Gen.Bool, Gen.Bool).Sample((segmentBytes, batches, snapshotAt,
-            restarts, old) =>
+            restarts, hasOlder) =>
         {
-            var lived = RunMember(segmentBytes, batches, snapshotAt, restarts, old);
-            var (folder, bodies, log) = (lived.Folder, lived.Bodies, lived.Log);
-            var sure = Math.Max(folder.Journal.Marked.Index.Value, (ulong)(bodies.Count - lived.LastBatch));
+            var history = RunMember(segmentBytes, batches, snapshotAt, restarts, hasOlder);
+            var (folder, bodies, log) = (history.Folder, history.Bodies, history.Log);
+            var witnessed = Math.Max(folder.Journal.Marked.Index.Value, (ulong)(bodies.Count - history.LastBatch));
             foreach (var (kind, number) in folder.Disk.Files)
                 for (var sector = 0; sector * MemoryDisk.SectorBytes < folder.Disk[kind, number].Length; sector++)
                 {
@@ -238,27 +218,27 @@ public class RecoveryProperties
                     var verdict = next.Recover();
                     var where = $"{kind} {number} sector {sector}: {verdict} {next.Recovery.Refusal}";
                     Assert.True(verdict is RecoveryResult.Recovered or RecoveryResult.Damaged, where);
-                    var start = next.Sink.Snapshot.Count == 0 ? 0 : lived.Snapshot;
+                    var start = next.Sink.Snapshot.Count == 0 ? 0 : history.Snapshot;
                     Assert.Equal(bodies.Skip(start).Take(next.Bodies.Length), next.Bodies);
                     var recovered = start + next.Bodies.Length;
-                    Assert.Equal(lived.PositionOf(recovered), next.Last);
+                    Assert.Equal(history.PositionOf(recovered), next.Last);
                     var repairTarget = next.Superblock.State.RepairTarget;
                     if (verdict == RecoveryResult.Recovered)
                     {
                         Assert.True(repairTarget.IsNone);
-                        Assert.True((ulong)recovered >= sure || kind == DiskFileKind.TailMark && recovered == bodies.Count, where);
+                        Assert.True((ulong)recovered >= witnessed || kind == DiskFileKind.TailMark && recovered == bodies.Count, where);
                         continue;
                     }
                     Assert.False(repairTarget.IsNone);
                     var mark = repairTarget.Position;
-                    Assert.True(repairTarget.IsUnknown || mark.Index.Value >= sure && mark == lived.PositionOf((int)mark.Index.Value), where);
+                    Assert.True(repairTarget.IsUnknown || mark.Index.Value >= witnessed && mark == history.PositionOf((int)mark.Index.Value), where);
 
                     // The result stays the same after more crashes. With the true history up to the mark, the folder is valid again.
                     next.Disk.Crash(() => sector % 2 == 0);
                     next = next.Restarted();
                     Assert.Equal(repairTarget, next.Superblock.State.RepairTarget);
                     Assert.Equal(recovered, start + next.Bodies.Length);
-                    if (repairTarget.IsUnknown || start == 0 && lived.Snapshot > 0 && recovered == 0)
+                    if (repairTarget.IsUnknown || start == 0 && history.Snapshot > 0 && recovered == 0)
                         continue;
                     for (var entry = recovered; entry < (int)mark.Index.Value; entry++)
                     {
@@ -279,10 +259,10 @@ public class RecoveryProperties
     {
         var genFlips = Gen.Select(Gen.Int[0, 999], Gen.Int[0, 999]).Array[1, 5];
         Gen.Select(GenSegmentBytes, GenBatch.Array[1, 5], Gen.Int[0, 4], Gen.Bool, genFlips).Sample(
-            (segmentBytes, batches, snapshotAt, old, flips) =>
+            (segmentBytes, batches, snapshotAt, hasOlder, flips) =>
             {
-                var lived = RunMember(segmentBytes, batches, snapshotAt, restarts: false, old);
-                var folder = lived.Folder;
+                var history = RunMember(segmentBytes, batches, snapshotAt, restarts: false, hasOlder);
+                var folder = history.Folder;
                 foreach (var (file, sector) in flips)
                 {
                     var files = folder.Disk.Files.ToArray();
@@ -295,11 +275,11 @@ public class RecoveryProperties
                     Assert.Contains("superblock", next.Recovery.Refusal);
                     return;
                 }
-                var start = next.Sink.Snapshot.Count == 0 ? 0 : lived.Snapshot;
-                Assert.Equal(lived.Bodies.Skip(start).Take(next.Bodies.Length), next.Bodies);
+                var start = next.Sink.Snapshot.Count == 0 ? 0 : history.Snapshot;
+                Assert.Equal(history.Bodies.Skip(start).Take(next.Bodies.Length), next.Bodies);
                 var repairTarget = next.Superblock.State.RepairTarget;
                 var mark = repairTarget.Position;
-                Assert.True(repairTarget.IsUnknown || mark == lived.PositionOf((int)mark.Index.Value));
+                Assert.True(repairTarget.IsUnknown || mark == history.PositionOf((int)mark.Index.Value));
                 var bodies = next.Bodies;
                 next = next.Restarted();
                 Assert.Equal(repairTarget, next.Superblock.State.RepairTarget);

@@ -168,7 +168,8 @@ public class RepairTargetTests
     public void An_unreadable_segment_keeps_the_records_read_before_it()
     {
         var folder = TenEntries(segmentBytes: 4184);
-        folder.Disk.OutcomeOf = effect => effect is { Kind: EffectKind.DiskRead, Place: { File: { Kind: DiskFileKind.Journal, Number: 4 }, Offset: > 0 } }
+        folder.Disk.OutcomeOf = effect =>
+            effect is { Kind: EffectKind.DiskRead, Place: { File: { Kind: DiskFileKind.Journal, Number: 4 }, Offset: > 0 } }
             ? DiskOutcome.Failed : DiskOutcome.Done;
         var next = Started(folder, RecoveryResult.Damaged);
         Assert.Equal(["a", "b", "c"], next.Bodies);

@@ -10,6 +10,9 @@ internal sealed class Applier(
     ServerContext context, ProposalForwarder forwarder, Checkpointer checkpointer, NonMembers nonMembers, DivergenceCheck divergence,
     LeaderUpkeep upkeep)
 {
+    /// <summary>The bytes of an entry that count as much as a changed znode (<see cref="Limits.WorkPerBatch"/>).</summary>
+    private const int BytesPerWork = 64;
+
     private readonly Raft _raft = context.Raft;
     private readonly ITrace _trace = context.Trace;
     private readonly Limits _limits = context.Limits;
@@ -56,7 +59,7 @@ internal sealed class Applier(
         front.Applied(command, outcome, _changes, _reply[outcome.Body], context.Now, effects);
         forwarder.Applied(command, outcome);
         _raft.AppliedThrough(entry.Index);
-        _workInBatch += _changes.Count + front.Statistics.PacketsSent - sent + (entry.Body.Length >> 6);
+        _workInBatch += _changes.Count + front.Statistics.PacketsSent - sent + entry.Body.Length / BytesPerWork;
         if (command.Kind == CommandKind.Membership)
             nonMembers.Recheck();
         front.Statistics.Commits++;

@@ -357,7 +357,7 @@ public class JavaClient {
     static void until(BooleanSupplier condition) {
         for (long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(60); !condition.getAsBoolean(); sleep(20))
             if (System.nanoTime() > end)
-                throw new AssertionError("waited in vain");
+                throw new AssertionError("timed out waiting");
     }
 
     static boolean missing(ZooKeeper zk, String path) {

@@ -48,6 +48,6 @@ public class QueueHolder {
 
     static void require(boolean holds, String what) {
         if (!holds)
-            throw new IllegalStateException("waited in vain: " + what);
+            throw new IllegalStateException("timed out waiting: " + what);
     }
 }

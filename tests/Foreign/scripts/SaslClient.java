@@ -60,6 +60,6 @@ public class SaslClient {
     static void await(BlockingQueue<KeeperState> states, KeeperState awaited) throws Exception {
         for (KeeperState state; (state = states.poll(60, TimeUnit.SECONDS)) != awaited;)
             if (state == null)
-                throw new AssertionError("waited in vain for " + awaited);
+                throw new AssertionError("timed out waiting for " + awaited);
     }
 }

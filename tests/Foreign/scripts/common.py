@@ -52,13 +52,13 @@ def raises(error, call, *args, **named):
 
 
 def wait(event, what):
-    assert event.wait(PATIENCE), "waited in vain for " + what
+    assert event.wait(PATIENCE), "timed out waiting for " + what
 
 
 def until(condition, what, patience=PATIENCE):
     end = time.time() + patience
     while not condition():
-        assert time.time() < end, "waited in vain until " + what
+        assert time.time() < end, "timed out waiting until " + what
         time.sleep(0.02)
 
 

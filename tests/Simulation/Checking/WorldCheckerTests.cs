@@ -116,7 +116,7 @@ public class WorldCheckerTests
     }));
 
     /// <summary>Returns the findings of the checker before and after its time limit, with an action in between.</summary>
-    private static string? StalledLeaderFinding(Action<World, LeaderProgress> meanwhile)
+    private static string? StalledLeaderFinding(Action<World, LeaderProgress> duringStall)
     {
         var world = new World(Small(), checkers: []);
         var checker = new LeaderProgress(world);
@@ -127,7 +127,7 @@ public class WorldCheckerTests
             world.RunUntil(After(Warm + LeaderProgress.ProgressTimeout(world.Leader!.Server!)));
             checker.Inspect(world.Now);
             Assert.Null(checker.Finding);
-            meanwhile(world, checker);
+            duringStall(world, checker);
             world.RunUntil(world.Now + TimeSpan.FromMilliseconds(1));
             checker.Inspect(world.Now);
         });
