@@ -67,7 +67,8 @@ public class ApplyBench
 
     private ErrorCode Write(OpCode op, ReadOnlySpan<byte> record)
     {
-        var outcome = Apply(new() { Kind = CommandKind.Write, Op = op, Session = _session, Attachment = 1, Sequence = ++_sequence, Body = record });
+        var outcome =
+            Apply(new() { Kind = CommandKind.Write, Op = op, Session = _session, Attachment = 1, Sequence = ++_sequence, Body = record });
         Invariant.Holds(outcome.Status == ApplyStatus.Applied && outcome.Error == ErrorCode.Ok);
         return outcome.Error;
     }

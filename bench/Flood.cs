@@ -51,7 +51,8 @@ internal sealed class Flood(int port)
 
     private static int Usage()
     {
-        Console.Error.WriteLine("flood --port P [--half-open 1000] [--never-read 50] [--eager 10] [--seconds 10]   (a server on 127.0.0.1)");
+        Console.Error.WriteLine(
+            "flood --port P [--half-open 1000] [--never-read 50] [--eager 10] [--seconds 10]   (a server on 127.0.0.1)");
         return 2;
     }
 

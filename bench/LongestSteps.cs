@@ -183,7 +183,8 @@ internal sealed partial class LongestSteps
     }
 
     private void Open(ulong client) =>
-        Deliver(InputKind.ClientOpened, client, Frames.Bytes(static writer => ClientOrigin.Write(writer.Arena, "127.0.0.1:1"u8, "127.0.0.1"u8)));
+        Deliver(InputKind.ClientOpened, client,
+            Frames.Bytes(static writer => ClientOrigin.Write(writer.Arena, "127.0.0.1:1"u8, "127.0.0.1"u8)));
 
     private void Create(ulong client, string path) =>
         Request(client, Frames.Request(OpCode.Create, writer => Frames.Create(writer, Encoding.UTF8.GetBytes(path), [])));
@@ -227,7 +228,9 @@ internal sealed partial class LongestSteps
     private static TimeSpan ThreadTime()
     {
         const int threadCpuTime = 3;
-        return ClockGetTime(threadCpuTime, out var time) == 0 ? time.ToTimeSpan() : throw new PlatformNotSupportedException("clock_gettime failed");
+        return ClockGetTime(threadCpuTime, out var time) == 0
+            ? time.ToTimeSpan()
+            : throw new PlatformNotSupportedException("clock_gettime failed");
     }
 
     [LibraryImport("libc", EntryPoint = "clock_gettime")]
@@ -241,7 +244,8 @@ internal sealed partial class LongestSteps
     private static byte[] Sets(string path, int count) =>
         Multi(count, OpCode.SetData, (writer, _) => Frames.SetData(writer, Encoding.UTF8.GetBytes(path), []));
 
-    private static byte[] Multi(int count, OpCode op, Action<JuteWriter, int> record, OpCode outer = OpCode.Multi) => Frames.Request(outer, writer =>
+    private static byte[] Multi(int count, OpCode op, Action<JuteWriter, int> record, OpCode outer = OpCode.Multi) => Frames.Request(outer,
+        writer =>
     {
         for (var i = 0; i < count; i++)
         {

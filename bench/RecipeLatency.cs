@@ -94,7 +94,9 @@ internal sealed class RecipeLatency(int port)
             await changed;
     }
 
-    /// <summary>Measures from the death of a leader until the next leader runs. As at a crash, its socket closes and no other opens.</summary>
+    /// <summary>
+    /// Measures from the death of a leader until the next leader runs. As at a crash, its socket closes and no other opens.
+    /// </summary>
     private async Task<TimeSpan> KillLeader(int number)
     {
         // ZooKeeper ends sessions only at its ticks, so the deaths are spread over a tick.

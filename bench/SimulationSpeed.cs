@@ -54,7 +54,8 @@ internal static class SimulationSpeed
         var used60 = spans[rounds / 2].TotalMilliseconds / seconds * 60;
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
             $"| {name} | {seconds / BenchmarkScenarios.Seeds:0} | {used60:0.0} | **{60_000 / used60:0}** | {simulated / clock:0} " +
-            $"| {answered / simulated.TotalSeconds:0} | {events / simulated.TotalSeconds:0} | {used60 * 1000 / 60 * simulated.TotalSeconds / events:0.00} " +
+            $"| {answered / simulated.TotalSeconds:0} | {events / simulated.TotalSeconds:0} | "
+            + $"{used60 * 1000 / 60 * simulated.TotalSeconds / events:0.00} " +
             $"| {allocated / 1024.0 / simulated.TotalSeconds:0} | {Collections() - collections} |"));
     }
 

@@ -46,7 +46,8 @@ public class TreeBench
     [Benchmark(OperationsPerInvoke = 2)]
     public int CreateAndDelete()
     {
-        var slot = _tree.Create(_directory, "/load0000000/passing"u8, _data, dataIsNull: false, AclTable.OpenToAll, owner: 0, new(7), 2_000_000);
+        var slot =
+            _tree.Create(_directory, "/load0000000/passing"u8, _data, dataIsNull: false, AclTable.OpenToAll, owner: 0, new(7), 2_000_000);
         _tree.Delete(slot, new(8));
         return slot;
     }

@@ -11,7 +11,8 @@ internal sealed partial class SwarmFaults
 
     private static Fault At(TimeSpan at, FaultKind kind, FaultTarget targets) => new() { At = at, Kind = kind, Targets = [targets] };
 
-    private static Fault For(TimeSpan lasts, TimeSpan at, FaultKind kind, FaultTarget targets) => At(at, kind, targets) with { Duration = lasts };
+    private static Fault For(TimeSpan lasts, TimeSpan at, FaultKind kind, FaultTarget targets) =>
+        At(at, kind, targets) with { Duration = lasts };
 
     private Fault OnMember(FaultKind kind, TimeSpan at, ref RandomStream chance) =>
         For(Lasting(ref chance), at, kind, AnyMemberOrLeader(ref chance));
@@ -24,7 +25,9 @@ internal sealed partial class SwarmFaults
     private void Crash(TimeSpan at, ref RandomStream chance)
     {
         // A power cut affects one computer or all. After a power cut of all, one of them may need longer to restart.
-        var targets = chance.Below(6) == 0 ? [.. scenario.Ids.Select(FaultTarget.Member)] : (List<FaultTarget>)[AnyMemberOrLeader(ref chance)];
+        var targets = chance.Below(6) == 0
+            ? [.. scenario.Ids.Select(FaultTarget.Member)]
+            : (List<FaultTarget>)[AnyMemberOrLeader(ref chance)];
         var lasts = Lasting(ref chance);
         Add(new()
         {

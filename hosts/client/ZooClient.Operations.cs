@@ -294,7 +294,8 @@ public sealed partial class ZooClient
         for (var end = path.IndexOf('/', 1); ; end = path.IndexOf('/', end + 1))
         {
             var ancestor = end < 0 ? path : path[..end];
-            var operation = _plainOperations.Rent(OpCode.Create, ancestor, static (in _, ref _) => default, acceptedError: ErrorCode.NodeExists);
+            var operation =
+                _plainOperations.Rent(OpCode.Create, ancestor, static (in _, ref _) => default, acceptedError: ErrorCode.NodeExists);
             CreateRecords.Write(new(operation.Record), chroot, ancestor, default, ZnodeKind.Persistent, null, null);
             try
             {

@@ -34,7 +34,8 @@ internal sealed class OtlpExport(ServerOptions options) : IHostedService, IDispo
     }
 
     /// <summary>Sends the last values.</summary>
-    public Task StopAsync(CancellationToken cancellationToken) => Task.Run(() => _provider?.ForceFlush(FlushMilliseconds), cancellationToken);
+    public Task StopAsync(CancellationToken cancellationToken) =>
+        Task.Run(() => _provider?.ForceFlush(FlushMilliseconds), cancellationToken);
 
     /// <inheritdoc/>
     public void Dispose() => _provider?.Dispose();

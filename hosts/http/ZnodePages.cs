@@ -39,7 +39,8 @@ internal sealed class ZnodePages(ServerOptions options)
         if (slot == Tree.None)
             return Page.Text(StatusCodes.Status404NotFound, $"There is no znode {path}.");
         if (!IsReadable(tree, slot))
-            return Page.Text(StatusCodes.Status403Forbidden, $"Only clients that authenticate may read {path}. Use the command quorate get.");
+            return Page.Text(
+                StatusCodes.Status403Forbidden, $"Only clients that authenticate may read {path}. Use the command quorate get.");
         return Json(json =>
         {
             json.WriteString("path", path);
@@ -167,7 +168,9 @@ internal sealed class ZnodePages(ServerOptions options)
     private static string IdOf(in AclEntry entry)
     {
         var id = Text(entry.Id);
-        return entry.Scheme.SequenceEqual(Schemes.Digest) && id.IndexOf(':', StringComparison.Ordinal) is >= 0 and var colon ? id[..colon] : id;
+        return entry.Scheme.SequenceEqual(Schemes.Digest) && id.IndexOf(':', StringComparison.Ordinal) is >= 0 and var colon
+            ? id[..colon]
+            : id;
     }
 
     /// <summary>Returns permissions as zkCli.sh writes them.</summary>
@@ -175,7 +178,8 @@ internal sealed class ZnodePages(ServerOptions options)
     {
         var letters = "";
         foreach (var (letter, permission) in ((char, Permissions)[])[
-            ('c', Permissions.Create), ('d', Permissions.Delete), ('r', Permissions.Read), ('w', Permissions.Write), ('a', Permissions.Admin)])
+            ('c', Permissions.Create), ('d', Permissions.Delete), ('r', Permissions.Read), ('w', Permissions.Write),
+            ('a', Permissions.Admin)])
             letters += permissions.HasFlag(permission) ? letter : "";
         return letters;
     }

@@ -46,7 +46,8 @@ internal sealed class ConsoleLog : ILoggerProvider
         }
     }
 
-    private string Line(LogLevel level, EventId id, string text, IEnumerable<KeyValuePair<string, object?>>? values, Exception? exception) =>
+    private string Line(
+        LogLevel level, EventId id, string text, IEnumerable<KeyValuePair<string, object?>>? values, Exception? exception) =>
         LogLineFormat.Line(_format, DateTimeOffset.Now, level, id, text, values, exception);
 
     private void Write(string line)

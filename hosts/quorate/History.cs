@@ -26,7 +26,11 @@ internal static class History
             HelpName = "DIR",
             DefaultValueFactory = static _ => "data",
         };
-        var logs = new Option<string?>("--dataLogDir") { Description = "Folder of the journal, if it is not the data folder.", HelpName = "DIR" };
+        var logs = new Option<string?>("--dataLogDir")
+        {
+            Description = "Folder of the journal, if it is not the data folder.",
+            HelpName = "DIR",
+        };
         var at = new Option<DateTimeOffset?>("--at")
         {
             Description = "Shows only who held the lock at this time, as in 2026-12-24T03:12:00Z.",
@@ -74,7 +78,8 @@ internal static class History
         {
             using var files = new ReadOnlyFiles(folder, logs);
             if (!Directory.Exists(folder) || files.Found.Count == 0)
-                throw new StartRefusedException($"{folder} holds no data of a Quorate server. Name the data folder of a member: --dir DIR.");
+                throw new StartRefusedException(
+                    $"{folder} holds no data of a Quorate server. Name the data folder of a member: --dir DIR.");
             var history = new ZnodeHistory(path);
             var inspection = new FolderInspection(history);
             var effects = new Effects();
@@ -174,6 +179,7 @@ internal static class History
     {
         const int Shown = 60;
         var text = Encoding.UTF8.GetString(data.AsSpan(0, Math.Min(data.Length, Shown)));
-        return string.Concat(text.Select(static character => char.IsControl(character) ? '·' : character)) + (data.Length > Shown ? "…" : "");
+        return string.Concat(text.Select(static character => char.IsControl(character) ? '·' : character))
+            + (data.Length > Shown ? "…" : "");
     }
 }

@@ -143,7 +143,9 @@ internal static class Import
     /// <param name="summary">What was imported.</param>
     /// <param name="from">The data folder of ZooKeeper.</param>
     /// <param name="to">The new data folder.</param>
-    /// <param name="config">The configuration that names this folder and everything else that the server needs; null if there is none.</param>
+    /// <param name="config">
+    /// The configuration that names this folder and everything else that the server needs; null if there is none.
+    /// </param>
     private static void Print(ImportSummary summary, string from, string to, string? config)
     {
         Console.WriteLine($"Imported {Path.GetFullPath(from)} into {to}.");

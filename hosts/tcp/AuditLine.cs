@@ -22,7 +22,8 @@ internal static class AuditLine
     public static string PathOf(in AuditedRequest request) => Quote(Encoding.UTF8.GetString(request.Path));
 
     /// <summary>Returns success, or failure with the error.</summary>
-    public static string ResultOf(in AuditedRequest request) => request.Error == ErrorCode.Ok ? "success" : $"failure error={request.Error}";
+    public static string ResultOf(in AuditedRequest request) =>
+        request.Error == ErrorCode.Ok ? "success" : $"failure error={request.Error}";
 
     /// <summary>
     /// Puts a text in quotation marks if it could be taken for several values. Clients choose it, and must not be able to forge a line.

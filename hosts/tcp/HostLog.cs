@@ -119,7 +119,8 @@ internal static partial class HostLog
     [LoggerMessage(70, LogLevel.Information, "Recording the inputs of the kernel to {Folder}.")]
     public static partial void RecordingBegins(ILogger log, string folder);
 
-    [LoggerMessage(71, LogLevel.Debug, "A new file of the recording begins, with an image of {Bytes} bytes that took {Milliseconds:F1} ms.")]
+    [LoggerMessage(
+        71, LogLevel.Debug, "A new file of the recording begins, with an image of {Bytes} bytes that took {Milliseconds:F1} ms.")]
     public static partial void RecordingContinues(ILogger log, long bytes, double milliseconds);
 
     [LoggerMessage(72, LogLevel.Warning, "The disk of the recording is too slow. Inputs are missing in it until the disk has caught up.")]

@@ -11,7 +11,8 @@ internal sealed class TlsCertificates
 
     private TlsCertificates(TlsOptions options, string prefix)
     {
-        var (own, others) = TlsFiles.Identity(options.KeyStore, PasswordOf(options.KeyStorePassword, options.KeyStorePasswordFile), prefix + "keyStore");
+        var (own, others) =
+            TlsFiles.Identity(options.KeyStore, PasswordOf(options.KeyStorePassword, options.KeyStorePasswordFile), prefix + "keyStore");
         Own = SslStreamCertificateContext.Create(own, others, offline: true);
         Policy = new()
         {

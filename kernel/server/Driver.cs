@@ -1,8 +1,8 @@
 namespace Quorate.Kernel;
 
 /// <summary>
-/// The loop that runs a server: deliver a batch of inputs, then end the batch. Hosts and the simulator share it; they differ in their ports and in
-/// what calls <see cref="Deliver"/>.
+/// The loop that runs a server: deliver a batch of inputs, then end the batch. Hosts and the simulator share it; they differ in their ports
+/// and in what calls <see cref="Deliver"/>.
 /// </summary>
 /// <typeparam name="TPorts">The ports of the host; a struct, so that the compiler binds the calls statically.</typeparam>
 public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : struct, IPorts

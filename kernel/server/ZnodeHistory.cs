@@ -51,7 +51,8 @@ internal sealed class ZnodeHistory(string path)
         for (var slot = top; slot != Tree.None; slot = machine.Tree.NextInSubtree(slot, top))
         {
             var stat = machine.Tree.StatOf(slot);
-            Add(machine, HistoryEventKind.Present, machine.Tree.PathOf(slot), new(stat.Ctime), stat.Czxid, SessionId.None, CommandKind.Write);
+            Add(machine, HistoryEventKind.Present, machine.Tree.PathOf(slot), new(stat.Ctime), stat.Czxid, SessionId.None,
+                CommandKind.Write);
         }
     }
 

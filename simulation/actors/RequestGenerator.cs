@@ -47,10 +47,12 @@ internal sealed class RequestGenerator
             (40, random => new Request.Sync(Path(random))),
             (80, random => new Request.Multi(Several(random, Part))),
             (30, random =>
-                new Request.MultiRead([.. Several(random, d => new Request.Read(One(d, 2) ? OpCode.GetData : OpCode.GetChildren, Path(d)))])),
+                new Request.MultiRead(
+                    [.. Several(random, d => new Request.Read(One(d, 2) ? OpCode.GetData : OpCode.GetChildren, Path(d)))])),
             (15, random => new Request.Read(OpCode.GetAcl, AnyPath(random))),
             (15, random =>
-                new Request.Read(OpCode.GetEphemerals, workload.KeepsToOneIsland ? Island(random) + "/" : One(random, 2) ? "/" : Island(random))),
+                new Request.Read(
+                    OpCode.GetEphemerals, workload.KeepsToOneIsland ? Island(random) + "/" : One(random, 2) ? "/" : Island(random))),
             (15, random => new Request.Read(OpCode.GetAllChildrenNumber, Path(random))),
             (10, _ => new Request.Plain(OpCode.WhoAmI)),
             (5, random => new Request.DeleteContainer(AnyPath(random))),
@@ -140,7 +142,8 @@ internal sealed class RequestGenerator
     private string IslandOf(int number) =>
         string.Create(CultureInfo.InvariantCulture, $"/{(_workload.KeepsToOneIsland ? "isle" : "i")}{number % _workload.Islands}");
 
-    private string Island(SeededRandom random) => IslandOf(_workload.KeepsToOneIsland ? _client : (int)random.Below((ulong)_workload.Islands));
+    private string Island(SeededRandom random) =>
+        IslandOf(_workload.KeepsToOneIsland ? _client : (int)random.Below((ulong)_workload.Islands));
 
     /// <summary>Returns a random path. Its znode need not exist.</summary>
     private string Path(SeededRandom random)

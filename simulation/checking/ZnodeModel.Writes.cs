@@ -144,7 +144,8 @@ internal sealed partial class ZnodeModel
             Mtime = requester.Entry.Time.Milliseconds,
         };
         Put(path, znode);
-        Put(above, parent with { Creates = parent.Creates + 1, Pzxid = requester.Zxid, Children = parent.Children.Add(PathRules.Name(path)) });
+        Put(above,
+            parent with { Creates = parent.Creates + 1, Pzxid = requester.Zxid, Children = parent.Children.Add(PathRules.Name(path)) });
         if (kind == ZnodeKind.Ephemeral && Current(requester.Entry.Session) is { } session)
             Put(requester.Entry.Session, session with { Ephemerals = session.Ephemerals.Add(path) });
         _changes.Add(new(ZnodeChangeKind.Created, path, requester.Zxid, acl, parent.Acl));

@@ -59,7 +59,8 @@ internal static class PeerText
             case PeerKind.Heartbeat:
                 var heartbeat = Heartbeat.Read(body);
                 return (Layer.Heartbeats,
-                    $"heartbeat, committed {heartbeat.Commit}\nround {heartbeat.Round}{(heartbeat.RepairedToken != 0 ? ", repair complete" : "")}");
+                    $"heartbeat, committed {heartbeat.Commit}\nround "
+                    + $"{heartbeat.Round}{(heartbeat.RepairedToken != 0 ? ", repair complete" : "")}");
             case PeerKind.HeartbeatAnswer:
                 return (Layer.Heartbeats, "heartbeat reply, " + Answer(FollowerAnswer.Read(body)));
             case PeerKind.StateComparison:

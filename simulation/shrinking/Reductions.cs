@@ -44,7 +44,9 @@ internal static class Reductions
     public static List<Scenario> FewerClients(Scenario scenario) =>
         [.. Enumerable.Range(1, scenario.Clients.Count).Reverse().SelectMany(gone => Reseeded(WithoutClient(scenario, gone)))];
 
-    /// <summary>Reduces the number of members and removes observers. The core keeps its remaining members, and the lowest ids complete the majority.</summary>
+    /// <summary>
+    /// Reduces the number of members and removes observers. The core keeps its remaining members, and the lowest ids complete the majority.
+    /// </summary>
     public static List<Scenario> FewerMembers(Scenario scenario)
     {
         var candidates = new List<Scenario>();
@@ -60,7 +62,8 @@ internal static class Reductions
     {
         var defaults = new Scenario();
         var limits = ResetEach(Knobs.Limits, scenario.Limits, defaults.Limits).Select(limits => scenario with { Limits = limits });
-        var settings = ResetEach(Knobs.Settings, scenario.Settings, defaults.Settings).Select(settings => scenario with { Settings = settings });
+        var settings =
+            ResetEach(Knobs.Settings, scenario.Settings, defaults.Settings).Select(settings => scenario with { Settings = settings });
         var network = ResetEach(Knobs.Network, scenario.Network, defaults.Network).Select(network => scenario with { Network = network });
         var disk = ResetEach(Knobs.Disk, scenario.Disk, defaults.Disk).Select(disk => scenario with { Disk = disk });
         return
@@ -125,7 +128,8 @@ internal static class Reductions
     private static IEnumerable<T> ResetEach<T>(Knob<T>[] knobs, T record, T defaults) =>
         [ResetAll(knobs, record, defaults), .. knobs.Select(knob => Reset(knob, record, defaults))];
 
-    private static T ResetAll<T>(Knob<T>[] knobs, T record, T defaults) => knobs.Aggregate(record, (record, knob) => Reset(knob, record, defaults));
+    private static T ResetAll<T>(Knob<T>[] knobs, T record, T defaults) =>
+        knobs.Aggregate(record, (record, knob) => Reset(knob, record, defaults));
 
     private static T Reset<T>(Knob<T> knob, T record, T defaults) =>
         knob.Get(record) is "0" or "0s" ? record : knob.Set(record, knob.Get(defaults));

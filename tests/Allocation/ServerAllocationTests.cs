@@ -47,13 +47,15 @@ public class ServerAllocationTests
         "watched set" => [RequestFrames.Read(1, OpCode.GetData, "/a", watch: true), RequestFrames.SetData(2, "/a", "x")],
         _ =>
         [
-            RequestFrames.Read(1, OpCode.GetData, "/a"), RequestFrames.SetData(2, "/a", "x"), RequestFrames.Read(3, OpCode.Exists, "/a"), RequestFrames.Path(4, OpCode.Sync, "/a"),
+            RequestFrames.Read(1, OpCode.GetData, "/a"), RequestFrames.SetData(2, "/a", "x"), RequestFrames.Read(3, OpCode.Exists, "/a"),
+            RequestFrames.Path(4, OpCode.Sync, "/a"),
             RequestFrames.Ping, RequestFrames.SetData(5, "/a", "y"), RequestFrames.Read(6, OpCode.GetData, "/a"),
         ],
     };
 
     private static byte[] Multi(int xid, string path) => RequestFrames.Request(xid, OpCode.Multi, w =>
-        MultiOperations.Write(w, [MultiOperations.Set("/a", "from a multi"), MultiOperations.Set("/a", "again"), MultiOperations.Set(path, "and again")]));
+        MultiOperations.Write(
+            w, [MultiOperations.Set("/a", "from a multi"), MultiOperations.Set("/a", "again"), MultiOperations.Set(path, "and again")]));
 
     /// <summary>A server whose replies are only counted, and whose disk requests succeed one batch later.</summary>
     private sealed class Load
@@ -79,7 +81,12 @@ public class ServerAllocationTests
         {
             _frames = frames;
             // Small limits, so that all buffers reach their final size during the warm-up. No snapshot is taken during the measurement.
-            var settings = new Settings { SegmentBytes = 1L << 40, SnapshotEveryEntries = int.MaxValue, SnapshotEveryBytes = long.MaxValue };
+            var settings = new Settings
+            {
+                SegmentBytes = 1L << 40,
+                SnapshotEveryEntries = int.MaxValue,
+                SnapshotEveryBytes = long.MaxValue,
+            };
             var limits = new Limits { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12, FrameBytes = 64 << 10, Znodes = 1000 };
             _driver = new(new(settings, limits, seed: 5, NullTrace.Instance), new(this));
             Deliver(InputKind.Tick, 0, default);

@@ -117,7 +117,8 @@ public class StateBoundTests
         client.Create("/a").Create("/b").SendAll().Take();
         client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/a", users: 15)).SendAll().Expect("setACL");
         client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/b", users: 14)).SendAll().Expect("setACL QuotaExceeded");
-        client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/b", users: 15)).Create("/c").SendAll().Expect("setACL", "create /c");
+        client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/b", users: 15)).Create("/c").SendAll()
+            .Expect("setACL", "create /c");
         client.Delete("/a").Delete("/b").Create("/d").SendAll().Take();
         client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/c", users: 14)).SendAll().Expect("setACL");
     }
@@ -145,7 +146,8 @@ public class StateBoundTests
         for (var i = 0; i < paths.Length; i++)
             writer.Create(paths[i])
                 .Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl(paths[i], users: 800 + i, anyone: 31)).SendAll().Take();
-        WorldClient[] watchers = [.. Enumerable.Range(0, 20).Select(i => world.Client().Auth("digest", $"user{i}:x").AddWatch("/", 1).SendAll())];
+        WorldClient[] watchers =
+            [.. Enumerable.Range(0, 20).Select(i => world.Client().Auth("digest", $"user{i}:x").AddWatch("/", 1).SendAll())];
         foreach (var watcher in watchers)
             watcher.Take();
 

@@ -76,8 +76,10 @@ public class BoundTests
     [Fact]
     public void Invalid_settings_are_named()
     {
-        Assert.Contains("Servers", Assert.Throws<ArgumentException>(() => new ClientSettings { Servers = 0 }.Validated()).Message, StringComparison.Ordinal);
-        Assert.Contains("ClockDrift", Assert.Throws<ArgumentException>(() => new ClientSettings { ClockDrift = 1_000_000 }.Validated()).Message, StringComparison.Ordinal);
+        Assert.Contains("Servers", Assert.Throws<ArgumentException>(() => new ClientSettings { Servers = 0 }.Validated()).Message,
+            StringComparison.Ordinal);
+        Assert.Contains("ClockDrift", Assert.Throws<ArgumentException>(() => new ClientSettings { ClockDrift = 1_000_000 }.Validated())
+            .Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -96,7 +98,8 @@ public class BoundTests
         var fired = Frame(w => Notification.Write(w, WatchEvent.NodeDataChanged, "/some/path"u8, new(5)));
         client.Step(new() { Now = now, Kind = ClientInputKind.Tick }, effects);
         client.Step(new() { Now = now, Kind = ClientInputKind.Opened, Subject = 1 }, effects);
-        var granted = Frame(w => ConnectResponse.WriteGranted(w, ProtocolVersion.ZooKeeper, 9000, new(1), new byte[16], withReadOnly: false));
+        var granted =
+            Frame(w => ConnectResponse.WriteGranted(w, ProtocolVersion.ZooKeeper, 9000, new(1), new byte[16], withReadOnly: false));
         client.Step(new() { Now = now, Kind = ClientInputKind.Frame, Subject = 1, Bytes = granted }, effects);
 
         var (xid, counted, rounds) = (0, 0, 0);

@@ -54,7 +54,8 @@ internal static class ClientEffectText
     private static string Connect(byte[] frame)
     {
         Assert.True(ConnectRequest.TryRead(frame, out var request));
-        return $"session {request.Session} zxid {request.LastZxidSeen} timeout {request.TimeoutMilliseconds} password {request.Password[0]}";
+        return $"session {request.Session} zxid {request.LastZxidSeen} timeout {request.TimeoutMilliseconds} password "
+            + $"{request.Password[0]}";
     }
 
     private static string Path(ReadOnlySpan<byte> record) => Encoding.UTF8.GetString(new JuteReader(record).Buffer(out _));
@@ -71,7 +72,8 @@ internal static class ClientEffectText
         var request = SetWatchesRequest.Read(ref reader, OpCode.SetWatches2);
         Assert.False(reader.Failed);
         Assert.True(reader.Rest.IsEmpty);
-        return $"rearm since {request.RelativeZxid} data [{List(request.Data)}] exist [{List(request.Exist)}] child [{List(request.Child)}] " +
+        return $"rearm since {request.RelativeZxid} data [{List(request.Data)}] exist [{List(request.Exist)}] child "
+            + $"[{List(request.Child)}] " +
             $"persistent [{List(request.Persistent)}] recursive [{List(request.Recursive)}]";
     }
 

@@ -258,7 +258,8 @@ public class HeartbeatTests
     {
         var client = new ScriptedClient().Attached();
         var fence = client.Client.FenceAt;
-        client.Closed().Advance(2).Opened().Frame(static w => ConnectResponse.WriteGranted(w, ProtocolVersion.ZooKeeper, 9000, new(ScriptedClient.SessionNumber), new byte[16], false));
+        client.Closed().Advance(2).Opened().Frame(static w =>
+            ConnectResponse.WriteGranted(w, ProtocolVersion.ZooKeeper, 9000, new(ScriptedClient.SessionNumber), new byte[16], false));
         Assert.False(client.Client.ArePongsConfirmed);
         Assert.Equal(fence, client.Client.FenceAt);
     }

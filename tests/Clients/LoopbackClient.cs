@@ -57,7 +57,8 @@ internal sealed class LoopbackClient : IDisposable
     public Reply Create(string path, string data = "", ZnodeKind kind = ZnodeKind.Persistent) =>
         Ask(OpCode.Create, w => RequestRecord.Create(w, Bytes(path), Bytes(data), AclList.Open, kind));
 
-    public Reply Set(string path, string data, int version = -1) => Ask(OpCode.SetData, w => RequestRecord.SetData(w, Bytes(path), Bytes(data), version));
+    public Reply Set(string path, string data, int version = -1) =>
+        Ask(OpCode.SetData, w => RequestRecord.SetData(w, Bytes(path), Bytes(data), version));
 
     public Reply Delete(string path) => Ask(OpCode.Delete, w => RequestRecord.Versioned(w, Bytes(path), -1));
 

@@ -35,9 +35,11 @@ public sealed class RealServerTests : IDisposable
         Assert.Equal("/p/q-0000000002", PathOf(_owner.Create("/p/q-", kind: ZnodeKind.EphemeralSequential)));
         var two = _owner.Ask(OpCode.Create2, w => RequestRecord.Create(w, "/two"u8, "xyz"u8, AclList.Open, ZnodeKind.Persistent));
         Assert.Equal(3, Created(two, OpCode.Create2).Stat.DataLength);
-        var container = _owner.Ask(OpCode.CreateContainer, w => RequestRecord.Create(w, "/c"u8, default, AclList.Open, ZnodeKind.Container));
+        var container =
+            _owner.Ask(OpCode.CreateContainer, w => RequestRecord.Create(w, "/c"u8, default, AclList.Open, ZnodeKind.Container));
         Assert.Equal("/c", PathOf(container));
-        var ttl = _owner.Ask(OpCode.CreateTtl, w => RequestRecord.CreateTtl(w, "/t"u8, default, AclList.Open, ZnodeKind.PersistentTtl, 60_000));
+        var ttl =
+            _owner.Ask(OpCode.CreateTtl, w => RequestRecord.CreateTtl(w, "/t"u8, default, AclList.Open, ZnodeKind.PersistentTtl, 60_000));
         Assert.Equal("/t", PathOf(ttl));
         var numbered = _owner.Ask(OpCode.CreateTtl,
             w => RequestRecord.CreateTtl(w, "/t-"u8, default, AclList.Open, ZnodeKind.PersistentSequentialTtl, 60_000));
@@ -173,7 +175,8 @@ public sealed class RealServerTests : IDisposable
         _owner.RunClient();
         Assert.Equal(
             [
-                "NodeDataChanged /a for Data", "NodeChildrenChanged /a for Child", "NodeCreated /new for Exist", "NodeChildrenChanged /p for Persistent",
+                "NodeDataChanged /a for Data", "NodeChildrenChanged /a for Child", "NodeCreated /new for Exist",
+                "NodeChildrenChanged /p for Persistent",
                 "NodeDataChanged /p for Persistent", "NodeCreated /r/x for Recursive", "NodeDeleted /r/x for Recursive",
             ],
             _owner.Notifications);
@@ -207,7 +210,8 @@ public sealed class RealServerTests : IDisposable
         _owner.Advance(TimeSpan.FromSeconds(5));
         Assert.Equal(
             [
-                "Suspended", "Connected", "NodeDataChanged /changed for Data", "NodeDeleted /deleted for Data", "NodeCreated /made for Exist",
+                "Suspended", "Connected", "NodeDataChanged /changed for Data", "NodeDeleted /deleted for Data",
+                "NodeCreated /made for Exist",
                 "NodeChildrenChanged /grown for Child",
             ],
             _owner.Notifications);
@@ -217,7 +221,8 @@ public sealed class RealServerTests : IDisposable
         other.Create("/p/x");
         other.Set("/changed", "y");
         _owner.RunClient();
-        Assert.Equal(["NodeDataChanged /quiet for Data", "NodeCreated /never for Exist", "NodeCreated /p/x for Recursive"], _owner.Notifications);
+        Assert.Equal(
+            ["NodeDataChanged /quiet for Data", "NodeCreated /never for Exist", "NodeCreated /p/x for Recursive"], _owner.Notifications);
     }
 
     [Fact]

@@ -74,7 +74,8 @@ internal sealed class ScriptedClient(ClientSettings settings, ulong seed = 1, in
     public ScriptedClient Grant(int timeout = 9000, long session = SessionNumber) => Opened().Granted(timeout, session);
 
     public ScriptedClient Granted(int timeout = 9000, long session = SessionNumber) =>
-        Frame(w => ConnectResponse.WriteGranted(w, version, timeout, new(session), Enumerable.Repeat((byte)7, 16).ToArray(), withReadOnly: false));
+        Frame(w =>
+            ConnectResponse.WriteGranted(w, version, timeout, new(session), Enumerable.Repeat((byte)7, 16).ToArray(), withReadOnly: false));
 
     public ScriptedClient Refuse() => Opened().Frame(w => ConnectResponse.WriteRefused(w, withReadOnly: true));
 
@@ -107,7 +108,8 @@ internal sealed class ScriptedClient(ClientSettings settings, ulong seed = 1, in
 
     public ScriptedClient Pong(long zxid) => Reply(-2, zxid);
 
-    public ScriptedClient Event(WatchEvent what, string path, long zxid) => Frame(w => Notification.Write(w, what, Encoding.UTF8.GetBytes(path), new(zxid)));
+    public ScriptedClient Event(WatchEvent what, string path, long zxid) =>
+        Frame(w => Notification.Write(w, what, Encoding.UTF8.GetBytes(path), new(zxid)));
 
     public ScriptedClient Frame(Action<JuteWriter> write)
     {

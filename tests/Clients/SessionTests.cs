@@ -26,7 +26,8 @@ public class SessionTests
         var client = new ScriptedClient().Attached();
         client.Ask(7, OpCode.Create).Ask(5, OpCode.GetData).Ask(6, OpCode.Delete).TakeEffects();
         client.Reply(1, 10).Reply(2, 10, ErrorCode.NoAuth).Reply(3, 11, ErrorCode.NotEmpty);
-        Assert.Equal(["done 7: Create Answered Ok", "done 5: GetData Answered NoAuth", "done 6: Delete Answered NotEmpty"], client.TakeEffects());
+        Assert.Equal(
+            ["done 7: Create Answered Ok", "done 5: GetData Answered NoAuth", "done 6: Delete Answered NotEmpty"], client.TakeEffects());
         Assert.Equal(0, client.Client.Outstanding);
         Assert.Equal(new Zxid(11), client.Client.LastZxidSeen);
     }
@@ -37,7 +38,8 @@ public class SessionTests
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.Create).Ask(2, OpCode.Create).TakeEffects();
         client.Reply(2, 10);
-        Assert.Equal(["hang up 1", "Suspended", "done 1: Create Unknown ConnectionLoss", "done 2: Create Unknown ConnectionLoss"], client.TakeEffects());
+        Assert.Equal(["hang up 1", "Suspended", "done 1: Create Unknown ConnectionLoss", "done 2: Create Unknown ConnectionLoss"],
+            client.TakeEffects());
         Assert.Equal(LinkFault.OutOfOrder, client.Client.Fault);
     }
 
@@ -70,7 +72,8 @@ public class SessionTests
         client.Reply(1, 10).TakeEffects();
         client.Closed();
         Assert.Equal(
-            ["Suspended", "done 2: Create Unknown ConnectionLoss", "done 3: Sync NotExecuted ConnectionLoss", "done 4: SetData Unknown ConnectionLoss"],
+            ["Suspended", "done 2: Create Unknown ConnectionLoss", "done 3: Sync NotExecuted ConnectionLoss",
+                "done 4: SetData Unknown ConnectionLoss"],
             client.TakeEffects());
         client.Ask(5, OpCode.SetData).Advance(2);
         Assert.Equal(["connect 2 to 0"], client.TakeEffects().Take(1));
@@ -95,7 +98,8 @@ public class SessionTests
         client.Closed().Ask(1, OpCode.Create).Advance(2).TakeEffects();
         client.Refuse();
         Assert.Equal(
-            ["send 2: session 0x51 zxid 0x0 timeout 10000 password 7", "hang up 2", "Expired", "done 1: Create NotExecuted SessionExpired"], client.TakeEffects());
+            ["send 2: session 0x51 zxid 0x0 timeout 10000 password 7", "hang up 2", "Expired", "done 1: Create NotExecuted SessionExpired"],
+            client.TakeEffects());
         Assert.Equal(Instant.Never, client.Client.NextDeadline);
         Assert.Equal(Instant.Origin, client.Client.FenceAt);
         client.Ask(2, OpCode.GetData).Advance(100);
@@ -148,7 +152,8 @@ public class SessionTests
         var client = new ScriptedClient().Attached();
         client.Closed().Ask(1, OpCode.Create).TakeEffects();
         client.Ask(2, OpCode.CloseSession);
-        Assert.Equal(["done 2: CloseSession NotExecuted ConnectionLoss", "Closed", "done 1: Create NotExecuted SessionExpired"], client.TakeEffects());
+        Assert.Equal(["done 2: CloseSession NotExecuted ConnectionLoss", "Closed", "done 1: Create NotExecuted SessionExpired"],
+            client.TakeEffects());
     }
 
     [Fact]
@@ -157,7 +162,8 @@ public class SessionTests
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.Auth, "a:1").Ask(2, OpCode.Auth, "b:2").Reply(-4, 0).TakeEffects();
         client.Reconnect();
-        Assert.Equal(["send 2: session 0x51 zxid 0x0 timeout 10000 password 7", "Connected", "send 2: -4 Auth a:1", "send 2: -4 Auth b:2"], client.TakeEffects());
+        Assert.Equal(["send 2: session 0x51 zxid 0x0 timeout 10000 password 7", "Connected", "send 2: -4 Auth a:1", "send 2: -4 Auth b:2"],
+            client.TakeEffects());
         client.Reply(-4, 0).Reply(-4, 0);
         Assert.Equal(["done 2: Auth Answered Ok"], client.TakeEffects());
     }
@@ -168,7 +174,8 @@ public class SessionTests
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.Auth, "a:1").Ask(2, OpCode.Create).TakeEffects();
         client.Reply(-4, 0, ErrorCode.AuthFailed);
-        Assert.Equal(["done 1: Auth Answered AuthFailed", "hang up 1", "AuthFailed", "done 2: Create Unknown AuthFailed"], client.TakeEffects());
+        Assert.Equal(
+            ["done 1: Auth Answered AuthFailed", "hang up 1", "AuthFailed", "done 2: Create Unknown AuthFailed"], client.TakeEffects());
     }
 
     [Fact]

@@ -23,7 +23,8 @@ public class WatchTests
         client.Ask(1, op, watch: true).Reply(1, 5, error);
         Assert.Equal(rearmed is null ? 0 : 1, client.Client.WatchedPaths);
         client.Reconnect();
-        Assert.Equal(rearmed is null ? [] : [$"send 2: rearm since 0x5 {rearmed} persistent [] recursive []"], client.TakeEffects().Skip(2));
+        Assert.Equal(
+            rearmed is null ? [] : [$"send 2: rearm since 0x5 {rearmed} persistent [] recursive []"], client.TakeEffects().Skip(2));
     }
 
     [Fact]
@@ -144,7 +145,8 @@ public class WatchTests
         Assert.Equal("send 2: -4 Auth me:pw", said[^(client.Frames.Count - 1)]);
         Assert.Equal($"send 2: {Paths + 1} GetData /a", said[^1]);
         var rearmed = client.Frames.Skip(2).SkipLast(1).SelectMany(PathsOf).ToList();
-        Assert.Equal(Enumerable.Range(1, Paths).Select(i => $"/some/path/{i}").Order(StringComparer.Ordinal), rearmed.Order(StringComparer.Ordinal));
+        Assert.Equal(
+            Enumerable.Range(1, Paths).Select(i => $"/some/path/{i}").Order(StringComparer.Ordinal), rearmed.Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -181,7 +183,8 @@ public class WatchTests
     public void Watches_count_as_set_again_when_all_frames_are_answered()
     {
         var client = new ScriptedClient(new() { SetWatchesBytes = 64 }).Attached();
-        client.Ask(1, OpCode.GetData, "/a", watch: true).Ask(2, OpCode.GetData, "/a/long/name/that/fills/a/frame", watch: true).Reply(1, 5).Reply(2, 5);
+        client.Ask(1, OpCode.GetData, "/a", watch: true).Ask(2, OpCode.GetData, "/a/long/name/that/fills/a/frame", watch: true)
+            .Reply(1, 5).Reply(2, 5);
         client.Reconnect();
         Assert.Equal(2, client.TakeEffects().Count(line => line.Contains("rearm since 0x5", StringComparison.Ordinal)));
         // The server answers the first frame, and a pong overtakes the second. Then the connection breaks.
@@ -216,8 +219,36 @@ public class WatchTests
     [Fact]
     public void The_watch_table_agrees_with_a_dictionary()
     {
-        var paths = new[] { "/", "/a", "/a/b", "/a/b/c", "/ab", "/b", "/c", "/d", "/e", "/f", "/g/h", "/g", "/i/j", "/k", "/l", "/m", "/n", "/o", "/p" };
-        var kinds = new[] { ClientWatchKinds.Data, ClientWatchKinds.Exist, ClientWatchKinds.Child, ClientWatchKinds.Persistent, ClientWatchKinds.Recursive };
+        var paths = new[]
+        {
+            "/",
+            "/a",
+            "/a/b",
+            "/a/b/c",
+            "/ab",
+            "/b",
+            "/c",
+            "/d",
+            "/e",
+            "/f",
+            "/g/h",
+            "/g",
+            "/i/j",
+            "/k",
+            "/l",
+            "/m",
+            "/n",
+            "/o",
+            "/p",
+        };
+        var kinds = new[]
+        {
+            ClientWatchKinds.Data,
+            ClientWatchKinds.Exist,
+            ClientWatchKinds.Child,
+            ClientWatchKinds.Persistent,
+            ClientWatchKinds.Recursive,
+        };
         var step = Gen.Select(Gen.Int[0, 9], Gen.Int[0, paths.Length - 1], Gen.Int[0, 4], Gen.Enum<WatchEvent>());
         step.Array[0, 200].Sample(steps =>
         {
@@ -256,7 +287,8 @@ public class WatchTests
         });
     }
 
-    private static (ClientWatchKinds Seen, ClientWatchKinds Left) Fired(SortedDictionary<string, ClientWatchKinds> model, string path, WatchEvent what)
+    private static (ClientWatchKinds Seen, ClientWatchKinds Left) Fired(
+        SortedDictionary<string, ClientWatchKinds> model, string path, WatchEvent what)
     {
         var held = model.GetValueOrDefault(path);
         var usedUp = held & what switch
@@ -272,7 +304,8 @@ public class WatchTests
     }
 
     private static ScriptedClient Add(ScriptedClient client, int xid, string path, AddWatchMode mode) =>
-        client.Ask((ulong)xid, OpCode.AddWatch, ClientEffectText.Record(w => RequestRecord.AddWatch(w, Encoding.UTF8.GetBytes(path), mode))).Reply(xid, 5);
+        client.Ask((ulong)xid, OpCode.AddWatch, ClientEffectText.Record(w => RequestRecord.AddWatch(w, Encoding.UTF8.GetBytes(path), mode)))
+            .Reply(xid, 5);
 
     private static List<string> PathsOf(byte[] frame)
     {

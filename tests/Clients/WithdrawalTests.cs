@@ -16,7 +16,8 @@ public class WithdrawalTests
         Assert.Empty(client.TakeEffects());
         var said = client.Reconnect().TakeEffects();
         Assert.Equal(
-            ["/one", "/three"], said.Where(static line => line.Contains("Create", StringComparison.Ordinal)).Select(static line => line.Split(' ')[^1]));
+            ["/one", "/three"],
+            said.Where(static line => line.Contains("Create", StringComparison.Ordinal)).Select(static line => line.Split(' ')[^1]));
         client.Reply(1, 5).Reply(2, 6);
         Assert.Equal(["done 1", "done 3"], client.TakeEffects().Select(static line => line.Split(':')[0]));
     }

@@ -5,7 +5,14 @@ namespace Quorate.Tests.Consensus;
 /// <summary>Followers that need entries from before the leader's memory, and full log buffers.</summary>
 public class CatchUpTests
 {
-    private static readonly Limits Small = new() { FrameBytes = 100, IdentityBytes = 0, LogRingBytes = 4096, LogRingEntries = 16, InflightFrames = 4 };
+    private static readonly Limits Small = new()
+    {
+        FrameBytes = 100,
+        IdentityBytes = 0,
+        LogRingBytes = 4096,
+        LogRingEntries = 16,
+        InflightFrames = 4,
+    };
 
     [Fact]
     public void A_follower_that_lacks_older_entries_gets_them_from_the_journal_without_delaying_others()

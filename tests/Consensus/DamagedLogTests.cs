@@ -71,7 +71,15 @@ public class DamagedLogTests
     [Fact]
     public void Repair_entries_that_are_no_longer_in_memory_come_from_the_journal()
     {
-        var limits = new Limits { LogRingBytes = 64 << 10, LogRingEntries = 16, InflightFrames = 8, FrameBytes = 1024, IdentityBytes = 0, PeerFrameBytes = 4096 };
+        var limits = new Limits
+        {
+            LogRingBytes = 64 << 10,
+            LogRingEntries = 16,
+            InflightFrames = 8,
+            FrameBytes = 1024,
+            IdentityBytes = 0,
+            PeerFrameBytes = 4096,
+        };
         var world = DamagedVoters(observerHasAll: true, entries: 400, limits);
         for (var i = 0; i < 100 && !(world[1].Raft.IsIntact && world[3].Raft.IsIntact); i++)
         {
@@ -189,7 +197,8 @@ public class DamagedLogTests
             {
                 var body = new byte[StateComparison.Bytes];
                 new StateComparison(kind, own with { Chain = own.Chain + 1 }, new Digest(7)).Write(body);
-                world[2].Receive(new((byte)alone), RaftWorld.Frame(PeerKind.StateComparison, new((byte)alone), new(leader.Raft.Term.Value + term), body));
+                world[2].Receive(new((byte)alone),
+                    RaftWorld.Frame(PeerKind.StateComparison, new((byte)alone), new(leader.Raft.Term.Value + term), body));
                 world.Run(world.Settings.HeartbeatInterval);
             }
         Assert.Null(world[2].Raft.Failure);

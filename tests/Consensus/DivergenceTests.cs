@@ -62,7 +62,9 @@ public class DivergenceTests
         Assert.Equal(DivergedSide.Unknown, Judge(3, voters: 3));
     }
 
-    private void Compare(int member, ulong index, bool isSame, uint term = 1) => _divergence.Compared(new((byte)member), new(term), new(index), isSame);
+    private void Compare(int member, ulong index, bool isSame, uint term = 1) =>
+        _divergence.Compared(new((byte)member), new(term), new(index), isSame);
 
-    private DivergedSide Judge(int member, int voters) => _divergence.FindDiverged(new((byte)member), Leader, new(RaftWorld.Members(1, voters), RaftWorld.Members(voters + 1, 2)));
+    private DivergedSide Judge(int member, int voters) =>
+        _divergence.FindDiverged(new((byte)member), Leader, new(RaftWorld.Members(1, voters), RaftWorld.Members(voters + 1, 2)));
 }

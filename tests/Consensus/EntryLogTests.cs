@@ -46,7 +46,8 @@ public class EntryLogTests
                 if (!log.Fits(length))
                 {
                     log.Repack();
-                    Assert.Equal(log.Count < Tiny.LogRingEntries && log.BytesAfter(log.Base) + length <= Tiny.LogRingBytes, log.Fits(length));
+                    Assert.Equal(
+                        log.Count < Tiny.LogRingEntries && log.BytesAfter(log.Base) + length <= Tiny.LogRingBytes, log.Fits(length));
                 }
                 if (log.Fits(length))
                 {

@@ -22,9 +22,15 @@ internal static class FrameText
             PeerKind.PreVote or PeerKind.Vote => Of(VoteRequest.Read(message.Body)),
             PeerKind.PreVoteAnswer or PeerKind.VoteAnswer => VoteAnswer.Read(message.Body) is { Granted: true } ? " granted" : " refused",
             PeerKind.Append or PeerKind.RepairEntries => OfAppend(message.Body, entry),
-            PeerKind.Heartbeat => Heartbeat.Read(message.Body) is var heartbeat ? $"{(heartbeat.WantsAnswer ? "" : " only")} commit={heartbeat.Commit}{Round(heartbeat.Round)}{(heartbeat.RepairedToken != 0 ? " whole" : "")}" : "",
+            PeerKind.Heartbeat =>
+                Heartbeat.Read(message.Body) is var heartbeat
+                    ? $"{(heartbeat.WantsAnswer ? "" : " only")} "
+                        + $"commit={heartbeat.Commit}{Round(heartbeat.Round)}{(heartbeat.RepairedToken != 0 ? " whole" : "")}"
+                    : "",
             PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer => Of(FollowerAnswer.Read(message.Body)),
-            PeerKind.RepairRequest => RepairRequest.Read(message.Body) is var request ? $" last={request.Last.Term}/{request.Last.Index} mark={request.Target.Term}/{request.Target.Index}" : "",
+            PeerKind.RepairRequest => RepairRequest.Read(message.Body) is var request
+                ? $" last={request.Last.Term}/{request.Last.Index} mark={request.Target.Term}/{request.Target.Index}"
+                : "",
             PeerKind.Forward => OfForward(message.Body, entry),
             PeerKind.SnapshotChunk => OfPortion(message.Body),
             PeerKind.SnapshotAnswer => OfPortionAnswer(message.Body),

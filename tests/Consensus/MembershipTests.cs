@@ -51,7 +51,8 @@ public class MembershipTests
 
     [Fact]
     public void The_encoding_is_as_documented() =>
-        Assert.Equal("02 02 00 02 01 0500000000000000 0300 61 3A 31 0100 63 07 06 0000000000000000 0000 0000".Replace(" ", "", StringComparison.Ordinal),
+        Assert.Equal("02 02 00 02 01 0500000000000000 0300 61 3A 31 0100 63 07 06 0000000000000000 0000 0000".Replace(
+            " ", "", StringComparison.Ordinal),
             Convert.ToHexString(new Membership([new(new(2), "a:1", "c", 5)], [new(new(7))], [new(new(7))]).Encode()));
 
     [Fact]

@@ -106,7 +106,8 @@ public class PeerCodecTests
             world.StartElection(1);
             world.Settle();
             var effects = new Effects();
-            var frame = effects.Arena[PeerCodec.Write(effects, (PeerKind)kind, new(RaftWorld.Ensemble, RaftWorld.BirthOf(new(2))), new(term % 5), body)].ToArray();
+            var frame = effects.Arena[PeerCodec.Write(effects, (PeerKind)kind, new(RaftWorld.Ensemble, RaftWorld.BirthOf(new(2))),
+                new(term % 5), body)].ToArray();
             world[1].Receive(new(2), frame);
             world[3].Receive(new(2), frame);
             world[3].Receive(new(1), frame);

@@ -25,7 +25,8 @@ internal sealed class RaftWorld
     public RaftWorld(int members, int observers = 0, Settings? settings = null, Limits? limits = null, ulong seed = 1)
     {
         Settings = settings ?? new();
-        Limits = limits ?? new() { LogRingBytes = 64 << 10, LogRingEntries = 256, InflightFrames = 8, FrameBytes = 1024, IdentityBytes = 0 };
+        Limits = limits
+            ?? new() { LogRingBytes = 64 << 10, LogRingEntries = 256, InflightFrames = 8, FrameBytes = 1024, IdentityBytes = 0 };
         Seed = seed;
         Founding = new(Members(1, members), Members(members + 1, observers));
         foreach (var member in Founding.Members)
@@ -45,7 +46,8 @@ internal sealed class RaftWorld
     public RaftMember this[int id] => _members[(byte)id];
 
     /// <summary>The running leader of the newest term.</summary>
-    public RaftMember Leader => All.Where(member => member.Raft.Role == Role.Leader).MaxBy(member => member.Raft.Term) ?? throw new InvalidOperationException("there is no leader");
+    public RaftMember Leader => All.Where(member => member.Raft.Role == Role.Leader).MaxBy(member => member.Raft.Term)
+        ?? throw new InvalidOperationException("there is no leader");
 
     public bool HasLeader => All.Any(member => member.Raft.Role == Role.Leader);
 
@@ -67,11 +69,13 @@ internal sealed class RaftWorld
     public static Member[] Members(int first, int count) => Enumerable.Range(first, count).Select(NewMember).ToArray();
 
     /// <summary>Starts a member for the first time, or restarts it from its disk. Data in memory are lost.</summary>
-    public RaftMember Start(int id, SavedDisk? disk = null, Membership? founding = null, ulong birth = 0, RepairTarget repairTarget = default)
+    public RaftMember Start(
+        int id, SavedDisk? disk = null, Membership? founding = null, ulong birth = 0, RepairTarget repairTarget = default)
     {
         var before = _members.GetValueOrDefault((byte)id);
         Frames.RemoveAll(flight => flight.To.Value == id);
-        var member = new RaftMember(this, new((byte)id), founding ?? before?.Founding ?? Membership.Empty, disk ?? before?.Saved, birth != 0 ? birth : before?.Birth ?? 0, repairTarget)
+        var member = new RaftMember(this, new((byte)id), founding ?? before?.Founding ?? Membership.Empty, disk ?? before?.Saved,
+            birth != 0 ? birth : before?.Birth ?? 0, repairTarget)
         {
             IsDiskSlow = before?.IsDiskSlow ?? false,
         };
@@ -222,12 +226,15 @@ internal sealed class RaftWorld
 
     public void Became(RaftMember member, Role role, Term term, ServerId leader)
     {
-        Observer?.Invoke(member.Id, $"{role.ToString().ToLowerInvariant()} of term {term}{(leader == default ? "" : $", leader {leader}")}");
+        Observer?.Invoke(
+            member.Id, $"{role.ToString().ToLowerInvariant()} of term {term}{(leader == default ? "" : $", leader {leader}")}");
         if (role != Role.Leader || AllowsFalsifiedDisk)
             return;
-        Assert.True(_leaders.TryAdd(term, member.Id) || _leaders[term] == member.Id, $"term {term} has two leaders, {_leaders[term]} and {member.Id}");
+        Assert.True(_leaders.TryAdd(term, member.Id) || _leaders[term] == member.Id,
+            $"term {term} has two leaders, {_leaders[term]} and {member.Id}");
         for (var index = Math.Max(1, (int)member.Raft.Log.Base.Value); index < _committedEntries.Count; index++)
-            Assert.True(_committedEntries[index].Term >= term || (member.Raft.Log.Knows(new((ulong)index)) && member.Raft.Log.PositionAt(new((ulong)index)) == _committedEntries[index]),
+            Assert.True(_committedEntries[index].Term >= term
+                || (member.Raft.Log.Knows(new((ulong)index)) && member.Raft.Log.PositionAt(new((ulong)index)) == _committedEntries[index]),
                 $"{member.Id} leads term {term} without entry {index}, which is committed");
     }
 
@@ -237,7 +244,8 @@ internal sealed class RaftWorld
         var index = (int)position.Index.Value;
         if (index == _committedEntries.Count)
             _committedEntries.Add(position);
-        Assert.True(index < _committedEntries.Count && _committedEntries[index] == position, $"{id} committed {position}, which is another entry elsewhere");
+        Assert.True(index < _committedEntries.Count && _committedEntries[index] == position,
+            $"{id} committed {position}, which is another entry elsewhere");
     }
 
     public void Truncated(ServerId id, LogPosition keep) => Observer?.Invoke(id, $"cuts its log after {keep.Term}/{keep.Index}");
@@ -252,7 +260,8 @@ internal sealed class RaftWorld
             {
                 var (a, b) = (one.Raft.Log, other.Raft.Log);
                 for (var index = a.Base > b.Base ? a.Base : b.Base; index <= a.Last && index <= b.Last; index = index.Next)
-                    Assert.True(a.TermAt(index) != b.TermAt(index) || a.ChainAt(index) == b.ChainAt(index), $"{one.Id} and {other.Id} differ before {index}");
+                    Assert.True(a.TermAt(index) != b.TermAt(index) || a.ChainAt(index) == b.ChainAt(index),
+                        $"{one.Id} and {other.Id} differ before {index}");
             }
     }
 

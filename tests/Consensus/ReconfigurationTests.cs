@@ -9,9 +9,11 @@ public class ReconfigurationTests
 {
     private static readonly Membership Three = new([At(1), At(2), At(3)], []);
 
-    private static Member At(byte id, ulong birth = 0) => new(new(id), $"host{id}:2888:3888", "0.0.0.0:2181", birth == 0 ? 100ul + id : birth);
+    private static Member At(byte id, ulong birth = 0) =>
+        new(new(id), $"host{id}:2888:3888", "0.0.0.0:2181", birth == 0 ? 100ul + id : birth);
 
-    private static ErrorCode Read(Reconfiguration wanted, string? joining = null, string? leaving = null, string? members = null, int votersLeast = 2)
+    private static ErrorCode Read(
+        Reconfiguration wanted, string? joining = null, string? leaving = null, string? members = null, int votersLeast = 2)
     {
         var record = new JuteBytes();
         foreach (var part in (string?[])[joining, leaving, members])
@@ -129,7 +131,8 @@ public class ReconfigurationTests
     {
         var text = Encoding.UTF8.GetString(ServerSpec.Lines(new([At(2), At(1)], [At(7)])));
         Assert.Equal(
-            "server.1=host1:2888:3888:participant;0.0.0.0:2181\nserver.2=host2:2888:3888:participant;0.0.0.0:2181\nserver.7=host7:2888:3888:observer;0.0.0.0:2181\n",
+            "server.1=host1:2888:3888:participant;0.0.0.0:2181\nserver.2=host2:2888:3888:participant;0.0.0.0:2181\n"
+            + "server.7=host7:2888:3888:observer;0.0.0.0:2181\n",
             text);
         Assert.Equal("1 2 (7)", Outcome(members: text));
     }
@@ -138,6 +141,7 @@ public class ReconfigurationTests
     public void A_configuration_too_large_for_the_superblock_is_refused()
     {
         var host = new string('x', 200);
-        Assert.Equal("BadArguments", Outcome(joining: string.Join(',', Enumerable.Range(4, 15).Select(id => $"server.{id}={host}{id}:2888:3888:observer;2181"))));
+        Assert.Equal("BadArguments",
+            Outcome(joining: string.Join(',', Enumerable.Range(4, 15).Select(id => $"server.{id}={host}{id}:2888:3888:observer;2181"))));
     }
 }

@@ -20,7 +20,8 @@ public class StateSpaceTests
 {
     [Fact]
     public void Two_members_from_their_first_start() => Explore(
-        new(2), depth: 13, new() { Timeouts = 3, Losses = 1, Crashes = 1, Proposals = 1 }, Reached.Leader | Reached.LaterLeader | Reached.NewCommit);
+        new(2), depth: 13, new() { Timeouts = 3, Losses = 1, Crashes = 1, Proposals = 1 },
+        Reached.Leader | Reached.LaterLeader | Reached.NewCommit);
 
     [Fact]
     public void Three_members_from_their_first_start() =>
@@ -158,7 +159,14 @@ public class StateSpaceTests
         return world;
     }
 
-    private static readonly Limits Tiny = new() { LogRingBytes = 512, LogRingEntries = 16, FrameBytes = 64, IdentityBytes = 0, InflightFrames = 4 };
+    private static readonly Limits Tiny = new()
+    {
+        LogRingBytes = 512,
+        LogRingEntries = 16,
+        FrameBytes = 64,
+        IdentityBytes = 0,
+        InflightFrames = 4,
+    };
 
     private static List<Event> Choices(RaftWorld world, Budget left)
     {
@@ -222,7 +230,8 @@ public class StateSpaceTests
     /// <summary>Computes a hash of a state: all fields of the members, by reflection, and the pending frames and disk requests.</summary>
     private static class StateHash
     {
-        private static readonly Type[] Ignored = [typeof(SeededRandom), typeof(Settings), typeof(Limits), typeof(Kernel.ITrace), typeof(IReplica), typeof(WallTime), typeof(TimeSpan), typeof(byte[])];
+        private static readonly Type[] Ignored = [typeof(SeededRandom), typeof(Settings), typeof(Limits), typeof(Kernel.ITrace),
+            typeof(IReplica), typeof(WallTime), typeof(TimeSpan), typeof(byte[])];
         private static readonly string[] IgnoredNames = ["_answers", "_frames", "_framedBytes", "_digestTold"];
         private static readonly Dictionary<Type, FieldInfo[]> Fields = [];
 

@@ -49,11 +49,14 @@ internal sealed partial class MarkdownFile
     /// <summary>The targets of the links within the repository.</summary>
     public IEnumerable<string> Links => LinkPattern().Matches(WithoutQuotedLinks(BlockPattern().Replace(Text, "")))
         .Select(static link => link.Groups[1].Success ? link.Groups[1].Value : link.Groups[2].Value)
-        .Where(static target => !target.Contains("://", StringComparison.Ordinal) && !target.StartsWith("mailto:", StringComparison.Ordinal));
+        .Where(static target =>
+            !target.Contains("://", StringComparison.Ordinal) && !target.StartsWith("mailto:", StringComparison.Ordinal));
 
     /// <summary>Returns the files of the repository, without generated ones.</summary>
-    public static IEnumerable<string> Files(string pattern) => Directory.EnumerateFiles(DotnetCommand.Root, pattern, SearchOption.AllDirectories)
-        .Where(static path => !System.IO.Path.GetRelativePath(DotnetCommand.Root, path).Split(System.IO.Path.DirectorySeparatorChar).Any(Ignored.Contains));
+    public static IEnumerable<string> Files(string pattern) => Directory.EnumerateFiles(
+        DotnetCommand.Root, pattern, SearchOption.AllDirectories)
+        .Where(static path =>
+            !System.IO.Path.GetRelativePath(DotnetCommand.Root, path).Split(System.IO.Path.DirectorySeparatorChar).Any(Ignored.Contains));
 
     public static MarkdownFile? Find(string path) => File.Exists(path) ? new(path) : null;
 

@@ -85,7 +85,8 @@ public class ForgedFrameTests
         }
         Assert.All(trio.Members, static member => Assert.Null(member.Failure));
         // A forged frame may claim that a member has entries that the leader lacks. Then that member may stop, but the others continue.
-        trio.Until(() => trio.Ensemble.Leader is { State: ServerState.Serving } && trio.Members.Count(static member => member.State is ServerState.Serving) >= 2);
+        trio.Until(() => trio.Ensemble.Leader is { State: ServerState.Serving }
+            && trio.Members.Count(static member => member.State is ServerState.Serving) >= 2);
         client = trio.Connect(trio.Leader);
         Assert.Equal(0, client.Await(client.BeginCreate("/b")).Error);
     }

@@ -332,7 +332,8 @@ public class MembershipChangeTests
     [Fact]
     public void The_membership_survives_snapshots_and_restarts()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings with { SnapshotEveryEntries = 5, SnapshotsKept = 1, SegmentBytes = 4 << 10 });
+        using var trio =
+            new Trio(settings: ReconfigHelpers.Settings with { SnapshotEveryEntries = 5, SnapshotsKept = 1, SegmentBytes = 4 << 10 });
         trio.Ensemble.Join();
         trio.Advance(TimeSpan.FromSeconds(1));
         Change(trio, trio.Follower, ReconfigHelpers.Line(4));

@@ -9,7 +9,8 @@ namespace Quorate.Tests.Ensembles;
 /// <summary>A simple client for a member in this process. It sends each request at once, and keeps no state but its session.</summary>
 internal sealed class MemoryClient
 {
-    private const int Create = 1, Delete = 2, GetData = 4, SetData = 5, GetChildren = 8, Sync = 9, Reconfig = 16, SetWatches = 101, Auth = 100;
+    private const int Create = 1, Delete = 2, GetData = 4, SetData = 5, GetChildren = 8, Sync = 9, Reconfig = 16, SetWatches = 101, Auth =
+        100;
     private const int NoticeXid = -1;
 
     private readonly Trio _trio;
@@ -61,7 +62,8 @@ internal sealed class MemoryClient
 
     public int BeginDelete(string path) => Begin(Delete, new JuteBytes().Text(path).Int(-1));
 
-    public int BeginSet(string path, string data) => Begin(SetData, new JuteBytes().Text(path).Buffer(Encoding.UTF8.GetBytes(data)).Int(-1));
+    public int BeginSet(string path, string data) =>
+        Begin(SetData, new JuteBytes().Text(path).Buffer(Encoding.UTF8.GetBytes(data)).Int(-1));
 
     public int BeginGet(string path, bool watch = false) => Begin(GetData, new JuteBytes().Text(path).Bool(watch));
 
@@ -82,7 +84,8 @@ internal sealed class MemoryClient
     public void BecomeSuper() => Begin(Auth, new JuteBytes().Int(0).Text("digest").Text("super:secret"), xid: -4);
 
     /// <summary>Restores a data watch, with the last zxid that the client has seen.</summary>
-    public int BeginSetWatches(long zxid, string path) => Begin(SetWatches, new JuteBytes().Long(zxid).Int(1).Text(path).Int(0).Int(0), xid: -8);
+    public int BeginSetWatches(long zxid, string path) =>
+        Begin(SetWatches, new JuteBytes().Long(zxid).Int(1).Text(path).Int(0).Int(0), xid: -8);
 
     /// <summary>Returns the reply to a request, or null.</summary>
     public RawReply? Find(int xid)

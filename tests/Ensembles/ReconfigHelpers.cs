@@ -34,5 +34,6 @@ internal static class ReconfigHelpers
     }
 
     /// <summary>Returns a serving member that is not the leader.</summary>
-    public static MemoryMember Serving(this Trio trio) => trio.Members.First(member => !member.IsDown && !member.Leads && member.State == ServerState.Serving);
+    public static MemoryMember Serving(this Trio trio) =>
+        trio.Members.First(member => !member.IsDown && !member.Leads && member.State == ServerState.Serving);
 }

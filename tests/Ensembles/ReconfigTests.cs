@@ -83,7 +83,8 @@ public class ReconfigTests
     public void Absent_voters_can_be_added_while_they_are_not_needed()
     {
         using var trio = new Trio(settings: ReconfigHelpers.Settings);
-        Assert.Equal(ErrorCode.NewConfigNoQuorum, Answer(trio, string.Join(',', Enumerable.Range(4, 3).Select(id => ReconfigHelpers.Line(id)))));
+        Assert.Equal(
+            ErrorCode.NewConfigNoQuorum, Answer(trio, string.Join(',', Enumerable.Range(4, 3).Select(id => ReconfigHelpers.Line(id)))));
         Assert.Equal(ErrorCode.Ok, Answer(trio, $"{ReconfigHelpers.Line(4)},{ReconfigHelpers.Line(5)}"));
         Assert.Equal("1 2 3 4 5", trio.Leader.Server.Membership.ToString());
     }
@@ -116,14 +117,16 @@ public class ReconfigTests
     {
         using var trio = new Trio(settings: ReconfigHelpers.Settings);
         Assert.Equal(
-            ["server.1=member-1:2888:3888:participant", "server.2=member-2:2888:3888:participant", "server.3=member-3:2888:3888:participant",
+            ["server.1=member-1:2888:3888:participant", "server.2=member-2:2888:3888:participant",
+                "server.3=member-3:2888:3888:participant",
                 $"version={trio.Leader.Server.Term.Value:x}00000000"],
             trio.Configuration(trio.Follower));
         var client = trio.Operator(trio.Follower);
         var before = client.Await(client.BeginSync()).Zxid;
         var reply = client.Await(client.BeginReconfig(ReconfigHelpers.Line(2), leaving: "3"));
         var text = Encoding.UTF8.GetString(reply.Data);
-        Assert.Equal($"server.1=member-1:2888:3888:participant\nserver.2=member-2:2888:3888:participant;0.0.0.0:2181\nversion={before + 1:x}", text);
+        Assert.Equal(
+            $"server.1=member-1:2888:3888:participant\nserver.2=member-2:2888:3888:participant;0.0.0.0:2181\nversion={before + 1:x}", text);
         Assert.Equal(text, Encoding.UTF8.GetString(client.Await(client.BeginGet(ReconfigHelpers.Config)).Data));
     }
 
@@ -142,7 +145,8 @@ public class ReconfigTests
     public void A_complete_configuration_can_be_given_as_it_was_read()
     {
         using var trio = new Trio(settings: ReconfigHelpers.Settings);
-        Assert.Equal(ErrorCode.Ok, Answer(trio, members: string.Join(',', ReconfigHelpers.Line(1), ReconfigHelpers.Line(2), ReconfigHelpers.Line(3, "observer"))));
+        Assert.Equal(ErrorCode.Ok,
+            Answer(trio, members: string.Join(',', ReconfigHelpers.Line(1), ReconfigHelpers.Line(2), ReconfigHelpers.Line(3, "observer"))));
         var text = string.Join('\n', trio.Configuration(trio.Leader));
         Assert.Contains("server.3=member-3:2888:3888:observer;0.0.0.0:2181", text, StringComparison.Ordinal);
         Assert.Equal(ErrorCode.Ok, Answer(trio, members: text));
@@ -153,7 +157,8 @@ public class ReconfigTests
     {
         using var trio = new Trio(settings: ReconfigHelpers.Settings);
         var client = trio.Operator(trio.Follower);
-        int[] asked = [client.BeginCreate("/before"), client.BeginReconfig(leaving: "3"), client.BeginCreate("/behind"), client.BeginGet("/behind")];
+        int[] asked =
+            [client.BeginCreate("/before"), client.BeginReconfig(leaving: "3"), client.BeginCreate("/behind"), client.BeginGet("/behind")];
         var replies = asked.Select(client.Await).ToArray();
         Assert.All(replies, reply => Assert.Equal(0, reply.Error));
         Assert.Equal(replies.Select(reply => reply.Zxid).Order(), replies.Select(reply => reply.Zxid));

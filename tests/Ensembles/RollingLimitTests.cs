@@ -36,7 +36,8 @@ public class RollingLimitTests
         return world;
     }
 
-    private IEnumerable<string> AnswersTo(string client) => _output.Where(line => line.StartsWith($"{client} <- ", StringComparison.Ordinal));
+    private IEnumerable<string> AnswersTo(string client) =>
+        _output.Where(line => line.StartsWith($"{client} <- ", StringComparison.Ordinal));
 
     [Fact]
     public void A_request_that_only_the_followers_setting_allows_is_refused_and_no_other()

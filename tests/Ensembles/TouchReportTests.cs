@@ -19,7 +19,13 @@ public class TouchReportTests
     [Fact]
     public void A_lost_touch_report_ends_no_session_although_the_election_timeout_is_longer()
     {
-        var world = World(new() { HeartbeatInterval = Second, ElectionTimeout = 60 * Second, LeaderlessTimeout = 120 * Second, MinSessionTimeout = SessionTimeout });
+        var world = World(new()
+        {
+            HeartbeatInterval = Second,
+            ElectionTimeout = 60 * Second,
+            LeaderlessTimeout = 120 * Second,
+            MinSessionTimeout = SessionTimeout,
+        });
         world.Elect(1);
         world.Connect("client", 2);
         world.Run(Second);
@@ -36,7 +42,13 @@ public class TouchReportTests
     [Fact]
     public void Touch_reports_are_answered_although_an_answer_takes_longer_than_the_first_wait()
     {
-        var world = World(new() { HeartbeatInterval = Second, ElectionTimeout = 60 * Second, LeaderlessTimeout = 120 * Second, MinSessionTimeout = 6 * Second });
+        var world = World(new()
+        {
+            HeartbeatInterval = Second,
+            ElectionTimeout = 60 * Second,
+            LeaderlessTimeout = 120 * Second,
+            MinSessionTimeout = 6 * Second,
+        });
         world.Elect(1);
         world.Connect("client", 2);
         world.Client("client").Ping();
@@ -55,7 +67,8 @@ public class TouchReportTests
     [Fact]
     public void A_touch_report_that_must_wait_renews_the_sessions_that_need_no_entry()
     {
-        var world = World(new() { ElectionTimeout = 4 * Second, LeaderlessTimeout = 8 * Second, SegmentBytes = 64 << 20 }, new() { LogRingEntries = 1000 });
+        var world = World(new() { ElectionTimeout = 4 * Second, LeaderlessTimeout = 8 * Second, SegmentBytes = 64 << 20 },
+            new() { LogRingEntries = 1000 });
         world.Elect(1);
         for (var i = 0; i < 300; i++)
             world.Connect($"silent-{i}", 1);
@@ -83,7 +96,9 @@ public class TouchReportTests
         Assert.False(IsOpen(world, "lively"));
     }
 
-    private ServerWorld World(Settings settings, Limits? limits = null) => new(3, 0, settings, limits ?? new(), static (_, _) => { }, _answers.Add);
+    private ServerWorld World(Settings settings, Limits? limits = null) =>
+        new(3, 0, settings, limits ?? new(), static (_, _) => { }, _answers.Add);
 
-    private static bool IsOpen(ServerWorld world, string client) => world[1].Server.Machine.Sessions.Find(world.Client(client).Session) >= 0;
+    private static bool IsOpen(ServerWorld world, string client) =>
+        world[1].Server.Machine.Sessions.Find(world.Client(client).Session) >= 0;
 }

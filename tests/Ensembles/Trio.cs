@@ -11,7 +11,8 @@ internal sealed class Trio : IDisposable
     public Trio(Limits? limits = null, Settings? settings = null, int members = 3, ulong seed = 1)
     {
         var options = new MemoryOptions { Time = _time, Seed = seed };
-        Ensemble = MemoryEnsemble.Start(options with { Limits = limits ?? options.Limits, Settings = settings ?? options.Settings }, members);
+        Ensemble =
+            MemoryEnsemble.Start(options with { Limits = limits ?? options.Limits, Settings = settings ?? options.Settings }, members);
     }
 
     public MemoryEnsemble Ensemble { get; }
@@ -41,7 +42,8 @@ internal sealed class Trio : IDisposable
 
     /// <summary>Returns whether all members run, follow the same leader and have the same state.</summary>
     public bool Agree() => Members.All(member => member.State is ServerState.Serving) && Members.Count(member => member.Leads) == 1 &&
-        Members.Select(member => member.Server.Machine.Zxid).Distinct().Count() == 1 && Members.Select(member => member.Server.Machine.Digest).Distinct().Count() == 1;
+        Members.Select(member => member.Server.Machine.Zxid).Distinct().Count() == 1
+        && Members.Select(member => member.Server.Machine.Digest).Distinct().Count() == 1;
 
     public void Dispose() => Ensemble.Dispose();
 }

@@ -55,7 +55,8 @@ public sealed partial class BrowserTests : IAsyncLifetime
         var cancel = TestContext.Current.CancellationToken;
         const string Markup = "<img src=x onerror=alert(1)>";
         await _client!.CreateAsync($"/{Markup}", System.Text.Encoding.UTF8.GetBytes(Markup), cancellationToken: cancel);
-        await _client.CreateAsync("/secret", "password"u8.ToArray(), acl: [new(Permissions.All, "digest", "bob:x")], cancellationToken: cancel);
+        await _client.CreateAsync(
+            "/secret", "password"u8.ToArray(), acl: [new(Permissions.All, "digest", "bob:x")], cancellationToken: cancel);
         var root = await Dom("#/znode/");
         Assert.Contains("&lt;img src=x onerror=alert(1)&gt;", root, StringComparison.Ordinal);
         Assert.DoesNotContain("<img", root, StringComparison.Ordinal);
@@ -77,7 +78,8 @@ public sealed partial class BrowserTests : IAsyncLifetime
         await browser.Press("Tab", cancel);
         Assert.Equal("Locks and leaders", await browser.Evaluate("document.activeElement.textContent", cancel));
         await browser.Press("Enter", cancel);
-        await browser.Until("document.activeElement.id === 'main' && document.querySelector('nav a[aria-current=page]')?.hash === '#/locks'", cancel);
+        await browser.Until(
+            "document.activeElement.id === 'main' && document.querySelector('nav a[aria-current=page]')?.hash === '#/locks'", cancel);
         await browser.Press("Tab", cancel);
         Assert.Equal("/printer", await browser.Evaluate("document.activeElement.textContent", cancel));
 
@@ -85,7 +87,8 @@ public sealed partial class BrowserTests : IAsyncLifetime
         await browser.Until("document.querySelectorAll('tbody tr').length === 2", cancel);
         Assert.Equal("/printer", await browser.Evaluate("document.activeElement.textContent", cancel));
         await browser.Press("Enter", cancel);
-        await browser.Until("document.title === 'Znodes - Quorate' && document.querySelector('.path')?.textContent === 'root/printer'", cancel);
+        await browser.Until(
+            "document.title === 'Znodes - Quorate' && document.querySelector('.path')?.textContent === 'root/printer'", cancel);
         await held.DisposeAsync();
         await (await waiting).DisposeAsync();
     }

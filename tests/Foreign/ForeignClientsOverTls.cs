@@ -15,7 +15,8 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
         Need();
         Tools.NeedKazoo();
         await using var server = await SecureServer.Start(authority, Cancel,
-            ("ssl.enabledProtocols", protocol), ("ssl.keyStore.location", authority[keyStore]), ("ssl.keyStore.password", TlsAuthority.Password));
+            ("ssl.enabledProtocols", protocol), ("ssl.keyStore.location", authority[keyStore]),
+            ("ssl.keyStore.password", TlsAuthority.Password));
         await Script.RunToVerdict(Kazoo("tls", server.Endpoint, protocol, TlsAuthority.Alice), Cancel);
     }
 
@@ -62,7 +63,8 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
         Need();
         Tools.NeedNetty();
         await using var server = await SecureServer.Start(authority, Cancel);
-        await ShellConversation.Run("tls.conversation", Java(protocol, "org.apache.zookeeper.ZooKeeperMain", "-server", server.Endpoint), Cancel);
+        await ShellConversation.Run(
+            "tls.conversation", Java(protocol, "org.apache.zookeeper.ZooKeeperMain", "-server", server.Endpoint), Cancel);
     }
 
     [Fact]
@@ -98,7 +100,8 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
         $"-Dzookeeper.ssl.keyStore.password={TlsAuthority.Password}",
         $"-Dzookeeper.ssl.trustStore.location={authority["authority.pem"]}",
         "-cp",
-        string.Join(':', ((string[])["zookeeper", "netty-codec", "netty-resolver", "slf4j-nop"]).Select(static jar => $"{Tools.JarFolder}/{jar}.jar")),
+        string.Join(':',
+            ((string[])["zookeeper", "netty-codec", "netty-resolver", "slf4j-nop"]).Select(static jar => $"{Tools.JarFolder}/{jar}.jar")),
         .. program,
     ]);
 }

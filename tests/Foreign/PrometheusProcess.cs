@@ -70,7 +70,8 @@ internal sealed class PrometheusProcess : IDisposable
             return
             [
                 .. json.RootElement.GetProperty("data").GetProperty("result").EnumerateArray().Select(static series =>
-                    series.GetProperty("metric").EnumerateObject().ToDictionary(static label => label.Name, static label => label.Value.GetString()!)),
+                    series.GetProperty("metric").EnumerateObject()
+                        .ToDictionary(static label => label.Name, static label => label.Value.GetString()!)),
             ];
         }
         catch (HttpRequestException)

@@ -21,7 +21,8 @@ public sealed class SecurePortRefusals(TlsAuthority authority) : IClassFixture<T
             await MakeJavaKeyStore();
         var (code, _, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken,
             "serve", "--dataDir", authority["data"], "--secureClientPort", "1", "--clientPort", "0",
-            "--ssl.keyStore.location", authority[file], "--ssl.keyStore.password", password, "--ssl.trustStore.location", authority["authority.pem"]);
+            "--ssl.keyStore.location", authority[file], "--ssl.keyStore.password", password, "--ssl.trustStore.location",
+            authority["authority.pem"]);
         Assert.Equal(1, code);
         // There are warnings before it: the password is on the command line, and every user can read the files.
         var lines = errors.Split('\n', StringSplitOptions.RemoveEmptyEntries);

@@ -21,8 +21,10 @@ internal sealed class SecureServer : IAsyncDisposable
     public Task<bool> Prints(string text, TimeSpan timeout, CancellationToken cancel) => _process.Prints(text, timeout, cancel);
 
     /// <summary>Starts Quorate with the authority's certificate. Entries of <paramref name="settings"/> override the defaults.</summary>
-    public static Task<SecureServer> Start(TlsAuthority authority, CancellationToken cancel, params (string Key, string Value)[] settings) =>
-        Start(static settings => new QuorateProcess(settings), authority, cancel, [("ssl.keyStore.location", authority["server.pem"]), .. settings]);
+    public static Task<SecureServer> Start(
+        TlsAuthority authority, CancellationToken cancel, params (string Key, string Value)[] settings) =>
+        Start(static settings => new QuorateProcess(settings), authority, cancel,
+            [("ssl.keyStore.location", authority["server.pem"]), .. settings]);
 
     /// <summary>Starts the real ZooKeeper with the authority's certificate.</summary>
     public static Task<SecureServer> StartZooKeeper(TlsAuthority authority, CancellationToken cancel) => Start(

@@ -56,11 +56,13 @@ public sealed class TlsAuthority : IDisposable
 
     private void Key(string name) => Run("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", $"{name}.key");
 
-    private void Store(string name, params string[] content) => Run(["pkcs12", "-export", .. content, "-passout", $"pass:{Password}", "-out", name]);
+    private void Store(string name, params string[] content) =>
+        Run(["pkcs12", "-export", .. content, "-passout", $"pass:{Password}", "-out", name]);
 
     private void Run(params string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo(Tools.OpenSsl!, arguments) { WorkingDirectory = Folder, RedirectStandardError = true })!;
+        using var process =
+            Process.Start(new ProcessStartInfo(Tools.OpenSsl!, arguments) { WorkingDirectory = Folder, RedirectStandardError = true })!;
         var output = process.StandardError.ReadToEnd();
         process.WaitForExit();
         Assert.True(process.ExitCode == 0, $"openssl {string.Join(' ', arguments)}\n{output}");

@@ -20,7 +20,8 @@ public class AllocationTests
     [InlineData(OpCode.CheckWatches)]
     public void A_request_allocates_nothing(OpCode op)
     {
-        var load = new Load(op == OpCode.SetData ? RequestFrames.SetData(1, "/a", "some data") : RequestFrames.Read(1, op, "/a", watch: true));
+        var load =
+            new Load(op == OpCode.SetData ? RequestFrames.SetData(1, "/a", "some data") : RequestFrames.Read(1, op, "/a", watch: true));
         Assert.Equal(0, load.BytesPerRound());
     }
 
@@ -28,7 +29,8 @@ public class AllocationTests
     public void A_mix_of_reads_that_wait_behind_writes_allocates_nothing()
     {
         var load = new Load(
-            RequestFrames.SetData(1, "/a", "x"), RequestFrames.Read(2, OpCode.GetData, "/a", watch: true), RequestFrames.Path(3, OpCode.Sync, "/a"), RequestFrames.Ping);
+            RequestFrames.SetData(1, "/a", "x"), RequestFrames.Read(2, OpCode.GetData, "/a", watch: true),
+            RequestFrames.Path(3, OpCode.Sync, "/a"), RequestFrames.Ping);
         Assert.Equal(0, load.BytesPerRound());
     }
 

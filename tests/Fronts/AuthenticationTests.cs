@@ -119,7 +119,8 @@ public class AuthenticationTests
     public void WhoAmI_lists_the_address_and_the_user_without_the_hash()
     {
         var client = _world.Client();
-        client.Send(RequestFrames.Auth("digest", "bob:pw"), RequestFrames.Auth("digest", "bob:other"), RequestFrames.Auth("digest", "bob:pw"));
+        client.Send(
+            RequestFrames.Auth("digest", "bob:pw"), RequestFrames.Auth("digest", "bob:other"), RequestFrames.Auth("digest", "bob:pw"));
         client.TakeAll();
         var reader = new JuteReader(client.Call(RequestFrames.Request(1, OpCode.WhoAmI, _ => { })).Body);
         var lines = new List<string>();

@@ -138,7 +138,8 @@ public class ContainerCleanerTests
     [Fact]
     public void The_cleaner_finds_what_a_check_of_every_znode_finds()
     {
-        var kind = Gen.OneOf(Gen.Const(0L), Gen.Const(EphemeralType.Container), Gen.Long[1, 200_000].Select(EphemeralType.Ttl), Gen.Const(77L));
+        var kind =
+            Gen.OneOf(Gen.Const(0L), Gen.Const(EphemeralType.Container), Gen.Long[1, 200_000].Select(EphemeralType.Ttl), Gen.Const(77L));
         Gen.Select(Gen.Select(kind, Gen.Int[0, 2]).Array[1, 40], Gen.Long[0, 300_000]).Sample((znodes, wait) =>
         {
             var test = new ContainerCleanerTests();
@@ -153,7 +154,8 @@ public class ContainerCleanerTests
                     test.Create($"/z{i}/k");
                 if (extended && children == 1)
                     test.Delete($"/z{i}/k");
-                if (extended && children < 2 && (owner == EphemeralType.Container ? children == 1 : wait + Minute > EphemeralType.TtlOf(owner)))
+                if (extended && children < 2
+                    && (owner == EphemeralType.Container ? children == 1 : wait + Minute > EphemeralType.TtlOf(owner)))
                     expected.Add($"/z{i}");
             }
             test._time += wait;

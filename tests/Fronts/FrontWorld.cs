@@ -25,7 +25,9 @@ internal sealed class FrontWorld : IProposer
     {
         Settings = settings ?? new();
         Limits = limits ?? new();
-        _rules = ReplicatedSettings.ExtendedTypes | (Settings.ReconfigEnabled ? ReplicatedSettings.Reconfig : 0) | (Settings.SkipAcl ? ReplicatedSettings.SkipAcl : 0);
+        _rules = ReplicatedSettings.ExtendedTypes | (Settings.ReconfigEnabled
+            ? ReplicatedSettings.Reconfig
+            : 0) | (Settings.SkipAcl ? ReplicatedSettings.SkipAcl : 0);
         Front = new(new(Settings, Limits, Machine, this, Incarnation, new(), new(NullTrace.Instance)), new(7), NullTrace.Instance);
         Log(new() { Kind = CommandKind.Open, Origin = Settings.Id });
         Span<byte> level = stackalloc byte[ReplicatedLimits.Length];

@@ -71,7 +71,8 @@ public class HandshakeTests
     public void Frames_behind_the_request_are_served_when_the_session_is_open()
     {
         var client = _world.Open();
-        client.Send(RequestFrames.Connect(), RequestFrames.Create(1, "/a"), RequestFrames.Auth("digest", "bob:pw"), RequestFrames.Read(2, OpCode.Exists, "/a"), RequestFrames.Ping);
+        client.Send(RequestFrames.Connect(), RequestFrames.Create(1, "/a"), RequestFrames.Auth("digest", "bob:pw"),
+            RequestFrames.Read(2, OpCode.Exists, "/a"), RequestFrames.Ping);
         Assert.False(client.HasReceived);
         _world.Settle();
         client.TakeGrant();

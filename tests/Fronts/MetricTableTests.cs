@@ -106,7 +106,8 @@ public class MetricTableTests
     private string[] Mntr()
     {
         var arena = new Arena();
-        Assert.True(new FourLetterWords(new() { FourLetterWordsAllowed = ["mntr"], Version = "3.9.4" }, new()).TryAnswer("mntr"u8, _view, arena));
+        Assert.True(
+            new FourLetterWords(new() { FourLetterWordsAllowed = ["mntr"], Version = "3.9.4" }, new()).TryAnswer("mntr"u8, _view, arena));
         var lines = Encoding.UTF8.GetString(arena.Written).TrimEnd('\n').Split('\n');
         Assert.All(lines, static line => Assert.StartsWith("zk_", line));
         return [.. lines.Select(static line => line[3..].Replace('\t', '='))];

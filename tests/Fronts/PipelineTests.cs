@@ -12,7 +12,8 @@ public class PipelineTests
     {
         var client = _world.Client();
         client.Send(
-            RequestFrames.Create(1, "/a", "0"), RequestFrames.Read(2, OpCode.GetData, "/a"), RequestFrames.SetData(3, "/a", "1"), RequestFrames.Read(4, OpCode.GetData, "/a"),
+            RequestFrames.Create(1, "/a", "0"), RequestFrames.Read(2, OpCode.GetData, "/a"), RequestFrames.SetData(3, "/a", "1"),
+            RequestFrames.Read(4, OpCode.GetData, "/a"),
             RequestFrames.Delete(5, "/a"), RequestFrames.Read(6, OpCode.Exists, "/a"));
         _world.Settle();
 
@@ -62,7 +63,8 @@ public class PipelineTests
     {
         var client = _world.Client();
         client.Send(
-            RequestFrames.Path(1, OpCode.Sync, "/x"), RequestFrames.Create(2, "/a"), RequestFrames.Create(3, "/b"), RequestFrames.Path(4, OpCode.Sync, "/y"), RequestFrames.Create(5, "/c"));
+            RequestFrames.Path(1, OpCode.Sync, "/x"), RequestFrames.Create(2, "/a"), RequestFrames.Create(3, "/b"),
+            RequestFrames.Path(4, OpCode.Sync, "/y"), RequestFrames.Create(5, "/c"));
         Assert.Equal(0, _world.Pending);
         _world.ConfirmRounds();
         Assert.Equal(["1 Ok"], client.TakeAll());
@@ -370,7 +372,8 @@ public class PipelineTests
     public void A_closed_connection_costs_nothing_and_gets_no_replies()
     {
         var client = _world.Client();
-        client.Send(RequestFrames.Create(1, "/a"), RequestFrames.Read(2, OpCode.GetData, "/a", watch: true), RequestFrames.Ping, RequestFrames.Path(3, OpCode.Sync, "/a"));
+        client.Send(RequestFrames.Create(1, "/a"), RequestFrames.Read(2, OpCode.GetData, "/a", watch: true), RequestFrames.Ping,
+            RequestFrames.Path(3, OpCode.Sync, "/a"));
         _world.Apply();
         _world.Close(client);
         _world.Settle();

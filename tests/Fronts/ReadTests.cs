@@ -226,7 +226,8 @@ public class ReadTests
         var client = world.Client();
         client.Call(RequestFrames.Create(1, "/a", "x"));
         for (var xid = 2; xid < 50; xid++)
-            client.Send(RequestFrames.Read(xid, xid % 3 == 0 ? OpCode.GetData : OpCode.Exists, xid % 5 == 0 ? "/none" : "/a", watch: xid % 7 == 0));
+            client.Send(
+                RequestFrames.Read(xid, xid % 3 == 0 ? OpCode.GetData : OpCode.Exists, xid % 5 == 0 ? "/none" : "/a", watch: xid % 7 == 0));
         while (world.Front.ReadyReads > 0)
             world.AnswerReads(order);
         var frames = new List<string>();

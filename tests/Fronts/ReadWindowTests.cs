@@ -121,7 +121,8 @@ public class ReadWindowTests
     {
         var (client, other) = (_world.Client(), _world.Client());
         Gets(client, 10);
-        client.Send(RequestFrames.Create(11, "/a"), RequestFrames.Path(12, OpCode.Sync, "/a"), RequestFrames.Create(13, "/a/b"), RequestFrames.Close(14));
+        client.Send(RequestFrames.Create(11, "/a"), RequestFrames.Path(12, OpCode.Sync, "/a"), RequestFrames.Create(13, "/a/b"),
+            RequestFrames.Close(14));
         Assert.Equal(0, _world.Pending);
         _world.Close(client);
         _world.Settle();

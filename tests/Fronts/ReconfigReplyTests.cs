@@ -6,7 +6,13 @@ public class ReconfigReplyTests
 {
     private readonly FrontWorld _world = new(new() { ReconfigEnabled = true })
     {
-        Decision = new ReconfigDecision { Error = ErrorCode.Ok, Publishes = true, Text = "server.1=there\n"u8, Membership = [1, 2, 3] }.Encode(),
+        Decision = new ReconfigDecision
+        {
+            Error = ErrorCode.Ok,
+            Publishes = true,
+            Text = "server.1=there\n"u8,
+            Membership = [1, 2, 3],
+        }.Encode(),
     };
 
     /// <summary>The end of the change.</summary>

@@ -315,7 +315,8 @@ public class WatchTests
             foreach (var (step, node) in steps)
             {
                 Step(writer, watcher, model, step, Nodes[node]);
-                Assert.Equal(model.TakeEvents(), watcher.TakeAll().Where(received => received.StartsWith("Node", StringComparison.Ordinal)));
+                Assert.Equal(
+                    model.TakeEvents(), watcher.TakeAll().Where(received => received.StartsWith("Node", StringComparison.Ordinal)));
             }
         }, iter: 150);
 

@@ -21,12 +21,15 @@ public sealed class AuditLogTests : IDisposable
     [Fact]
     public async Task Changes_and_refused_requests_are_logged_with_user_path_and_result()
     {
-        await using var server = await RunningServer.Start(_folder.Path, Cancel, static options => options with { AuditsRequests = true }, _log);
+        await using var server =
+            await RunningServer.Start(_folder.Path, Cancel, static options => options with { AuditsRequests = true }, _log);
         await using (var client = await ZooClient.ConnectAsync($"127.0.0.1:{server.Port}", Cancel))
         {
-            await client.CreateAsync("/secret", acl: [new(Permissions.All, "digest", "bob:ikIaKsbtGweaHnb/jKn7OHqbunM=")], cancellationToken: Cancel);
+            await client.CreateAsync(
+                "/secret", acl: [new(Permissions.All, "digest", "bob:ikIaKsbtGweaHnb/jKn7OHqbunM=")], cancellationToken: Cancel);
             await Assert.ThrowsAsync<NoAuthException>(async () => await client.GetDataAsync("/secret", Cancel));
-            await Assert.ThrowsAsync<NoAuthException>(async () => await client.SetDataAsync("/secret", "x"u8.ToArray(), cancellationToken: Cancel));
+            await Assert.ThrowsAsync<NoAuthException>(
+                async () => await client.SetDataAsync("/secret", "x"u8.ToArray(), cancellationToken: Cancel));
             await client.AddAuthAsync("digest", "bob:pw"u8.ToArray(), Cancel);
             await client.SetDataAsync("/secret", "x"u8.ToArray(), cancellationToken: Cancel);
             await client.GetDataAsync("/secret", Cancel);
@@ -52,7 +55,8 @@ public sealed class AuditLogTests : IDisposable
     [Fact]
     public async Task A_path_cannot_forge_a_result_or_a_line()
     {
-        await using var server = await RunningServer.Start(_folder.Path, Cancel, static options => options with { AuditsRequests = true }, _log);
+        await using var server =
+            await RunningServer.Start(_folder.Path, Cancel, static options => options with { AuditsRequests = true }, _log);
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
         await client.Create("/a result=success", [], 0, Cancel);
         await client.Create("/b\naudit: forged", [], 0, Cancel);

@@ -40,7 +40,8 @@ internal sealed class Certificates : IDisposable
         using var key = certificate.GetECDsaPrivateKey()!;
         var keyPem = password is null
             ? key.ExportPkcs8PrivateKeyPem()
-            : key.ExportEncryptedPkcs8PrivateKeyPem(password, new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000));
+            : key.ExportEncryptedPkcs8PrivateKeyPem(
+                password, new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000));
         return certificate.ExportCertificatePem() + "\n" + keyPem + "\n";
     }
 

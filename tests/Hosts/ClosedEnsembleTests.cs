@@ -30,7 +30,8 @@ public sealed class ClosedEnsembleTests : IDisposable
         Assert.Equal(["app", "zookeeper"], (await bob.GetChildrenAsync("/", Cancel)).Names.Order());
         await Assert.ThrowsAsync<NoAuthException>(async () => await bob.DeleteAsync("/app", cancellationToken: Cancel));
 
-        await super.SetAclAsync("/", [new(Permissions.All, "world", "anyone"), new(Permissions.Read, "ip", "127.0.0.1")], cancellationToken: Cancel);
+        await super.SetAclAsync(
+            "/", [new(Permissions.All, "world", "anyone"), new(Permissions.Read, "ip", "127.0.0.1")], cancellationToken: Cancel);
         await bob.CreateAsync("/mine", cancellationToken: Cancel);
     }
 

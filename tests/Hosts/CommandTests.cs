@@ -94,11 +94,15 @@ public sealed class CommandTests : IDisposable
 
     [Theory]
     [InlineData("text", @"^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3}[+-]\d\d:\d\d  info     Listening for clients on 127\.0\.0\.1:\d+\.$")]
-    [InlineData("json", @"^{""time"":""\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z"",""level"":""info"",""event"":1,""message"":""Listening .*\."",""address"":""127\.0\.0\.1:\d+""}$")]
+    [InlineData(
+        "json",
+        @"^{""time"":""\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z"",""level"":""info"",""event"":1,""message"":""Listening "
+        + @".*\."",""address"":""127\.0\.0\.1:\d+""}$")]
     [InlineData("journald", @"^<6>Listening for clients on 127\.0\.0\.1:\d+\.$")]
     public async Task The_log_has_the_requested_format(string format, string line)
     {
-        using var server = Start("serve", "--dataDir", _folder.Path, "--clientPort", Text(ServerProcess.FreePort()), "--log-format", format);
+        using var server =
+            Start("serve", "--dataDir", _folder.Path, "--clientPort", Text(ServerProcess.FreePort()), "--log-format", format);
         try
         {
             while (await server.StandardError.ReadLineAsync(Cancel) is var text)
@@ -134,7 +138,8 @@ public sealed class CommandTests : IDisposable
         return (process.ExitCode, await output, await errors);
     }
 
-    private static Process Start(params string[] arguments) => Start(new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.CommandFile(), .. arguments]));
+    private static Process Start(params string[] arguments) =>
+        Start(new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.CommandFile(), .. arguments]));
 
     /// <summary>
     /// Starts a process that does not ignore SIGINT. A shell lets its background processes ignore it, and these tests and all their child

@@ -109,7 +109,9 @@ internal sealed class ConfiguredMembers : IAsyncDisposable
     {
         for (var begun = Environment.TickCount64; !await condition(); await Task.Delay(10, Cancel))
             if (Environment.TickCount64 - begun > 60_000)
-                Assert.Fail($"Timed out waiting until {what}.\n{string.Join('\n', _logs.SelectMany(log => log.Value.All.Select(line => $"{log.Key} {line}")))}");
+                Assert.Fail(
+                    $"Timed out waiting until {what}.\n"
+                    + $"{string.Join('\n', _logs.SelectMany(log => log.Value.All.Select(line => $"{log.Key} {line}")))}");
     }
 
     public async ValueTask DisposeAsync()

@@ -15,7 +15,8 @@ internal static class DigestMd5Client
     /// <param name="authzid">The user that the client asks to act as; null for none.</param>
     /// <param name="change">Changes the response, for tests with errors.</param>
     public static byte[] Respond(
-        byte[] challenge, string user, string password, Encoding? encoding = null, string? authzid = null, Func<string, string>? change = null)
+        byte[] challenge, string user, string password, Encoding? encoding = null, string? authzid = null,
+        Func<string, string>? change = null)
     {
         var nonce = Regex.Match(Encoding.UTF8.GetString(challenge), "nonce=\"([^\"]+)\"").Groups[1].Value;
         const string Realm = "zk-sasl-md5", Uri = "zookeeper/zk-sasl-md5", Cnonce = "OA6MHXh6VqTrRk";
@@ -24,8 +25,10 @@ internal static class DigestMd5Client
             .. Hash((encoding ?? Encoding.UTF8).GetBytes($"{user}:{Realm}:{password}")),
             .. Encoding.UTF8.GetBytes($":{nonce}:{Cnonce}{(authzid is null ? "" : ":" + authzid)}"),
         ];
-        var response = Hex(Encoding.UTF8.GetBytes($"{Hex(a1)}:{nonce}:00000001:{Cnonce}:auth:{Hex(Encoding.UTF8.GetBytes("AUTHENTICATE:" + Uri))}"));
-        var text = $"charset=utf-8,username=\"{user}\",realm=\"{Realm}\",nonce=\"{nonce}\",nc=00000001,cnonce=\"{Cnonce}\",digest-uri=\"{Uri}\","
+        var response =
+            Hex(Encoding.UTF8.GetBytes($"{Hex(a1)}:{nonce}:00000001:{Cnonce}:auth:{Hex(Encoding.UTF8.GetBytes("AUTHENTICATE:" + Uri))}"));
+        var text = $"charset=utf-8,username=\"{user}\",realm=\"{Realm}\",nonce=\"{nonce}\",nc=00000001,cnonce=\"{Cnonce}\",digest-uri=\""
+            + $"{Uri}\","
             + $"maxbuf=65536,response={response},qop=auth{(authzid is null ? "" : $",authzid=\"{authzid}\"")}";
         return Encoding.UTF8.GetBytes(change is null ? text : change(text));
     }

@@ -46,7 +46,8 @@ public sealed partial class EnsembleCommandTests : IDisposable
 
         await Signal(_members[2], Kill);
         var message = await Until(first, line => line.EndsWith($"quorate serve {_folder["member-2/zoo.cfg"]}", StringComparison.Ordinal));
-        Assert.StartsWith($"Member 2 was killed by signal 9. Its log, {_folder["member-2/log"]}, ends with: ", message[^2], StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"Member 2 was killed by signal 9. Its log, {_folder["member-2/log"]}, ends with: ", message[^2], StringComparison.Ordinal);
         Assert.Equal(2, await Stop(first));
 
         var second = Start();
@@ -79,7 +80,8 @@ public sealed partial class EnsembleCommandTests : IDisposable
 
     private Process Start(params string[] arguments)
     {
-        var process = Process.Start(new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.CommandFile(), "ensemble", "--dir", _folder.Path, .. arguments])
+        var process = Process.Start(new ProcessStartInfo(
+            Tools.Dotnet, [QuorateProcess.CommandFile(), "ensemble", "--dir", _folder.Path, .. arguments])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

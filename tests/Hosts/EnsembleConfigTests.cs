@@ -12,8 +12,10 @@ public sealed class EnsembleConfigTests : IDisposable
     /// <summary>The keys that are tested here and not in the table of all keys.</summary>
     internal static readonly string[] Keys =
     [
-        "dynamicConfigFile", "peerType", "standaloneEnabled", "quorumListenOnAllIPs", "quorate.peerSecret", "quorate.peerSecretFile", "quorate.peerInsecure",
-        "sslQuorum", "ssl.quorum.keyStore.location", "ssl.quorum.keyStore.password", "ssl.quorum.keyStore.passwordPath", "ssl.quorum.trustStore.location",
+        "dynamicConfigFile", "peerType", "standaloneEnabled", "quorumListenOnAllIPs", "quorate.peerSecret", "quorate.peerSecretFile",
+        "quorate.peerInsecure",
+        "sslQuorum", "ssl.quorum.keyStore.location", "ssl.quorum.keyStore.password", "ssl.quorum.keyStore.passwordPath",
+        "ssl.quorum.trustStore.location",
         "ssl.quorum.trustStore.password", "ssl.quorum.trustStore.passwordPath", "ssl.quorum.hostnameVerification", "ssl.quorum.protocol",
         "ssl.quorum.enabledProtocols", "ssl.quorum.crl", "ssl.quorum.ocsp",
     ];
@@ -44,14 +46,16 @@ public sealed class EnsembleConfigTests : IDisposable
         Assert.Equal(["serverId=2", "electionPort=3882", "quorumPort=2882", "peerType=0"], options.Settings.ConfLines.TakeLast(4));
         Assert.Contains(options.Notes, note => note.Text.EndsWith(": initLimit is ignored: quorate.electionTimeout and "
             + "quorate.heartbeat set how long members wait for each other.", StringComparison.Ordinal));
-        Assert.Contains(options.Notes, note => note.Text.Contains("the election ports of the server lines are not used", StringComparison.Ordinal));
+        Assert.Contains(
+            options.Notes, note => note.Text.Contains("the election ports of the server lines are not used", StringComparison.Ordinal));
     }
 
     [Fact]
     public void Roles_client_ports_names_and_brackets_are_parsed()
     {
         var options = Read(
-            "server.10=[::1]:2881:3881:participant;[::]:2181\nserver.3=LocalHost:2882:3882:Observer;127.0.0.1:2182\nserver.2=localhost:2883:3883;2183\n"
+            "server.10=[::1]:2881:3881:participant;[::]:2181\nserver.3=LocalHost:2882:3882:Observer;127.0.0.1:2182\n"
+            + "server.2=localhost:2883:3883;2183\n"
             + "quorate.peerInsecure=true\n", myid: "3");
         Assert.Equal(
             [
@@ -77,7 +81,8 @@ public sealed class EnsembleConfigTests : IDisposable
         var options = Read(lines, "2");
         Assert.Equal(["127.0.0.1:2881:3881", "", "127.0.0.1:2883:3883"], options.Settings.Ensemble.Select(member => member.PeerAddress));
         Assert.Equal("0.0.0.0:2182", options.Settings.Ensemble[1].ClientAddress);
-        Assert.Equal((null, 2882, null, 2182), (options.Peers!.Listen.Host, options.Peers.Listen.Port, options.Clients!.Host, options.Clients.Port));
+        Assert.Equal(
+            (null, 2882, null, 2182), (options.Peers!.Listen.Host, options.Peers.Listen.Port, options.Clients!.Host, options.Clients.Port));
         Assert.Contains("electionPort=3882", options.Settings.ConfLines);
         var refusal = Refuses(lines, "3", ", and this server is server.3 (by its myid)");
         Assert.Contains("zoo.cfg:3: server.2=", refusal, StringComparison.Ordinal);
@@ -86,7 +91,8 @@ public sealed class EnsembleConfigTests : IDisposable
 
     [Theory]
     [InlineData("1", LogLevel.Information, "listens for members on every address", "", null)]
-    [InlineData("2", LogLevel.Warning, "only members on the same machine can reach localhost, but server.2 is at two", "localhost:2888:3888", "two")]
+    [InlineData("2", LogLevel.Warning, "only members on the same machine can reach localhost, but server.2 is at two",
+        "localhost:2888:3888", "two")]
     public void A_loopback_address_among_others_means_the_server_itself(
         string myid, LogLevel level, string words, string listed, string? host)
     {
@@ -118,7 +124,8 @@ public sealed class EnsembleConfigTests : IDisposable
         Assert.Equal((null, 2182), (Read(Lines, "2").Clients!.Host, Read(Lines, "2").Clients!.Port));
         Assert.Equal(2182, Read(Lines + "clientPort=2182\n", "2").Clients!.Port);
         Assert.Null(Read(Lines + "clientPortAddress=0.0.0.0\n", "2").Clients!.Host);   // the same, as the container image sets it
-        Refuses(Lines + "clientPort=2181\n", "2", "zoo.cfg:3: server.2=127.0.0.1:3:4;2182 is not allowed: its client address differs from clientPort");
+        Refuses(Lines + "clientPort=2181\n", "2",
+            "zoo.cfg:3: server.2=127.0.0.1:3:4;2182 is not allowed: its client address differs from clientPort");
         Refuses(Lines + "clientPortAddress=10.0.0.1\n", "2", "its client address differs from clientPort");
         Refuses("server.1=127.0.0.1:1:2\nserver.2=127.0.0.1:3:4\n", "2", "neither clientPort nor secureClientPort is set");
     }
@@ -136,7 +143,10 @@ public sealed class EnsembleConfigTests : IDisposable
     }
 
     [Theory]
-    [InlineData(null, "myid is missing. It tells the server which server line is its own. Write the id of this server, the N of its own server.N line, as in: echo 1 > ")]
+    [InlineData(
+        null,
+        "myid is missing. It tells the server which server line is its own. Write the id of this server, the N of its own server.N line, "
+        + "as in: echo 1 > ")]
     [InlineData("", "myid: \"\" is not allowed: the id of this server")]
     [InlineData("x1", "myid: \"x1\" is not allowed: the id of this server")]
     [InlineData("0", "myid: \"0\" is not allowed: the id of this server")]
@@ -160,7 +170,8 @@ public sealed class EnsembleConfigTests : IDisposable
     {
         var lines = string.Concat(Enumerable.Range(1, 33).Select(i => $"server.{i}=127.0.0.1:{i}:1\n"));
         Refuses(lines + "clientPort=1\n", "1", "there are 33 participants, and 32 are allowed");
-        Assert.Equal(33, Read(lines.Replace(":33:1", ":33:1:observer", StringComparison.Ordinal) + "clientPort=1\n", "1").Settings.Ensemble.Count);
+        Assert.Equal(
+            33, Read(lines.Replace(":33:1", ":33:1:observer", StringComparison.Ordinal) + "clientPort=1\n", "1").Settings.Ensemble.Count);
         var longNames = string.Concat(Enumerable.Range(1, 20).Select(i => $"server.{i}={new string('x', 150)}{i}:1:1\n"));
         Refuses(longNames + "clientPort=1\nquorate.peerInsecure=true\n", "1", "together exceed 3000 bytes");
     }
@@ -170,7 +181,8 @@ public sealed class EnsembleConfigTests : IDisposable
     {
         var options = Read(Three + "clientPort=1\npeerType=observer\n", "1");
         Assert.False(options.Settings.Ensemble[0].IsObserver);
-        Assert.Contains(options.Notes, note => note.Level == LogLevel.Warning && note.Text.Contains("the server line is used", StringComparison.Ordinal));
+        Assert.Contains(options.Notes,
+            note => note.Level == LogLevel.Warning && note.Text.Contains("the server line is used", StringComparison.Ordinal));
         Assert.DoesNotContain(Read(Three + "clientPort=1\npeerType=participant\n", "1").Notes, note => note.Level == LogLevel.Warning);
     }
 
@@ -189,25 +201,30 @@ public sealed class EnsembleConfigTests : IDisposable
     [Fact]
     public void Members_on_several_machines_must_authenticate()
     {
-        Refuses(Far + "clientPort=1\n", "2", "zoo.cfg:2: server.1=one:2888:3888: members on several machines must authenticate to each other");
+        Refuses(Far + "clientPort=1\n", "2",
+            "zoo.cfg:2: server.1=one:2888:3888: members on several machines must authenticate to each other");
         Assert.Equal("0123456789abcdef", Read(Far + "clientPort=1\nquorate.peerSecret=0123456789abcdef\n", "2").Peers!.Secret);
         var file = _folder.Write("secret", "0123456789abcdef\n");
         Assert.Equal("0123456789abcdef", Read(Far + $"clientPort=1\nquorate.peerSecretFile={file}\n", "2").Peers!.Secret);
         var insecure = Read(Far + "clientPort=1\nquorate.peerInsecure=true\n", "2");
         Assert.True(insecure.Peers!.Insecure);
-        Assert.Contains(insecure.Notes, note => note.Level == LogLevel.Warning && note.Text.Contains("peerInsecure", StringComparison.Ordinal));
+        Assert.Contains(
+            insecure.Notes, note => note.Level == LogLevel.Warning && note.Text.Contains("peerInsecure", StringComparison.Ordinal));
         Refuses(Far + "clientPort=1\nquorate.peerInsecure=false\n", "2", "must authenticate to each other");
     }
 
     [Fact]
     public void A_bad_secret_is_refused_and_never_shown()
     {
-        var refusal = Refuses(Far + "clientPort=1\nquorate.peerSecret=short\n", "2", "quorate.peerSecret=… is not allowed: a secret of at least 16 characters");
+        var refusal = Refuses(Far + "clientPort=1\nquorate.peerSecret=short\n", "2",
+            "quorate.peerSecret=… is not allowed: a secret of at least 16 characters");
         Assert.DoesNotContain("short", refusal, StringComparison.Ordinal);
         var file = _folder.Write("secret", "short");
-        Refuses(Far + $"clientPort=1\nquorate.peerSecretFile={file}\n", "2", $"quorate.peerSecretFile={file} is not allowed: a secret of at least 16");
+        Refuses(Far + $"clientPort=1\nquorate.peerSecretFile={file}\n", "2",
+            $"quorate.peerSecretFile={file} is not allowed: a secret of at least 16");
         Refuses(Far + "clientPort=1\nquorate.peerSecretFile=/does/not/exist\n", "2", "a file that this user can read");
-        Refuses(Far + $"clientPort=1\nquorate.peerSecret=0123456789abcdef\nquorate.peerSecretFile={file}\n", "2", "Set only one of the two");
+        Refuses(Far + $"clientPort=1\nquorate.peerSecret=0123456789abcdef\nquorate.peerSecretFile={file}\n", "2",
+            "Set only one of the two");
     }
 
     [Fact]
@@ -215,17 +232,21 @@ public sealed class EnsembleConfigTests : IDisposable
     {
         var secret = _folder.Write("password", "p w\n");
         var options = Read(
-            Far + "clientPort=1\nsslQuorum=true\nssl.quorum.keyStore.location=/k\nssl.quorum.keyStore.password=x\nssl.quorum.trustStore.location=/t\n"
-            + $"ssl.quorum.trustStore.passwordPath={secret}\nssl.quorum.hostnameVerification=false\nssl.quorum.protocol=TLSv1.3\nssl.quorum.crl=true\n", "1");
+            Far + "clientPort=1\nsslQuorum=true\nssl.quorum.keyStore.location=/k\nssl.quorum.keyStore.password=x\n"
+            + "ssl.quorum.trustStore.location=/t\n"
+            + $"ssl.quorum.trustStore.passwordPath={secret}\nssl.quorum.hostnameVerification=false\nssl.quorum.protocol=TLSv1.3\n"
+            + $"ssl.quorum.crl=true\n", "1");
         var tls = options.Peers!.Tls!;
         Assert.Equal(("/k", "x", "/t", "p w"), (tls.KeyStore, tls.KeyStorePassword, tls.TrustStore, tls.TrustStorePassword));
         Assert.Equal((false, SslProtocols.Tls13, true), (options.Peers.VerifyHostNames, tls.Protocols, tls.CheckRevocation));
         Assert.Null(options.Tls);
         options = Read(
-            Far + $"clientPort=1\nsslQuorum=true\nssl.quorum.keyStore.location=/k\nssl.quorum.keyStore.passwordPath={secret}\nssl.quorum.trustStore.location=/t\n"
+            Far + $"clientPort=1\nsslQuorum=true\nssl.quorum.keyStore.location=/k\nssl.quorum.keyStore.passwordPath={secret}\n"
+            + $"ssl.quorum.trustStore.location=/t\n"
             + "ssl.quorum.trustStore.password=y\nssl.quorum.enabledProtocols=TLSv1.2\nssl.quorum.ocsp=true\n", "1");
         tls = options.Peers!.Tls!;
-        Assert.Equal(("p w", "y", SslProtocols.Tls12, true), (tls.KeyStorePassword, tls.TrustStorePassword, tls.Protocols, tls.CheckRevocation));
+        Assert.Equal(
+            ("p w", "y", SslProtocols.Tls12, true), (tls.KeyStorePassword, tls.TrustStorePassword, tls.Protocols, tls.CheckRevocation));
         Assert.True(options.Peers.VerifyHostNames);
         Refuses(Far + "clientPort=1\nsslQuorum=true\n", "1", "sslQuorum=true, but ssl.quorum.keyStore.location is not set");
     }
@@ -235,7 +256,8 @@ public sealed class EnsembleConfigTests : IDisposable
         Assert.Null(Read(Three + "clientPort=1\nquorumListenOnAllIPs=true\n", "1").Peers!.Listen.Host);
 
     [Theory]
-    [InlineData("quorate.heartbeat=1000\nquorate.electionTimeout=5000", "quorate.heartbeat (1000 ms) is longer than a sixth of minSessionTimeout (4000 ms)")]
+    [InlineData("quorate.heartbeat=1000\nquorate.electionTimeout=5000",
+        "quorate.heartbeat (1000 ms) is longer than a sixth of minSessionTimeout (4000 ms)")]
     [InlineData("quorate.leaderlessTimeout=900", "quorate.leaderlessTimeout (900 ms) is shorter than two election timeouts")]
     [InlineData("quorate.heartbeat=300", "quorate.electionTimeout (500 ms) is shorter than two heartbeats")]
     public void Contradicting_times_are_refused(string lines, string words) =>

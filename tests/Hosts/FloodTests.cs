@@ -68,7 +68,8 @@ public sealed class FloodTests : IDisposable
             Assert.Equal(0, (await good.Exists("/", Cancel)).Error);
         }
         // The good client, and this connection.
-        for (var begun = Environment.TickCount64; await Word(server.Port, "cons") is var listed && listed.TrimEnd().Count(c => c == '\n') > 1;)
+        for (var begun = Environment.TickCount64;
+            await Word(server.Port, "cons") is var listed && listed.TrimEnd().Count(c => c == '\n') > 1;)
         {
             Assert.True(Environment.TickCount64 - begun < 60_000, listed);
             await Task.Delay(20, Cancel);

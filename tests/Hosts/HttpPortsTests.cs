@@ -132,7 +132,8 @@ public sealed class HttpPortsTests : IDisposable
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(
             other.Path, Cancel, options => options with { Http = new() { Admin = new("127.0.0.1", port, "admin.serverPort") } }));
         Assert.Equal(
-            $"Port {port} on 127.0.0.1 is in use by another process. Choose another port: --admin.serverPort PORT, or admin.serverPort=PORT in "
+            $"Port {port} on 127.0.0.1 is in use by another process. Choose another port: --admin.serverPort PORT, or "
+            + $"admin.serverPort=PORT in "
             + "the configuration.",
             refusal.Message);
     }
@@ -160,7 +161,8 @@ public sealed class HttpPortsTests : IDisposable
         string[] commands =
         [
             "configuration", "connections", "dirs", "dump", "environment", "is_read_only", "ruok", "server_stats", "stats", "voting_view",
-            "watch_summary", "watches", "watches_by_path", "nonsense", "conf", "cons", "envi", "isro", "srvr", "stat", "wchs", "wchc", "wchp",
+            "watch_summary", "watches", "watches_by_path", "nonsense", "conf", "cons", "envi", "isro", "srvr", "stat", "wchs", "wchc",
+            "wchp",
         ];
         foreach (var command in commands)
         {

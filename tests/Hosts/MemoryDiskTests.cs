@@ -52,7 +52,8 @@ public class MemoryDiskTests
     }
 
     private void Write(long offset, byte[] bytes) =>
-        Assert.Equal(DiskOutcome.Done, _disk.Perform(new(EffectKind.DiskWrite, 0, default, new(Journal, offset, bytes.Length), default), bytes).Outcome);
+        Assert.Equal(DiskOutcome.Done,
+            _disk.Perform(new(EffectKind.DiskWrite, 0, default, new(Journal, offset, bytes.Length), default), bytes).Outcome);
 
     private byte[] Read(long offset, int length) =>
         _disk.Perform(new(EffectKind.DiskRead, 0, default, new(Journal, offset, length), default), []).Found;

@@ -12,7 +12,8 @@ public class MemoryEnsembleTests
     {
         var places = string.Join(',', members.ToArray().Select(static id => $"member-{id}"));
         return ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = places, Transport = transport, ConnectTimeout = TimeSpan.FromSeconds(60) }, Cancel).AsTask();
+            new ZooClientOptions { ConnectionString = places, Transport = transport, ConnectTimeout = TimeSpan.FromSeconds(60) },
+            Cancel).AsTask();
     }
 
     [Fact]
@@ -120,9 +121,12 @@ public class MemoryEnsembleTests
         using var ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
         var time = ensemble.Time.Provider;
         List<string> fired = [];
-        await using var second = time.CreateTimer(_ => fired.Add($"second {time.GetUtcNow():ss}"), null, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(2));
-        await using var first = time.CreateTimer(_ => fired.Add($"first {time.GetUtcNow():ss}"), null, TimeSpan.FromSeconds(1), Timeout.InfiniteTimeSpan);
-        await using var moved = time.CreateTimer(_ => fired.Add($"moved {time.GetUtcNow():ss}"), null, TimeSpan.FromSeconds(1), Timeout.InfiniteTimeSpan);
+        await using var second =
+            time.CreateTimer(_ => fired.Add($"second {time.GetUtcNow():ss}"), null, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(2));
+        await using var first =
+            time.CreateTimer(_ => fired.Add($"first {time.GetUtcNow():ss}"), null, TimeSpan.FromSeconds(1), Timeout.InfiniteTimeSpan);
+        await using var moved =
+            time.CreateTimer(_ => fired.Add($"moved {time.GetUtcNow():ss}"), null, TimeSpan.FromSeconds(1), Timeout.InfiniteTimeSpan);
         moved.Change(TimeSpan.FromSeconds(3), Timeout.InfiniteTimeSpan);
         var delay = Task.Delay(TimeSpan.FromSeconds(4), time, Cancel);
         ensemble.Advance(TimeSpan.FromSeconds(3.5));
@@ -139,7 +143,8 @@ public class MemoryEnsembleTests
         using var ensemble = MemoryEnsemble.Start(new() { Settings = new() { MaxSessionTimeout = TimeSpan.FromMinutes(5) } });
         var transport = new MemoryTransport(ensemble);
         await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = "member-1", Transport = transport, SessionTimeout = TimeSpan.FromMinutes(5) }, Cancel);
+            new ZooClientOptions { ConnectionString = "member-1", Transport = transport, SessionTimeout = TimeSpan.FromMinutes(5) },
+            Cancel);
         var session = client.Session;
         transport.CutOff();
         var lost = client.CreateAsync("/lost", cancellationToken: Cancel);

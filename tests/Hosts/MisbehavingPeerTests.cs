@@ -68,7 +68,8 @@ public sealed class MisbehavingPeerTests : IAsyncDisposable
         await Start("other", 3);
         await Start(1, 2);
         await Write("/go-on", 1, 2);
-        await Task.WhenAny(_logs[1].Has("Member 3 belongs to another ensemble", Cancel), _logs[2].Has("Member 3 belongs to another ensemble", Cancel)).Unwrap();
+        await Task.WhenAny(_logs[1].Has("Member 3 belongs to another ensemble", Cancel),
+            _logs[2].Has("Member 3 belongs to another ensemble", Cancel)).Unwrap();
         Assert.Contains("not currently serving", await Srvr(3), StringComparison.Ordinal);
         using var client = await RawClient.Connect(_running[1].Port, Timeout, Cancel);
         Assert.Equal(-101, (await client.Exists("/theirs", Cancel)).Error);
@@ -95,7 +96,8 @@ public sealed class MisbehavingPeerTests : IAsyncDisposable
     }
 
     private void AssertUnbroken() =>
-        Assert.All(_logs.Values, log => Assert.DoesNotContain(log.All, line => line.StartsWith("Error", StringComparison.Ordinal) || line.StartsWith("Critical", StringComparison.Ordinal)));
+        Assert.All(_logs.Values, log => Assert.DoesNotContain(
+            log.All, line => line.StartsWith("Error", StringComparison.Ordinal) || line.StartsWith("Critical", StringComparison.Ordinal)));
 
     /// <summary>Corrupts a frame at random.</summary>
     private static byte[] Corrupted(byte[] frame, Random random)
@@ -178,7 +180,8 @@ public sealed class MisbehavingPeerTests : IAsyncDisposable
     }
 
     private async Task Launch(int id, string data, int[] known) =>
-        _running[id] = await RunningServer.Start(Directory.CreateDirectory(_folder[$"{data}-{id}"]).FullName, Cancel, options => options with
+        _running[id] = await RunningServer.Start(Directory.CreateDirectory(_folder[$"{data}-{id}"]).FullName, Cancel,
+            options => options with
         {
             Peers = new() { Listen = TestPeer.Loopback(_ports[id]) },
             Settings = options.Settings with

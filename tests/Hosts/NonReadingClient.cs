@@ -36,7 +36,8 @@ internal sealed class NonReadingClient : IDisposable
             new JuteBytes().Int(0).Long(0).Int(timeout).Long(0).Buffer(new byte[16]).Bool(false).ToFrame(), cancel);
         if (!eager)
             await client._socket.ReceiveAsync(new byte[41], cancel);
-        var gets = Enumerable.Range(1, 64).SelectMany(xid => new JuteBytes().Int(xid).Int(GetData).Text(path).Bool(false).ToFrame()).ToArray();
+        var gets =
+            Enumerable.Range(1, 64).SelectMany(xid => new JuteBytes().Int(xid).Int(GetData).Text(path).Bool(false).ToFrame()).ToArray();
         client.Ended = client.SendRequests([.. first ?? [], .. gets], gets, cancel);
         return client;
     }

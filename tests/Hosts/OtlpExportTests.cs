@@ -16,7 +16,8 @@ public sealed class OtlpExportTests
         collector.Prefixes.Add(address);
         collector.Start();
         var received = collector.GetContextAsync();
-        await using var server = await RunningServer.Start(folder.Path, cancel, options => options with { Http = new() { Otlp = new(address) } });
+        await using var server =
+            await RunningServer.Start(folder.Path, cancel, options => options with { Http = new() { Otlp = new(address) } });
         var stopped = server.Stop(cancel);
 
         var request = await received.WaitAsync(TimeSpan.FromSeconds(60), cancel);

@@ -116,7 +116,8 @@ public sealed class PeerLinksTests : IDisposable
         Assert.Equal(
             [InputKind.PeerConnected, InputKind.PeerFrame, InputKind.PeerFrame, InputKind.PeerDisconnected, InputKind.PeerConnected],
             one.Of(two).Select(e => e.Kind));
-        Assert.StartsWith("Warning: The link with member 2", await one.Log.Has("a frame of 1001 bytes, but only 1000 are allowed", Cancel), StringComparison.Ordinal);
+        Assert.StartsWith("Warning: The link with member 2", await one.Log.Has("a frame of 1001 bytes, but only 1000 are allowed", Cancel),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -135,7 +136,8 @@ public sealed class PeerLinksTests : IDisposable
             most = Math.Max(most, one.UnsentBytes(two));
         }
         Assert.InRange(most, 1, Bound + (1 << 20) + PeerFrames.HeadLength);
-        Assert.StartsWith("Information: The link with member 2", await one.Log.Has("it does not read its input", Cancel), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Information: The link with member 2", await one.Log.Has("it does not read its input", Cancel), StringComparison.Ordinal);
         two.IsPaused = false;
         await one.Until(InputKind.PeerConnected, two, 2, Cancel);
         await two.Until(InputKind.PeerConnected, one, 2, Cancel);
@@ -251,7 +253,8 @@ public sealed class PeerLinksTests : IDisposable
     {
         var one = End(1);
         one.Start();
-        var hello = HandshakeRecord.Hello(LocalPeer.Of(new(2), null), one.Id, RandomNumberGenerator.GetBytes(HandshakeRecord.PayloadLength));
+        var hello =
+            HandshakeRecord.Hello(LocalPeer.Of(new(2), null), one.Id, RandomNumberGenerator.GetBytes(HandshakeRecord.PayloadLength));
         hello[at] = value;
         using var socket = await Dial(one.Port);
         await socket.SendAsync(hello, Cancel);
@@ -282,7 +285,8 @@ public sealed class PeerLinksTests : IDisposable
         var (one, three) = (End(1), End(3));
         one.Start();
         three.StartAt((2, one.Port));
-        Assert.Contains("member 2 at localhost", await three.Log.Has("another member was expected at this address", Cancel), StringComparison.Ordinal);
+        Assert.Contains(
+            "member 2 at localhost", await three.Log.Has("another member was expected at this address", Cancel), StringComparison.Ordinal);
         await one.Log.Has("which claims to be member 3: another member was expected", Cancel);
         Assert.Empty(one.Of(three));
     }
@@ -306,7 +310,8 @@ public sealed class PeerLinksTests : IDisposable
         first.Dispose();
         await second.Until(InputKind.PeerConnected, one, 1, Cancel);
         Assert.Equal(
-            [InputKind.PeerConnected, InputKind.PeerFrame, InputKind.PeerDisconnected, InputKind.PeerConnected], one.Of(second).Select(e => e.Kind));
+            [InputKind.PeerConnected, InputKind.PeerFrame, InputKind.PeerDisconnected, InputKind.PeerConnected],
+            one.Of(second).Select(e => e.Kind));
     }
 
     [Fact]

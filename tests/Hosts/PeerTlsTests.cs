@@ -71,14 +71,16 @@ public sealed class PeerTlsTests : IDisposable
     public async Task A_certificate_must_name_the_host_of_the_server_line_unless_the_check_is_disabled(byte wrong)
     {
         var (one, two) = (
-            End(1, Options(_authority, wrong == 1 ? "elsewhere" : "localhost")), End(2, Options(_authority, wrong == 2 ? "elsewhere" : "localhost")));
+            End(1, Options(_authority, wrong == 1 ? "elsewhere" : "localhost")),
+            End(2, Options(_authority, wrong == 2 ? "elsewhere" : "localhost")));
         Start(one, two);
         await (wrong == 1 ? two : one).Log.Has("not name the host of", Cancel);
         Assert.Empty(one.Of(two));
         Assert.Empty(two.Of(one));
 
         var (three, four) = (
-            End(3, Options(_authority, "elsewhere") with { VerifyHostNames = false }), End(4, Options(_authority, "elsewhere") with { VerifyHostNames = false }));
+            End(3, Options(_authority, "elsewhere") with { VerifyHostNames = false }),
+            End(4, Options(_authority, "elsewhere") with { VerifyHostNames = false }));
         Start(three, four);
         await three.Until(InputKind.PeerConnected, four, 1, Cancel);
     }

@@ -75,7 +75,8 @@ public sealed class PrivateFilesTests : IDisposable
     {
         foreach (var option in (string?[])[null, "--set"])
         {
-            var note = Assert.Single(new ZooConfig().AddOption(key, value, option).Build().Notes, note => note.Text.Contains("command line", StringComparison.Ordinal));
+            var note = Assert.Single(new ZooConfig().AddOption(key, value, option).Build().Notes,
+                note => note.Text.Contains("command line", StringComparison.Ordinal));
             Assert.Contains(remedy, note.Text, StringComparison.Ordinal);
             Assert.DoesNotContain(value, note.Text, StringComparison.Ordinal);
         }
@@ -85,7 +86,8 @@ public sealed class PrivateFilesTests : IDisposable
     public void A_secret_that_others_can_read_causes_a_warning()
     {
         var secret = _folder.Write("secret", "0123456789abcdef");
-        var config = _folder.Write("zoo.cfg", $"dataDir={_folder.Path}\nclientPort=2181\nquorate.peerSecretFile={secret}\nssl.keyStore.password=x\n");
+        var config = _folder.Write(
+            "zoo.cfg", $"dataDir={_folder.Path}\nclientPort=2181\nquorate.peerSecretFile={secret}\nssl.keyStore.password=x\n");
         foreach (var (others, warnings) in new[] { (UnixFileMode.OtherRead, 2), (UnixFileMode.None, 0) })
         {
             SetMode(secret, UnixFileMode.UserRead | others);

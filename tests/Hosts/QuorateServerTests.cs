@@ -116,7 +116,8 @@ public sealed class QuorateServerTests : IDisposable
         var port = ((IPEndPoint)taken.LocalEndpoint).Port;
         _folder.Write("myid", "2");
         var config = new ZooConfig().AddFile(_folder.Write(
-            "zoo.cfg", $"dataDir={_folder.Path}\nserver.1=127.0.0.1:1:2;2181\nserver.2=127.0.0.1:{port}:2;2182\nserver.3=127.0.0.1:3:2;2183\n"));
+            "zoo.cfg",
+            $"dataDir={_folder.Path}\nserver.1=127.0.0.1:1:2;2181\nserver.2=127.0.0.1:{port}:2;2182\nserver.3=127.0.0.1:3:2;2183\n"));
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(_folder.Path, Cancel, _ => config.Build()));
         Assert.StartsWith($"Port {port} on 127.0.0.1 is in use", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("the peer port of server.2, in the configuration of every member", refusal.Message, StringComparison.Ordinal);

@@ -38,7 +38,8 @@ public sealed class RateLimitedLoggerTests
         using var folder = new TempFolder();
         var log = new LogLines();
         await using var server = await RunningServer.Start(
-            folder.Path, Cancel, options => options with { Limits = options.Limits with { ConnectionsPerAddress = Math.Max(1, admitted) } }, log);
+            folder.Path, Cancel, options => options with { Limits = options.Limits with { ConnectionsPerAddress = Math.Max(1, admitted) } },
+            log);
         using var first = new TcpClient();
         await first.ConnectAsync(IPAddress.Loopback, server.Port, Cancel);
         for (var i = 0; i < 200; i++)

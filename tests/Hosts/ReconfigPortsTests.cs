@@ -183,6 +183,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
         await _members.Start(1, 2, 3);
         await _members.Serves(port);
         await _members.Until(
-            async () => (await _members.List(port))[2].EndsWith($";127.0.0.1:{port}", StringComparison.Ordinal), "the list has the new port");
+            async () => (await _members.List(port))[2].EndsWith($";127.0.0.1:{port}", StringComparison.Ordinal),
+            "the list has the new port");
     }
 }

@@ -76,7 +76,11 @@ public sealed class RefusalTests : IDisposable
     {
         await using var server = await RunningServer.Start(_folder.Path, Cancel, options => options with
         {
-            Settings = options.Settings with { MinSessionTimeout = TimeSpan.FromSeconds(2), HeartbeatInterval = TimeSpan.FromMilliseconds(50) },
+            Settings = options.Settings with
+            {
+                MinSessionTimeout = TimeSpan.FromSeconds(2),
+                HeartbeatInterval = TimeSpan.FromMilliseconds(50),
+            },
         }, _log);
         using var good = await RawClient.Connect(server.Port, 30_000, Cancel);
         await good.Create("/big", new byte[100_000], 0, Cancel);

@@ -120,7 +120,11 @@ public sealed class ReloadTests : IDisposable
         await client.ConnectAsync("127.0.0.1", port, Cancel);
         await using var stream = new SslStream(client.GetStream());
         await stream.AuthenticateAsClientAsync(
-            new SslClientAuthenticationOptions { TargetHost = "localhost", RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate is not null }, Cancel);
+            new SslClientAuthenticationOptions
+            {
+                TargetHost = "localhost",
+                RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate is not null,
+            }, Cancel);
         return stream.RemoteCertificate!.Subject;
     }
 }

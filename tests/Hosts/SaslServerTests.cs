@@ -47,14 +47,16 @@ public sealed class SaslServerTests : IDisposable
         Assert.Equal(((int)ErrorCode.AuthFailed, 0L, "FFFFFFFF"), (reply.Error, reply.Zxid, Convert.ToHexString(reply.Frame[20..])));
         await Assert.ThrowsAsync<IOException>(async () => await client.Exists("/", Cancel));
         await _log.Has($": SASL failed: the user {user} does not exist or has another password.", Cancel);
-        Assert.DoesNotContain(_log.All, static line => line.Contains("pw", StringComparison.Ordinal) || line.Contains("wrong", StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            _log.All, static line => line.Contains("pw", StringComparison.Ordinal) || line.Contains("wrong", StringComparison.Ordinal));
     }
 
     /// <summary>ZooKeeper evaluates a token before it reads the next request, so a client need not wait for the last reply.</summary>
     [Fact]
     public async Task A_request_behind_the_last_token_is_served_with_the_new_identity()
     {
-        await using var server = await Start(static options => options with { Settings = options.Settings with { RequiredSchemes = ["sasl"] } });
+        await using var server =
+            await Start(static options => options with { Settings = options.Settings with { RequiredSchemes = ["sasl"] } });
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
         var challenge = await client.Call(Sasl, new JuteBytes().Buffer([]), Cancel);
         await client.Post(Sasl, new JuteBytes().Buffer(DigestMd5Client.Respond(challenge.Data, "bob", "pw")), Cancel);
@@ -66,7 +68,8 @@ public sealed class SaslServerTests : IDisposable
     [Fact]
     public async Task Where_sasl_is_required_no_other_request_comes_before_it()
     {
-        await using var server = await Start(static options => options with { Settings = options.Settings with { RequiredSchemes = ["sasl"] } });
+        await using var server =
+            await Start(static options => options with { Settings = options.Settings with { RequiredSchemes = ["sasl"] } });
         using var early = await RawClient.Connect(server.Port, 40_000, Cancel);
         Assert.Equal((int)ErrorCode.SessionClosedRequireSaslAuth, (await early.Exists("/", Cancel)).Error);
         using var wrong = await RawClient.Connect(server.Port, 40_000, Cancel);

@@ -8,10 +8,12 @@ public class SubjectNameTests
     /// <summary>Names in OpenSSL's encoding, and the result of X500Principal.getName() in Java 17.</summary>
     [Theory]
     [InlineData(
-        "MIGEMQswCQYDVQQGEwJERTEPMA0GA1UECAwGQmF5ZXJuMR0wGwYDVQQKDBRNw7xsbGVyLCBTw7ZobmUgJiBDbzEMMAoGA1UECwwDeD15MSEwDQYDVQQDDAZjbGllbnQwEAYKCZImiZPyLGQBAQwCdTExFDASBgkqhkiG9w0BCQEWBWFAYi5j",
+        "MIGEMQswCQYDVQQGEwJERTEPMA0GA1UECAwGQmF5ZXJuMR0wGwYDVQQKDBRNw7xsbGVyLCBTw7ZobmUgJiBDbzEMMAoGA1UECwwDeD15MSEwDQY"
+        + "DVQQDDAZjbGllbnQwEAYKCZImiZPyLGQBAQwCdTExFDASBgkqhkiG9w0BCQEWBWFAYi5j",
         @"1.2.840.113549.1.9.1=#16056140622e63,CN=client+UID=u1,OU=x\=y,O=Müller\, Söhne & Co,ST=Bayern,C=DE")]
     [InlineData(
-        "MG8xEzARBgoJkiaJk/IsZAEZFgNvcmcxFzAVBgoJkiaJk/IsZAEZFgdleGFtcGxlMQ0wCwYDVQQHDARIZXJlMRYwFAYDVQQDDA0gI2xlYWQgdHJhaWwgMQswCQYDVQQFEwIxMjELMAkGA1UEDAwCRHI=",
+        "MG8xEzARBgoJkiaJk/IsZAEZFgNvcmcxFzAVBgoJkiaJk/IsZAEZFgdleGFtcGxlMQ0wCwYDVQQHDARIZXJlMRYwFAYDVQQDDA0gI2xlYWQgdHJ"
+        + "haWwgMQswCQYDVQQFEwIxMjELMAkGA1UEDAwCRHI=",
         @"2.5.4.12=#0c024472,2.5.4.5=#13023132,CN=\ \#lead trail\ ,L=Here,DC=example,DC=org")]
     [InlineData("MCQxFjAUBgNVBAoMDWE8Yj5jO2QiZVxmI2cxCjAIBgNVBAMMAXg=", @"CN=x,O=a\<b\>c\;d\""e\\f\#g")]
     public void A_name_has_the_format_of_Java(string encoded, string text) =>

@@ -17,7 +17,8 @@ internal sealed class TestPeer : IDisposable
     private volatile bool _isPaused;
     private volatile bool _isOver;
 
-    public TestPeer(byte id, PeerOptions? options = null, int frameBytesMax = 1 << 20, int port = 0, long mailboxBytes = 1 << 20, Limits? limits = null)
+    public TestPeer(
+        byte id, PeerOptions? options = null, int frameBytesMax = 1 << 20, int port = 0, long mailboxBytes = 1 << 20, Limits? limits = null)
     {
         Id = new(id);
         _mailbox = new(64, mailboxBytes);

@@ -50,7 +50,8 @@ public sealed class TlsTests : IDisposable
     {
         File.WriteAllBytes(_folder["store.jks"], [0xfe, 0xed, 0xfe, 0xed, 0, 0, 0, 2]);
         var refusal = Assert.Throws<StartRefusedException>(() => TlsFiles.Identity(_folder["store.jks"], "x", "ssl.keyStore"));
-        Assert.Contains($"keytool -importkeystore -srckeystore {_folder["store.jks"]} -destkeystore {_folder["store.p12"]}", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"keytool -importkeystore -srckeystore {_folder["store.jks"]} -destkeystore {_folder["store.p12"]}",
+            refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -59,7 +60,12 @@ public sealed class TlsTests : IDisposable
         using var server = _certificates.Issue("CN=server");
         File.WriteAllBytes(_folder["store.p12"], server.Export(X509ContentType.Pkcs12, "right"));
         var keyless = _folder.Write("keyless.pem", server.ExportCertificatePem());
-        foreach (var (path, part) in new[] { (_folder["store.p12"], "password is wrong"), (keyless, "ssl.keyStore"), (_folder["none"], "ssl.keyStore.location=") })
+        foreach (var (path, part) in new[]
+        {
+            (_folder["store.p12"], "password is wrong"),
+            (keyless, "ssl.keyStore"),
+            (_folder["none"], "ssl.keyStore.location="),
+        })
         {
             var refusal = Assert.Throws<StartRefusedException>(() => TlsFiles.Identity(path, "wrong", "ssl.keyStore"));
             Assert.Contains(path, refusal.Message, StringComparison.Ordinal);
@@ -130,7 +136,9 @@ public sealed class TlsTests : IDisposable
                 TargetHost = "localhost",
                 // With TLS 1.2, a rejected certificate fails the handshake itself.
                 EnabledSslProtocols = SslProtocols.Tls12,
-                ClientCertificateContext = certificate is null ? null : SslStreamCertificateContext.Create(certificate, null, offline: true),
+                ClientCertificateContext = certificate is null
+                    ? null
+                    : SslStreamCertificateContext.Create(certificate, null, offline: true),
                 CertificateChainPolicy = new X509ChainPolicy
                 {
                     TrustMode = X509ChainTrustMode.CustomRootTrust,

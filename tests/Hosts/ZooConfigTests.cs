@@ -90,8 +90,14 @@ public class ZooConfigTests
         { "DigestAuthenticationProvider.digestAlg", "SHA-256", o => o.Settings.DigestAlgorithm, "SHA256" },
         { "DigestAuthenticationProvider.enabled", "false", o => o.Settings.DigestEnabled, false },
         { "X509AuthenticationProvider.superUser", "CN=root", o => o.Settings.SuperX509, "CN=root" },
-        { "java.security.auth.login.config", "/jaas", o => (o.Sasl!.JaasFile, o.Sasl.Section, o.Settings.SaslEnabled), ("/jaas", "Server", true) },
-        { "authProvider.1", "org.apache.zookeeper.server.auth.SASLAuthenticationProvider", o => (o.Sasl, o.Settings.SaslEnabled), ((SaslOptions?)null, true) },
+        {
+            "java.security.auth.login.config", "/jaas", o => (o.Sasl!.JaasFile, o.Sasl.Section, o.Settings.SaslEnabled),
+            ("/jaas", "Server", true)
+        },
+        {
+            "authProvider.1", "org.apache.zookeeper.server.auth.SASLAuthenticationProvider", o => (o.Sasl, o.Settings.SaslEnabled),
+            ((SaslOptions?)null, true)
+        },
         { "superUser", "bob", o => string.Join('|', o.Settings.SuperSasl), "bob" },
         { "zookeeper.superUser.2", "bob@EXAMPLE.COM", o => string.Join('|', o.Settings.SuperSasl), "bob@EXAMPLE.COM" },
         { "allowSaslFailedClients", "true", o => o.Settings.ServesAfterFailedSasl, true },
@@ -104,7 +110,10 @@ public class ZooConfigTests
         { "ssl.enabledProtocols", "TLSv1.2,TLSv1.3", o => o.Tls!.Protocols, SslProtocols.Tls12 | SslProtocols.Tls13 },
         { "ssl.crl", "true", o => o.Tls!.CheckRevocation, true },
         { "ssl.ocsp", "true", o => o.Tls!.CheckRevocation, true },
-        { "readonlymode.enabled", "true", o => (o.Settings.ReadOnlyMode, string.Join(' ', o.Settings.FourLetterWordsAllowed)), (true, "srvr isro") },
+        {
+            "readonlymode.enabled", "true", o => (o.Settings.ReadOnlyMode, string.Join(' ', o.Settings.FourLetterWordsAllowed)),
+            (true, "srvr isro")
+        },
         { "ensembleAuthName", " shop,store ", o => string.Join('|', o.Settings.EnsembleNames!), "shop|store" },
         { "authProvider.1", "org.apache.zookeeper.server.auth.EnsembleAuthenticationProvider", o => o.Settings.EnsembleNames!.Count, 0 },
         { "quorate.electionTimeout", "700", o => o.Settings.ElectionTimeout, TimeSpan.FromMilliseconds(700) },
@@ -133,7 +142,9 @@ public class ZooConfigTests
         { "electionAlg", "3" }, { "autopurge.purgeInterval", "24" }, { "commitLogCount", "500" }, { "syncEnabled", "true" },
         { "localSessionsEnabled", "true" }, { "localSessionsUpgradingEnabled", "true" }, { "emulate353TTLNodes", "true" },
         { "admin.portUnification", "true" }, { "admin.snapshot.enabled", "true" }, { "metricsProvider.exportJvmInfo", "true" },
-        { "metricsProvider.httpsPort", "4443" }, { "metricsProvider.numWorkerThreads", "1" }, { "jaasLoginRenew", "1" }, { "sasl.client", "true" },
+        {
+            "metricsProvider.httpsPort", "4443"
+        }, { "metricsProvider.numWorkerThreads", "1" }, { "jaasLoginRenew", "1" }, { "sasl.client", "true" },
         { "enableEagerACLCheck", "true" }, { "digest.enabled", "true" }, { "closeSessionTxn.enabled", "true" },
         { "snapshot.trust.empty", "true" }, { "snapshot.compression.method", "gz" }, { "request_throttle_max_requests", "1" },
         { "request_throttle_stall_time", "1" }, { "request_throttle_drop_stale", "true" }, { "throttled_op_wait_time", "1" },
@@ -141,8 +152,12 @@ public class ZooConfigTests
         { "serverCnxnFactory", "org.apache.zookeeper.server.NettyServerCnxnFactory" }, { "client.portUnification", "true" },
         { "portUnification", "false" }, { "fastleader.minNotificationInterval", "1" }, { "cnxTimeout", "5000" },
         { "watchManagerName", "x.Y" }, { "ssl.quorum.clientAuth", "need" }, { "ssl.keyStore.type", "JKS" }, { "audit.impl.class", "x.Y" },
-        { "connectionMaxTokens", "1" }, { "largeRequestThreshold", "-1" }, { "nio.numSelectorThreads", "4" }, { "quorum.auth.enableSasl", "false" },
-        { "zookeeper.snapshot.trust.empty", "true" }, { "authProvider.x509", "org.apache.zookeeper.server.auth.X509AuthenticationProvider" },
+        {
+            "connectionMaxTokens", "1"
+        }, { "largeRequestThreshold", "-1" }, { "nio.numSelectorThreads", "4" }, { "quorum.auth.enableSasl", "false" },
+        {
+            "zookeeper.snapshot.trust.empty", "true"
+        }, { "authProvider.x509", "org.apache.zookeeper.server.auth.X509AuthenticationProvider" },
     };
 
     /// <summary>Invalid values, and a part of the error message.</summary>
@@ -218,10 +233,12 @@ public class ZooConfigTests
     public void The_table_above_has_every_honoured_key()
     {
         string[] elsewhere = ["enforce.auth.enabled", "enforce.auth.schemes", "sessionRequireClientSASLAuth", "sasl.serverconfig",
-            "kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal", "ssl.keyStore.passwordPath", "ssl.trustStore.passwordPath"];
+            "kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal", "ssl.keyStore.passwordPath",
+            "ssl.trustStore.passwordPath"];
         elsewhere = [.. elsewhere, "client.certReload", "sslQuorumReloadCertFiles", "quorate.recordingDir"];
         elsewhere = [.. elsewhere, .. EnsembleConfigTests.Keys];
-        var tested = Honoured.Select(row => row.Data.Item1.Replace("zookeeper.", "", StringComparison.Ordinal)).Concat(elsewhere).ToHashSet();
+        var tested =
+            Honoured.Select(row => row.Data.Item1.Replace("zookeeper.", "", StringComparison.Ordinal)).Concat(elsewhere).ToHashSet();
         Assert.Empty(ZooConfig.Keys.Select(key => key.Name).Except(tested));
     }
 
@@ -261,8 +278,10 @@ public class ZooConfigTests
     {
         using var folder = new TempFolder();
         var path = folder.Write("zoo.cfg", Least + $"{key}={value}\n");
-        var note = Assert.Single(new ZooConfig().AddFile(path).Build().Notes, note => note.Text.Contains("ignored", StringComparison.Ordinal));
-        Assert.StartsWith($"{path}:3: {key.Replace("zookeeper.", "", StringComparison.Ordinal)} is ignored: ", note.Text, StringComparison.Ordinal);
+        var note =
+            Assert.Single(new ZooConfig().AddFile(path).Build().Notes, note => note.Text.Contains("ignored", StringComparison.Ordinal));
+        Assert.StartsWith(
+            $"{path}:3: {key.Replace("zookeeper.", "", StringComparison.Ordinal)} is ignored: ", note.Text, StringComparison.Ordinal);
         Assert.Equal(LogLevel.Information, note.Level);
     }
 
@@ -284,7 +303,8 @@ public class ZooConfigTests
     public void An_unknown_key_causes_a_warning_with_the_most_similar_key()
     {
         var notes = Read(Least + "clientport=5\nfoo.bar=7\n").Notes.Where(note => note.Level == LogLevel.Warning).ToArray();
-        Assert.EndsWith("zoo.cfg:3: unknown key clientport; it has no effect (is clientPort meant?).", notes[0].Text, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "zoo.cfg:3: unknown key clientport; it has no effect (is clientPort meant?).", notes[0].Text, StringComparison.Ordinal);
         Assert.EndsWith("zoo.cfg:4: unknown key foo.bar; it has no effect.", notes[1].Text, StringComparison.Ordinal);
     }
 
@@ -305,7 +325,10 @@ public class ZooConfigTests
     [Fact]
     public void The_sample_configuration_of_ZooKeeper_runs_unchanged()
     {
-        var options = Read("# The number of milliseconds of each tick\ntickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=/tmp/zookeeper\nclientPort=2181\n");
+        var options =
+            Read(
+                "# The number of milliseconds of each tick\ntickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=/tmp/zookeeper\n"
+                + "clientPort=2181\n");
         Assert.Equal(TimeSpan.FromSeconds(4), options.Settings.MinSessionTimeout);
         Assert.Equal(TimeSpan.FromSeconds(40), options.Settings.MaxSessionTimeout);
         Assert.Null(options.Clients!.Host);
@@ -315,13 +338,15 @@ public class ZooConfigTests
     [Fact]
     public void Both_HTTP_ports_are_open_to_this_machine_alone_unless_an_address_is_configured()
     {
-        var options = Read(Least + $"admin.enableServer=true\nadmin.commandURL=/c\nadmin.idleTimeout=500\nmetricsProvider.className={Prometheus}\n");
+        var options =
+            Read(Least + $"admin.enableServer=true\nadmin.commandURL=/c\nadmin.idleTimeout=500\nmetricsProvider.className={Prometheus}\n");
         Assert.Equal(("127.0.0.1:8080", "127.0.0.1:7000"), ($"{options.Http!.Admin}", $"{options.Http.Metrics}"));
         Assert.Equal(("/c", TimeSpan.FromMilliseconds(500)), (options.Http.CommandPath, options.Http.IdleTimeout));
         Assert.Contains(options.Notes, note => note.Text.Contains("admin.serverAddress=0.0.0.0", StringComparison.Ordinal));
         Assert.Contains(options.Notes, note => note.Text.Contains("metricsProvider.httpHost=0.0.0.0", StringComparison.Ordinal));
 
-        options = Read(Least + $"metricsProvider.className={Prometheus}\nmetricsProvider.httpPort=7001\nmetricsProvider.httpHost=10.0.0.1\n");
+        options =
+            Read(Least + $"metricsProvider.className={Prometheus}\nmetricsProvider.httpPort=7001\nmetricsProvider.httpHost=10.0.0.1\n");
         Assert.Equal("10.0.0.1:7001", $"{options.Http!.Metrics}");
         Assert.DoesNotContain(options.Notes, note => note.Text.Contains("metricsProvider", StringComparison.Ordinal));
     }
@@ -364,7 +389,8 @@ public class ZooConfigTests
     [InlineData("clientPort=2181", "dataDir is not set")]
     [InlineData(Least + "minSessionTimeout=9\nmaxSessionTimeout=8", "larger than")]
     [InlineData(Least + "secureClientPort=1", "ssl.keyStore.location")]
-    [InlineData("dataDir=/d\nsecureClientPort=1\nssl.keyStore.location=/k\nclientPortAddress=::1", "clientPortAddress is set, but clientPort is not")]
+    [InlineData("dataDir=/d\nsecureClientPort=1\nssl.keyStore.location=/k\nclientPortAddress=::1",
+        "clientPortAddress is set, but clientPort is not")]
     [InlineData(Least + "enforce.auth.enabled=true", "enforce.auth.schemes is empty")]
     [InlineData(Least + "quorate.maxWatchBytes=2000", "quorate.maxWatchBytes (2000) is smaller than jute.maxbuffer (1048575)")]
     [InlineData(Least + "quorate.maxRequestBytesPerConnection=2000", "is smaller than jute.maxbuffer (1048575)")]
@@ -376,7 +402,8 @@ public class ZooConfigTests
     public void Authentication_is_required_only_when_that_is_enabled()
     {
         Assert.Empty(Read(Least + "enforce.auth.schemes=digest").Settings.RequiredSchemes);
-        Assert.Equal(["digest", "x509"], Read(Least + "enforce.auth.enabled=true\nenforce.auth.schemes=digest,x509").Settings.RequiredSchemes);
+        Assert.Equal(
+            ["digest", "x509"], Read(Least + "enforce.auth.enabled=true\nenforce.auth.schemes=digest,x509").Settings.RequiredSchemes);
     }
 
     [Fact]
@@ -384,7 +411,8 @@ public class ZooConfigTests
     {
         using var folder = new TempFolder();
         var secret = folder.Write("secret", "p w\n");
-        var options = Read(Least + $"secureClientPort=1\nssl.keyStore.location=/k\nssl.keyStore.passwordPath={secret}\nssl.trustStore.passwordPath={secret}\n");
+        var options = Read(Least
+            + $"secureClientPort=1\nssl.keyStore.location=/k\nssl.keyStore.passwordPath={secret}\nssl.trustStore.passwordPath={secret}\n");
         Assert.Equal(("p w", "p w"), (options.Tls!.KeyStorePassword, options.Tls.TrustStorePassword));
     }
 
@@ -429,14 +457,20 @@ public class ZooConfigTests
     {
         using var folder = new TempFolder();
         var file = folder.Write("zoo.cfg", Least + "tickTime=nonsense\n");
-        Assert.Equal(TimeSpan.FromSeconds(2), new ZooConfig().AddFile(file).AddOption("tickTime", "1000").Build().Settings.MinSessionTimeout);
+        Assert.Equal(
+            TimeSpan.FromSeconds(2), new ZooConfig().AddFile(file).AddOption("tickTime", "1000").Build().Settings.MinSessionTimeout);
     }
 
     /// <summary>QUORATE_SERVER names the servers for the client commands, and once ended the server as a faulty server line.</summary>
     [Fact]
     public void Variables_of_the_command_are_not_keys()
     {
-        var environment = new Hashtable { ["QUORATE_SERVER"] = "host:2181", ["QUORATE_AUTH"] = "digest:a:b", ["QUORATE_LOG_LEVEL"] = "debug" };
+        var environment = new Hashtable
+        {
+            ["QUORATE_SERVER"] = "host:2181",
+            ["QUORATE_AUTH"] = "digest:a:b",
+            ["QUORATE_LOG_LEVEL"] = "debug",
+        };
         Assert.Empty(new ZooConfig().AddEnvironment(environment).Build().Notes);
     }
 
@@ -445,7 +479,8 @@ public class ZooConfigTests
     {
         var environment = new Hashtable { ["QUORATE_TICK_TIME"] = "abc" };
         var refusal = Assert.Throws<StartRefusedException>(() => new ZooConfig().AddEnvironment(environment).Build());
-        Assert.StartsWith("environment variable QUORATE_TICK_TIME: tickTime=abc is not allowed: ", refusal.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "environment variable QUORATE_TICK_TIME: tickTime=abc is not allowed: ", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -462,14 +497,16 @@ public class ZooConfigTests
 
     [Fact]
     public void A_missing_file_is_refused_by_name() =>
-        Assert.Contains("/no/such/zoo.cfg", Assert.Throws<StartRefusedException>(() => new ZooConfig().AddFile("/no/such/zoo.cfg")).Message, StringComparison.Ordinal);
+        Assert.Contains("/no/such/zoo.cfg", Assert.Throws<StartRefusedException>(() => new ZooConfig().AddFile("/no/such/zoo.cfg")).Message,
+            StringComparison.Ordinal);
 
     [Fact]
     public void Conf_has_the_lines_of_ZooKeeper()
     {
         var lines = Read(Least + "tickTime=500\nmaxClientCnxns=7").Settings.ConfLines;
         Assert.Equal(
-            ["clientPort=2181", "secureClientPort=-1", "dataDir=/d", "dataDirSize=0", "dataLogDir=/d", "dataLogSize=0", "tickTime=500", "maxClientCnxns=7",
+            ["clientPort=2181", "secureClientPort=-1", "dataDir=/d", "dataDirSize=0", "dataLogDir=/d", "dataLogSize=0", "tickTime=500",
+                "maxClientCnxns=7",
                 "minSessionTimeout=1000", "maxSessionTimeout=10000", "clientPortListenBacklog=-1", "serverId=0"],
             lines);
     }

@@ -162,7 +162,8 @@ public class ImportedFolderTests
         {
             var disk = new CrashingDisk
             {
-                OutcomeOf = effect => effect.Place.File.Kind == kind && effect.Kind == EffectKind.DiskFlush ? DiskOutcome.Full : DiskOutcome.Done,
+                OutcomeOf =
+                    effect => effect.Place.File.Kind == kind && effect.Kind == EffectKind.DiskFlush ? DiskOutcome.Full : DiskOutcome.Done,
             };
             var import = Import(Recorded);
             Perform(import, disk, int.MaxValue);

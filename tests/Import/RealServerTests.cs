@@ -34,7 +34,8 @@ public sealed class RealServerTests : IDisposable
         var names = Directory.GetFiles(Version2).Select(path => Path.GetFileName(path)!).ToList();
         var folder = new ZooKeeperFolder(names, names);
         Assert.True(folder.Snapshots.Count > 3, "too few snapshots were taken while writing");
-        Assert.All(folder.Snapshots, snapshot => Assert.Equal(compression == "gz" ? SnapshotCompression.Gzip : SnapshotCompression.None, snapshot.Compression));
+        Assert.All(folder.Snapshots,
+            snapshot => Assert.Equal(compression == "gz" ? SnapshotCompression.Gzip : SnapshotCompression.None, snapshot.Compression));
         foreach (var newest in folder.Snapshots)
         {
             var import = Import(names.Where(name =>

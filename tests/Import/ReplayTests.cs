@@ -290,7 +290,8 @@ public class ReplayTests
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
-        Vectors.Says("it follows the later transaction", Vectors.Import(Files(snapshot, new LogFile().Create(9, "/a", 1).Create(8, "/b", 2))).Error);
+        Vectors.Says(
+            "it follows the later transaction", Vectors.Import(Files(snapshot, new LogFile().Create(9, "/a", 1).Create(8, "/b", 2))).Error);
     }
 
     [Fact]

@@ -204,15 +204,18 @@ public class AccessTests
     {
         (string, string)[] names =
         [
-            ("world", "anyone"), ("digest", "al:x"), ("digest", "bob:x"), ("digest", "eve:x"), ("x509", "al:x"), ("sasl", "al"), ("sasl", "bob"),
+            ("world", "anyone"), ("digest", "al:x"), ("digest", "bob:x"), ("digest", "eve:x"), ("x509", "al:x"), ("sasl", "al"),
+            ("sasl", "bob"),
             ("ip", "10.0.0.0/8"), ("ip", "10.1.2.3"), ("ip", "::/0"), ("ip", "fe80::/10"),
         ];
         (string, string)[] clients =
         [
-            ("digest", "al:x"), ("digest", "bob:x"), ("x509", "al:x"), ("sasl", "al"), ("sasl", "super"), ("ip", "10.1.2.3"), ("ip", "10.9.9.9"),
+            ("digest", "al:x"), ("digest", "bob:x"), ("x509", "al:x"), ("sasl", "al"), ("sasl", "super"), ("ip", "10.1.2.3"),
+            ("ip", "10.9.9.9"),
             ("ip", "fe80::1%eth0"), ("digest", "10.1.2.3"),
         ];
-        var entry = Gen.Select(Gen.Int[0, 31], Gen.OneOf(names), static (permissions, name) => (permissions, (string?)name.Item1, (string?)name.Item2));
+        var entry = Gen.Select(
+            Gen.Int[0, 31], Gen.OneOf(names), static (permissions, name) => (permissions, (string?)name.Item1, (string?)name.Item2));
         Gen.Select(entry.Array[1, 6], Gen.OneOf(clients).Array[0, 4], Gen.Int[1, 31]).Sample((entries, client, any) =>
         {
             var identities = AclBytes.Identities(client);

@@ -174,10 +174,12 @@ public class AclRulesTests
         Assert.Equal(ErrorCode.Ok, error);
     }
 
-    private static (int, string, string)[] Fix((int, string?, string?)[] entries, byte[] identities, ReplicatedSettings rules = ReplicatedSettings.None)
+    private static (int, string, string)[] Fix(
+        (int, string?, string?)[] entries, byte[] identities, ReplicatedSettings rules = ReplicatedSettings.None)
     {
         var arena = new Arena();
-        var error = AclRules.Fix(AclBytes.Read(AclBytes.List(entries)), identities, rules, Defaults with { AclEntries = int.MaxValue }, new(arena));
+        var error =
+            AclRules.Fix(AclBytes.Read(AclBytes.List(entries)), identities, rules, Defaults with { AclEntries = int.MaxValue }, new(arena));
         if (error == ErrorCode.Ok)
             return AclBytes.Entries(arena.Written);
         Assert.Equal(ErrorCode.InvalidAcl, error);

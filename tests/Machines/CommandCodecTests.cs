@@ -12,7 +12,14 @@ public class CommandCodecTests
     [InlineData("a decision")]
     public void A_command_without_its_decision_has_the_bytes_that_its_origin_encoded(string decision)
     {
-        var command = new Command { Kind = CommandKind.Write, Op = OpCode.Reconfig, Session = new(7), Body = "body"u8, Identities = "identities"u8 };
+        var command = new Command
+        {
+            Kind = CommandKind.Write,
+            Op = OpCode.Reconfig,
+            Session = new(7),
+            Body = "body"u8,
+            Identities = "identities"u8,
+        };
         var encoded = new byte[CommandCodec.Length(command)];
         CommandCodec.Write(encoded, command, default, ticket: 3);
         var decided = new byte[encoded.Length + decision.Length];

@@ -35,7 +35,15 @@ public class SessionsTests
         var row = sessions.Find(new(id));
         if (kind == 0 && row == Sessions.None)
         {
-            var session = new Session { Id = new(id), TimeoutMilliseconds = 4000, OwnerTimeoutMilliseconds = 4000, Attachment = 1, NextSequence = 1, Password = (UInt128)id };
+            var session = new Session
+            {
+                Id = new(id),
+                TimeoutMilliseconds = 4000,
+                OwnerTimeoutMilliseconds = 4000,
+                Attachment = 1,
+                NextSequence = 1,
+                Password = (UInt128)id,
+            };
             sessions.Open(session);
             model.Add(id, session);
         }

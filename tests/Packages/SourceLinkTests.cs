@@ -33,7 +33,8 @@ public sealed class SourceLinkTests
         await Git(folder, "init", "--quiet");
         await Git(folder, "remote", "add", "origin", Remote + ".git");
         await Git(folder, "add", ".");
-        await Git(folder, "-c", "user.name=A", "-c", "user.email=a@example.com", "-c", "commit.gpgSign=false", "commit", "--quiet", "-m", "all");
+        await Git(
+            folder, "-c", "user.name=A", "-c", "user.email=a@example.com", "-c", "commit.gpgSign=false", "commit", "--quiet", "-m", "all");
         var commit = (await Git(folder, "rev-parse", "HEAD")).Trim();
 
         await DotnetCommand.Run(
@@ -68,7 +69,8 @@ public sealed class SourceLinkTests
     private static string Nuspec(string package)
     {
         using var zip = ZipFile.OpenRead(package);
-        using var reader = new StreamReader(zip.Entries.First(static entry => entry.Name.EndsWith(".nuspec", StringComparison.Ordinal)).Open());
+        using var reader =
+            new StreamReader(zip.Entries.First(static entry => entry.Name.EndsWith(".nuspec", StringComparison.Ordinal)).Open());
         return reader.ReadToEnd();
     }
 
@@ -82,7 +84,8 @@ public sealed class SourceLinkTests
         copy.Position = 0;
         using var symbols = MetadataReaderProvider.FromPortablePdbStream(copy);
         var reader = symbols.GetMetadataReader();
-        var map = reader.CustomDebugInformation.Select(reader.GetCustomDebugInformation).Single(one => reader.GetGuid(one.Kind) == SourceLink);
+        var map =
+            reader.CustomDebugInformation.Select(reader.GetCustomDebugInformation).Single(one => reader.GetGuid(one.Kind) == SourceLink);
         return (
             Encoding.UTF8.GetString(reader.GetBlobBytes(map.Value)),
             [.. reader.Documents.Select(handle => reader.GetString(reader.GetDocument(handle).Name))]);

@@ -30,7 +30,8 @@ internal sealed partial class BackgroundClients
     /// <param name="root">The znode below which the script works.</param>
     /// <param name="command">Creates the command from the connection string.</param>
     /// <param name="cancel">Cancels the start.</param>
-    public static async Task<BackgroundClients> Start(Trio trio, string root, Func<string, ProcessStartInfo> command, CancellationToken cancel)
+    public static async Task<BackgroundClients> Start(
+        Trio trio, string root, Func<string, ProcessStartInfo> command, CancellationToken cancel)
     {
         var endpoints = string.Join(',', trio.Members.Select(static member => member.Endpoint));
         var background = new BackgroundClients(trio, root, Script.RunToVerdict(command(endpoints), cancel, ScriptTimeout));
@@ -47,9 +48,11 @@ internal sealed partial class BackgroundClients
         string? listing = null;
         // If the member serves clients, the list always contains the connection that asks for it.
         await _trio.Until(
-            async () => (listing = await member.Word("cons", cancel))?.Contains('[', StringComparison.Ordinal) == true, "connections are listed", cancel);
+            async () => (listing = await member.Word("cons", cancel))?.Contains('[', StringComparison.Ordinal) == true,
+            "connections are listed", cancel);
         var connected = Session().Matches(listing!)
-            .Select(static match => long.Parse(match.Groups[1].ValueSpan, NumberStyles.HexNumber, CultureInfo.InvariantCulture)).ToHashSet();
+            .Select(static match => long.Parse(match.Groups[1].ValueSpan, NumberStyles.HexNumber, CultureInfo.InvariantCulture))
+            .ToHashSet();
         return [.. Enumerable.Range(0, Clients).Where(i => connected.Contains(_sessions[i]))];
     }
 
@@ -64,14 +67,16 @@ internal sealed partial class BackgroundClients
     public Task WaitForAll(CancellationToken cancel) => WaitForProgress([], _trio.Members, cancel);
 
     /// <summary>Waits until each client has further acknowledged writes, except those of an isolated member.</summary>
-    public async Task WaitForOthers(int[] waiting, ServerProcess lonely, CancellationToken cancel) => await WaitForProgress(waiting, _trio.Others(lonely), cancel);
+    public async Task WaitForOthers(int[] waiting, ServerProcess lonely, CancellationToken cancel) =>
+        await WaitForProgress(waiting, _trio.Others(lonely), cancel);
 
     /// <summary>Ends the script and checks its report.</summary>
     public async Task End(CancellationToken cancel)
     {
         using (var client = await RawClient.Connect(_trio.Members[0], Timeout, cancel))
             Assert.Equal(0, (await client.Create(_root + "/over", [], 0, cancel)).Error);
-        var counted = Counts().Matches(await _script).Select(static match => int.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture));
+        var counted =
+            Counts().Matches(await _script).Select(static match => int.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture));
         Assert.Equal(_expected, counted);
         Assert.NotEqual(0, _expected.Sum());
     }

@@ -91,11 +91,13 @@ public sealed class BackupTests
             () => survivor.Output.Contains("A majority is missing: member 3 of 1 2 3 is not connected to 1, 2.", StringComparison.Ordinal),
             "the survivor says who is missing", cancel);
         Assert.Null(await survivor.Mode(cancel));
-        Assert.Contains("has had no leader", await Command(1, "snapshot", survivor.Data, "--to", folder["backup"], "--wait", "15"), StringComparison.Ordinal);
+        Assert.Contains("has had no leader", await Command(1, "snapshot", survivor.Data, "--to", folder["backup"], "--wait", "15"),
+            StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(folder.Path));
 
         Assert.Equal(0, await survivor.Terminate(cancel));
-        Assert.Contains("acknowledged or not", await Command(0, "snapshot", survivor.Data, "--to", folder["backup"]), StringComparison.Ordinal);
+        Assert.Contains(
+            "acknowledged or not", await Command(0, "snapshot", survivor.Data, "--to", folder["backup"]), StringComparison.Ordinal);
         await using var next = Trio.OfQuorate();
         var first = next.Members[0];
         Assert.Contains("--unconfirmed", await Command(1, "restore", folder["backup"], "--to", first.Data), StringComparison.Ordinal);
@@ -110,7 +112,8 @@ public sealed class BackupTests
             "the member with old data is named", cancel);
         Assert.Null(await first.Mode(cancel));
         await next.Members[2].Kill();
-        foreach (var file in Directory.GetFiles(next.Members[2].Data).Where(static file => !file.EndsWith("myid", StringComparison.Ordinal)))
+        foreach (var file in Directory.GetFiles(next.Members[2].Data)
+            .Where(static file => !file.EndsWith("myid", StringComparison.Ordinal)))
             File.Delete(file);
         next.Members[2].Launch();
         foreach (var member in next.Members)
@@ -124,7 +127,8 @@ public sealed class BackupTests
         Copy(survivor.Data, next.Members[2].Data);
         next.Members[2].Launch();
         await next.Until(
-            () => next.Members[2].Output.Contains("belongs to another ensemble", StringComparison.Ordinal), "the old one is told apart", cancel);
+            () => next.Members[2].Output.Contains("belongs to another ensemble", StringComparison.Ordinal), "the old one is told apart",
+            cancel);
         Assert.Null(await next.Members[2].Mode(cancel));
         await book.Verify(first, cancel);
     }
@@ -150,11 +154,13 @@ public sealed class BackupTests
         Assert.Contains("process", await Command(1, "restore", folder["backup"], "--to", server.Data), StringComparison.Ordinal);
         await server.Kill();
         Assert.Contains(
-            "already holds the data of a Quorate server", await Command(1, "restore", folder["backup"], "--to", server.Data), StringComparison.Ordinal);
+            "already holds the data of a Quorate server", await Command(1, "restore", folder["backup"], "--to", server.Data),
+            StringComparison.Ordinal);
 
         bytes[5000] ^= 1;
         await File.WriteAllBytesAsync(folder["damaged"], bytes, cancel);
-        Assert.Contains($"{folder["damaged"]}, offset ", await Command(1, "restore", folder["damaged"], "--to", folder["new"]), StringComparison.Ordinal);
+        Assert.Contains($"{folder["damaged"]}, offset ", await Command(1, "restore", folder["damaged"], "--to", folder["new"]),
+            StringComparison.Ordinal);
         Assert.Contains("offset ", await Command(3, "inspect", folder["damaged"]), StringComparison.Ordinal);
         Assert.Contains("Nothing is damaged.", await Command(0, "inspect", folder["backup"]), StringComparison.Ordinal);
         await File.WriteAllBytesAsync(folder["cut"], bytes[..^1], cancel);
@@ -206,7 +212,8 @@ public sealed class BackupTests
 
     private static void Copy(string from, string to)
     {
-        foreach (var file in Directory.GetFiles(from).Where(static file => Path.GetFileName(file) is not ("quorate.sock" or "quorate.lock")))
+        foreach (var file in Directory.GetFiles(from)
+            .Where(static file => Path.GetFileName(file) is not ("quorate.sock" or "quorate.lock")))
             File.Copy(file, Path.Combine(to, Path.GetFileName(file)), overwrite: true);
     }
 

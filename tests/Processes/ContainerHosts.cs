@@ -26,7 +26,9 @@ internal sealed class ContainerHosts : IDisposable
     /// <param name="names">Its names. The last one is its host name.</param>
     /// <param name="arguments">The arguments of the command quorate.</param>
     /// <param name="variables">Its environment variables, in addition to those of the image.</param>
-    /// <param name="volumes">The paths at which it has volumes. A path that begins like one of them leads into a folder of the test.</param>
+    /// <param name="volumes">
+    /// The paths at which it has volumes. A path that begins like one of them leads into a folder of the test.
+    /// </param>
     public void Add(
         string[] names, IEnumerable<string> arguments, IEnumerable<(string Name, string Value)> variables, IEnumerable<string> volumes)
     {
@@ -34,7 +36,9 @@ internal sealed class ContainerHosts : IDisposable
         string[] mounted = [.. volumes];
         var host = new ContainerHost(_links.AddressOf(number), _links.NamespaceOf(number), names[^1], [.. arguments]);
         foreach (var (name, value) in Manifest.Image.Variables.Concat(variables))
-            host.Variables[name] = Array.Exists(mounted, path => value.StartsWith(path + "/", StringComparison.Ordinal)) ? Place(value, number) : value;
+            host.Variables[name] = Array.Exists(mounted, path => value.StartsWith(path + "/", StringComparison.Ordinal))
+                ? Place(value, number)
+                : value;
         _all.Add(host);
 
         // Each container knows the names of those that exist.

@@ -100,7 +100,8 @@ public sealed class CutOffLeaderTests : IAsyncLifetime
 
         public async Task Run(string servers, CancellationToken ending)
         {
-            await using var connection = new QuorateConnection(new ZooClientOptions { ConnectionString = servers, SessionTimeout = TimeSpan.FromSeconds(4) });
+            await using var connection =
+                new QuorateConnection(new ZooClientOptions { ConnectionString = servers, SessionTimeout = TimeSpan.FromSeconds(4) });
             try
             {
                 await foreach (var client in connection.GetSessionsAsync(ending))

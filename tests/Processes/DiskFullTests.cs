@@ -43,7 +43,8 @@ public sealed class DiskFullTests
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(Settings);
-        Assert.SkipUnless(OperatingSystem.IsLinux() && await Mounts("-t", "tmpfs", "-o", "size=10m", "none", server.Data), "may not mount a small device");
+        Assert.SkipUnless(OperatingSystem.IsLinux() && await Mounts("-t", "tmpfs", "-o", "size=10m", "none", server.Data),
+            "may not mount a small device");
         try
         {
             await server.Start(cancel);
@@ -74,7 +75,8 @@ public sealed class DiskFullTests
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(Settings);
-        Assert.SkipUnless(OperatingSystem.IsLinux() && await Mounts("-t", "tmpfs", "-o", "size=1m", "none", server.Data), "may not mount a small device");
+        Assert.SkipUnless(
+            OperatingSystem.IsLinux() && await Mounts("-t", "tmpfs", "-o", "size=1m", "none", server.Data), "may not mount a small device");
         try
         {
             server.Launch();

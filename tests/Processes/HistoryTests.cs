@@ -28,7 +28,8 @@ public sealed class HistoryTests
             tokens.Add((await second.Lock("/jobs/lock").AcquireAsync(cancellationToken: cancel)).FencingToken);
             var (code, output, errors) = await QuorateProcess.Run(cancel, "history", "/jobs/lock", "--dir", server.Data, "--json");
             Assert.True(code == 0, errors);
-            var holders = output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonDocument.Parse(line).RootElement).ToArray();
+            var holders = output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Select(static line => JsonDocument.Parse(line).RootElement).ToArray();
             Assert.Equal(tokens, holders.Select(static holder => holder.GetProperty("token").GetInt64()));
             Assert.Equal(
                 ["released", "its session was closed", ""],

@@ -21,7 +21,8 @@ public sealed class ImportTests
         {
             using var session = server.Connect();
             session.Authenticate("bob:pw");
-            foreach (var (path, mode) in ((string, int)[])[("/a", 0), ("/a/b", 0), ("/a/s-", 2), ("/a/s-", 2), ("/container", 4), ("/eph", 1)])
+            foreach (var (path, mode) in ((string, int)[])[("/a", 0), ("/a/b", 0), ("/a/s-", 2), ("/a/s-", 2), ("/container", 4),
+                ("/eph", 1)])
                 session.Ask(OpCode.Create, writer => Create(writer, path, mode));
             for (var i = 0; i < 50; i++)
                 session.Ask(OpCode.SetData, writer => { RawSession.Path(writer, "/a"); writer.Buffer("new"u8); writer.Int(-1); });
@@ -30,7 +31,8 @@ public sealed class ImportTests
         }
 
         await using var quorate = new QuorateProcess(new Dictionary<string, string>());
-        var (code, output, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken, "import", theirs.Path, "--to", quorate.Data);
+        var (code, output, errors) =
+            await QuorateProcess.Run(TestContext.Current.CancellationToken, "import", theirs.Path, "--to", quorate.Data);
         Assert.True(code == 0, errors);
         Assert.Contains("sessions   1, with 1 ephemeral", output, StringComparison.Ordinal);
         await quorate.Start(TestContext.Current.CancellationToken);
@@ -88,7 +90,8 @@ public sealed class ImportTests
         using var folder = Recorded("log.1");
         await Refused("--trust-empty", folder.Path, "--to", folder["new"]);
         Assert.False(File.Exists(folder["new/superblock"]));
-        Assert.Equal(0, (await QuorateProcess.Run(TestContext.Current.CancellationToken, "import", folder.Path, "--to", folder["new"], "--trust-empty")).Code);
+        Assert.Equal(0, (await QuorateProcess.Run(TestContext.Current.CancellationToken, "import", folder.Path, "--to", folder["new"],
+            "--trust-empty")).Code);
 
         await Refused("Name the folder that", folder["version-2"]);
         await Refused("has no folder version-2", folder["new"], "--to", folder["newer"]);

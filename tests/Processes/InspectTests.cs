@@ -35,7 +35,8 @@ public sealed class InspectTests
 
         (code, var tables, _) = await QuorateProcess.Run(cancel, "inspect", server.Data, "--tree");
         Assert.Equal(0, code);
-        foreach (var words in (string[])["superblock", "tail mark", "journal-0000000000000001", "newest state", "/n7", "Nothing is damaged."])
+        foreach (var words in (string[])["superblock", "tail mark", "journal-0000000000000001", "newest state", "/n7",
+            "Nothing is damaged."])
             Assert.Contains(words, tables, StringComparison.Ordinal);
         Assert.Equal(before, Contents(server.Data));
     }
@@ -158,10 +159,12 @@ public sealed class InspectTests
     /// <summary>Returns all files with their content and time, except the socket of a killed server.</summary>
     private static string Contents(string folder) =>
         string.Join('\n', Directory.GetFiles(folder).Where(IsData).Order(StringComparer.Ordinal).Select(path =>
-        $"{path} {File.GetLastWriteTimeUtc(path):O} {Convert.ToHexString(System.Security.Cryptography.SHA256.HashData(File.ReadAllBytes(path)))}"));
+        $"{path} {File.GetLastWriteTimeUtc(path):O} "
+        + $"{Convert.ToHexString(System.Security.Cryptography.SHA256.HashData(File.ReadAllBytes(path)))}"));
 
     private static string Stage(string folder) => string.Join('\n', new DirectoryInfo(folder).GetFiles()
-        .OrderBy(static file => file.Name, StringComparer.Ordinal).Select(static file => $"{file.Name} {file.Length} {file.LastWriteTimeUtc:O}"));
+        .OrderBy(static file => file.Name, StringComparer.Ordinal)
+        .Select(static file => $"{file.Name} {file.Length} {file.LastWriteTimeUtc:O}"));
 
     private static bool IsData(string path) => Path.GetExtension(path) != ".sock";
 }

@@ -24,7 +24,8 @@ public sealed partial class MasterElectionTests
         using var first = new ElectionCopy(servers, "copy-1");
         await trio.Until(() => first.Output().Contains("wrote 2 ", StringComparison.Ordinal), "the first copy works", cancel);
         using var second = new ElectionCopy(servers, "copy-2");
-        await trio.Until(() => second.Output().Contains("waits to become master", StringComparison.Ordinal), "the second copy waits", cancel);
+        await trio.Until(
+            () => second.Output().Contains("waits to become master", StringComparison.Ordinal), "the second copy waits", cancel);
 
         // This is the first master, unless this machine was so slow that the second one has taken over already.
         var oldToken = await Token(client, cancel);
@@ -32,7 +33,8 @@ public sealed partial class MasterElectionTests
         old.Signal(ElectionCopy.Stop);
         var newToken = oldToken;
         await trio.Until(
-            async () => (newToken = await Token(client, cancel)) > oldToken && WritesUnder(newToken, next) >= 2, "the other copy works", cancel);
+            async () => (newToken = await Token(client, cancel)) > oldToken && WritesUnder(newToken, next) >= 2, "the other copy works",
+            cancel);
         var writtenBefore = WritesUnder(oldToken, old);
         var (ends, waits, offices) = (Ends().Count(old.Output()), Waits().Count(old.Output()), Offices().Count(old.Output()));
 

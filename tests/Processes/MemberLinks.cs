@@ -28,7 +28,8 @@ internal abstract class MemberLinks : IDisposable
 /// <summary>Links through the test itself: a member that connects to another one uses a port of the test.</summary>
 internal sealed class ProxyLinks(int[] ports) : MemberLinks
 {
-    private readonly CuttableConnection[] _connections = [.. Enumerable.Range(0, Members * Members).Select(pair => new CuttableConnection(ports[pair / Members]))];
+    private readonly CuttableConnection[] _connections =
+        [.. Enumerable.Range(0, Members * Members).Select(pair => new CuttableConnection(ports[pair / Members]))];
 
     public override int PortOf(int member, int caller) => caller == member ? ports[member] : To(member, caller).Port;
 

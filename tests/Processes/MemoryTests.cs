@@ -79,7 +79,9 @@ public sealed class MemoryTests
         using var client = await RawClient.Connect(server.Port, Timeout, cancel);
         for (var i = 0; await Create(client, Path(0, i), cancel) == 0; i++)
             Assert.True(i < 200);
-        var request = reads ? new JuteBytes().Int(7).Int(4).Text(Path(0, 0)).Bool(false).ToFrame() : [0, 0x10, 0, 0, .. new byte[Megabyte - 1]];
+        var request = reads
+            ? new JuteBytes().Int(7).Int(4).Text(Path(0, 0)).Bool(false).ToFrame()
+            : [0, 0x10, 0, 0, .. new byte[Megabyte - 1]];
         var others = new List<Socket>();
         try
         {
@@ -88,7 +90,8 @@ public sealed class MemoryTests
                 var other = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
                 others.Add(other);
                 await other.ConnectAsync(IPAddress.Loopback, server.Port, cancel);
-                await other.SendAsync(new JuteBytes().Int(0).Long(0).Int(Timeout).Long(0).Buffer(new byte[16]).Bool(false).ToFrame(), cancel);
+                await other.SendAsync(
+                    new JuteBytes().Int(0).Long(0).Int(Timeout).Long(0).Buffer(new byte[16]).Bool(false).ToFrame(), cancel);
                 for (var times = reads ? 50 : 1; times > 0; times--)
                     await Ignoring(other.SendAsync(request.AsMemory(), cancel).AsTask());
                 Assert.Equal(Megabyte, (await client.Get(Path(0, 0), cancel)).Data.Length);

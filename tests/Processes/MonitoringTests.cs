@@ -16,7 +16,8 @@ public sealed class MonitoringTests
     public async Task Alert_rules_pass_their_tests()
     {
         Tools.NeedPrometheus();
-        var (code, output) = await PrometheusProcess.PromTool("", Cancel, "test", "rules", Path.Combine(Folder, "prometheus-alerts.test.yml"));
+        var (code, output) =
+            await PrometheusProcess.PromTool("", Cancel, "test", "rules", Path.Combine(Folder, "prometheus-alerts.test.yml"));
         Assert.True(code == 0, output);
     }
 
@@ -58,7 +59,8 @@ public sealed class MonitoringTests
             async () => (await prometheus.Query("ALERTS{alertname=\"QuorateMemberDown\", alertstate=\"firing\"}", Cancel))
                 .Any(alert => alert["instance"] == $"127.0.0.1:{ports[leader]}"),
             "the alert fires", Cancel);
-        await trio.Until(async () => (await prometheus.Query("increase(election_time_count[1m]) > 0", Cancel)).Count > 0, "an election shows", Cancel);
+        await trio.Until(
+            async () => (await prometheus.Query("increase(election_time_count[1m]) > 0", Cancel)).Count > 0, "an election shows", Cancel);
 
         var others = trio.Others(leader);
         await others[0].Kill();

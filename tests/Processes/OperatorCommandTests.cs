@@ -74,7 +74,8 @@ public sealed class OperatorCommandTests
     public async Task An_operator_may_do_everything_with_znodes_without_a_password()
     {
         var cancel = TestContext.Current.CancellationToken;
-        await using var server = new QuorateProcess(new Dictionary<string, string>(ServerSettings.LongSessions) { ["quorate.closed"] = "true" });
+        await using var server =
+            new QuorateProcess(new Dictionary<string, string>(ServerSettings.LongSessions) { ["quorate.closed"] = "true" });
         await server.Start(cancel);
         Assert.Equal(0, (await Run(server, "create", "/mine", "--acl", "digest:nobody:x:cdrwa")).Code);
         Assert.Equal((0, "new"), ((await Run(server, "set", "/mine", "new")).Code, (await Run(server, "get", "/mine")).Output));

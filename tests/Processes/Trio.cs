@@ -74,7 +74,8 @@ internal sealed class Trio : IAsyncDisposable
     public async Task<ServerProcess> Leader(CancellationToken cancel, params ServerProcess[] among)
     {
         ServerProcess? leader = null;
-        await Until(async () => (leader = await LeaderNow(among.Length > 0 ? among : _members, cancel)) is not null, "a member leads", cancel);
+        await Until(
+            async () => (leader = await LeaderNow(among.Length > 0 ? among : _members, cancel)) is not null, "a member leads", cancel);
         return leader!;
     }
 
@@ -87,7 +88,8 @@ internal sealed class Trio : IAsyncDisposable
     }
 
     /// <summary>Waits until a condition is true.</summary>
-    public Task Until(Func<bool> condition, string what, CancellationToken cancel) => Until(() => Task.FromResult(condition()), what, cancel);
+    public Task Until(Func<bool> condition, string what, CancellationToken cancel) =>
+        Until(() => Task.FromResult(condition()), what, cancel);
 
     public ServerProcess[] Others(params ServerProcess[] members) => [.. _members.Except(members)];
 
@@ -124,7 +126,8 @@ internal sealed class Trio : IAsyncDisposable
     }
 
     private static Trio Make(
-        Func<IReadOnlyDictionary<string, string>, int, ServerProcess> make, int[] ports, MemberLinks? links, params (string Key, string Value)[] more)
+        Func<IReadOnlyDictionary<string, string>, int, ServerProcess> make, int[] ports, MemberLinks? links,
+        params (string Key, string Value)[] more)
     {
         var members = new ServerProcess[MemberLinks.Members];
         for (var i = 0; i < members.Length; i++)
@@ -134,7 +137,8 @@ internal sealed class Trio : IAsyncDisposable
                 settings[key] = value;
             for (var other = 0; other < members.Length; other++)
                 settings[$"server.{other + 1}"] =
-                    $"{links?.AddressOf(other) ?? IPAddress.Loopback}:{links?.PortOf(other, i) ?? ports[other]}:{ports[members.Length + other]}";
+                    $"{links?.AddressOf(other) ?? IPAddress.Loopback}:{links?.PortOf(other, i) ?? ports[other]}:"
+                    + $"{ports[members.Length + other]}";
             members[i] = make(settings, i);
             File.WriteAllText(Path.Combine(members[i].Data, "myid"), (i + 1).ToString(CultureInfo.InvariantCulture));
         }

@@ -135,7 +135,8 @@ public sealed class TrioClientTests
     private static (string Root, Func<string, ProcessStartInfo> Command) Kazoo()
     {
         Tools.NeedKazoo();
-        return ("/kazoo-failover", static endpoints => new(Tools.PythonWithKazoo!) { ArgumentList = { "-B", Script.PathOf("failover.py"), endpoints } });
+        return ("/kazoo-failover",
+            static endpoints => new(Tools.PythonWithKazoo!) { ArgumentList = { "-B", Script.PathOf("failover.py"), endpoints } });
     }
 
     private static (string Root, Func<string, ProcessStartInfo> Command) Java()

@@ -21,7 +21,8 @@ public sealed class TrioTests
 
     [Fact(Timeout = 300_000)]
     public Task A_member_is_stopped_and_restarted_and_clients_of_the_others_stay_connected() =>
-        EndAndComeBack(static async (victim, cancel) => Assert.Equal(0, await victim.Terminate(cancel)), TestContext.Current.CancellationToken);
+        EndAndComeBack(
+            static async (victim, cancel) => Assert.Equal(0, await victim.Terminate(cancel)), TestContext.Current.CancellationToken);
 
     [Theory(Timeout = 300_000)]
     [InlineData(true)]
@@ -116,7 +117,8 @@ public sealed class TrioTests
         if (areKilled)
             await Task.WhenAll(trio.Others(survivor).Select(static victim => victim.Kill()));
         else
-            Assert.All(await Task.WhenAll(trio.Others(survivor).Select(victim => victim.Terminate(cancel))), static code => Assert.Equal(0, code));
+            Assert.All(
+                await Task.WhenAll(trio.Others(survivor).Select(victim => victim.Terminate(cancel))), static code => Assert.Equal(0, code));
         var late = Acknowledged(waiting.Create("/late", [], 0, cancel));
         await trio.Until(async () => await survivor.Mode(cancel) is null, "a member without the others serves no more", cancel);
         await Task.Delay(ThreeElectionTimeouts, cancel);
@@ -140,7 +142,8 @@ public sealed class TrioTests
 
     /// <summary>Waits until the clients of some members have further acknowledged writes, without a disconnection.</summary>
     private static async Task GoesOn(
-        Trio trio, List<(ServerProcess Home, Writer Writer)> writers, List<Task> writing, IEnumerable<ServerProcess> homes, CancellationToken cancel)
+        Trio trio, List<(ServerProcess Home, Writer Writer)> writers, List<Task> writing, IEnumerable<ServerProcess> homes,
+        CancellationToken cancel)
     {
         const int AFew = 20;
         var enough = writers.ConvertAll(static writer => writer.Writer.Acknowledged + AFew);
@@ -149,7 +152,8 @@ public sealed class TrioTests
             var (home, writer) = writers[i];
             if (!homes.Contains(home))
                 continue;
-            await trio.Until(() => writing[i].IsCompleted || writer.Acknowledged >= enough[i], $"the client of {home.Endpoint} is answered", cancel);
+            await trio.Until(
+                () => writing[i].IsCompleted || writer.Acknowledged >= enough[i], $"the client of {home.Endpoint} is answered", cancel);
             if (writing[i].IsCompleted)
                 await writing[i];
             Assert.False(writing[i].IsCompleted, $"the client of {home.Endpoint} was disconnected");

@@ -5,7 +5,8 @@ using Quorate.Tests.Foreign;
 namespace Quorate.Tests.Processes;
 
 /// <summary>Clients whose list of servers begins with an isolated member. They must soon reach another one.</summary>
-public sealed class UnreachableServerTests(UnreachableServerTests.CutOffMember ensemble) : IClassFixture<UnreachableServerTests.CutOffMember>
+public sealed class UnreachableServerTests(UnreachableServerTests.CutOffMember ensemble)
+    : IClassFixture<UnreachableServerTests.CutOffMember>
 {
     /// <summary>
     /// Without help of the server, a client stays with a silent server for at least a third of the session timeout, and the Go client for

@@ -2,7 +2,9 @@ using System.Reflection;
 
 namespace Quorate.Tests.Purity;
 
-/// <summary>A program that uses the client needs only <c>using Quorate</c>, and a host of the server also <c>using Quorate.Kernel</c>.</summary>
+/// <summary>
+/// A program that uses the client needs only <c>using Quorate</c>, and a host of the server also <c>using Quorate.Kernel</c>.
+/// </summary>
 public sealed class NamespaceTests
 {
     [Fact]

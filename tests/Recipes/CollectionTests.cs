@@ -35,7 +35,8 @@ public abstract class CollectionTests : TwoServers
     {
         await using var client = await Connect();
         await client.CreateAsync("/words", "many"u8.ToArray(), cancellationToken: Cancel);
-        var refusal = await Assert.ThrowsAsync<InvalidDataException>(() => new SharedCounter(client, "/words").AddAsync(1, Cancel).AsTask());
+        var refusal =
+            await Assert.ThrowsAsync<InvalidDataException>(() => new SharedCounter(client, "/words").AddAsync(1, Cancel).AsTask());
         Assert.Contains("/words", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("many", refusal.Message, StringComparison.Ordinal);
         await new SharedCounter(client, "/max").AddAsync(long.MaxValue, Cancel);
@@ -163,7 +164,8 @@ public abstract class CollectionTests : TwoServers
         }
         await client.SyncAsync(Cancel);
         Assert.False(first.IsCompleted);
-        await Assert.ThrowsAsync<NodeExistsException>(() => new DistributedDoubleBarrier(other, "/meet", 2, "first").EnterAsync(Cancel).AsTask());
+        await Assert.ThrowsAsync<NodeExistsException>(
+            () => new DistributedDoubleBarrier(other, "/meet", 2, "first").EnterAsync(Cancel).AsTask());
         await Task.WhenAll(first.AsTask(), new DistributedDoubleBarrier(other, "/meet", 2, "second").EnterAsync(Cancel).AsTask());
         foreach (var name in (string[])["ready", "a/b", "", ".."])
             Assert.Throws<ArgumentException>(() => new DistributedDoubleBarrier(client, "/meet", 2, name));
@@ -175,12 +177,14 @@ public abstract class CollectionTests : TwoServers
         await using var client = await Connect();
         var other = await Connect();
         var barrier = new DistributedDoubleBarrier(client, "/meet", 2);
-        await Task.WhenAll(barrier.EnterAsync(Cancel).AsTask(), new DistributedDoubleBarrier(other, "/meet", 2).EnterAsync(Cancel).AsTask());
+        await Task.WhenAll(
+            barrier.EnterAsync(Cancel).AsTask(), new DistributedDoubleBarrier(other, "/meet", 2).EnterAsync(Cancel).AsTask());
         var leaving = barrier.LeaveAsync(Cancel);
         await other.DisposeAsync();
         await leaving;
         await using var third = await Connect();
-        await Task.WhenAll(barrier.EnterAsync(Cancel).AsTask(), new DistributedDoubleBarrier(third, "/meet", 2).EnterAsync(Cancel).AsTask());
+        await Task.WhenAll(
+            barrier.EnterAsync(Cancel).AsTask(), new DistributedDoubleBarrier(third, "/meet", 2).EnterAsync(Cancel).AsTask());
     }
 
     [Fact]

@@ -275,7 +275,8 @@ public class CollectionsUnderFaults
         await client.CreateAsync("/t", cancellationToken: Cancel);
         await using var connection = new QuorateConnection(At(ensemble) with { EventsMax = 2 });
         await using var cache = await TreeCache.OpenAsync(connection, "/t", cancellationToken: Cancel);
-        await Task.WhenAll(Enumerable.Range(0, Last + 1).Select(i => client.SetDataAsync("/t", Bytes(i), cancellationToken: Cancel).AsTask()));
+        await Task.WhenAll(
+            Enumerable.Range(0, Last + 1).Select(i => client.SetDataAsync("/t", Bytes(i), cancellationToken: Cancel).AsTask()));
         await foreach (var snapshot in cache.ReadSnapshotsAsync(Cancel))
             if (snapshot["/t"].AsSpan().SequenceEqual(Bytes(Last)))
                 break;

@@ -122,12 +122,17 @@ internal sealed class ContenderGroup
             var answered = _replies.FindAll(static letter => letter.Kind == RecipeInputKind.Done);
             _replies.RemoveAll(static letter => letter.Kind == RecipeInputKind.Done);
             foreach (var letter in answered)
-                Feed(letter with { Outcome = _writes.Contains(letter.Ticket) ? RequestOutcome.Unknown : RequestOutcome.NotExecuted, Error = ErrorCode.ConnectionLoss });
+                Feed(letter with
+                {
+                    Outcome = _writes.Contains(letter.Ticket) ? RequestOutcome.Unknown : RequestOutcome.NotExecuted,
+                    Error = ErrorCode.ConnectionLoss,
+                });
             for (var i = 0; i < lost.Length; i++)
             {
                 if (i < carried)
                     Perform(lost[i].Op, lost[i].Record);
-                Feed(new(RecipeInputKind.Done, lost[i].Ticket, Changes(lost[i].Op) ? RequestOutcome.Unknown : RequestOutcome.NotExecuted, ErrorCode.ConnectionLoss, []));
+                Feed(new(RecipeInputKind.Done, lost[i].Ticket, Changes(lost[i].Op) ? RequestOutcome.Unknown : RequestOutcome.NotExecuted,
+                    ErrorCode.ConnectionLoss, []));
             }
         }
 

@@ -101,7 +101,8 @@ public sealed class ContenderTests
         scripted.TakeOutput();
         Assert.Equal("Sync /q; GetChildren /q", scripted.Break().TakeOutput());
         scripted.Become(SessionState.Connected).Answer(OpCode.Sync);
-        Assert.Equal("GetData /q/~lock-0000000004; GetChildren /q", scripted.Listed("other-lock-0000000003", "~lock-0000000004").TakeOutput());
+        Assert.Equal(
+            "GetData /q/~lock-0000000004; GetChildren /q", scripted.Listed("other-lock-0000000003", "~lock-0000000004").TakeOutput());
     }
 
     [Fact]
@@ -135,7 +136,8 @@ public sealed class ContenderTests
         Assert.Equal("GetData /q/last-lock--2147483648", scripted.TakeOutput());
         scripted.Answer(OpCode.GetData, ErrorCode.NoNode).TakeOutput();
         Assert.Equal(
-            "GetData /q/old-lock-2147483646", scripted.Listed("old-lock-2147483646", "~lock--2147483647", "next-lock--2147483646").TakeOutput());
+            "GetData /q/old-lock-2147483646",
+            scripted.Listed("old-lock-2147483646", "~lock--2147483647", "next-lock--2147483646").TakeOutput());
     }
 
     [Fact]
@@ -145,7 +147,8 @@ public sealed class ContenderTests
         Assert.Equal("Create /q/~lock-", scripted.Event("~lock-0000000003").TakeOutput());
         scripted.Event("other-lock-0000000002");   // irrelevant now
         Assert.Equal("GetData /q/~lock-0000000007; GetChildren /q", scripted.Created("~lock-0000000007").TakeOutput());
-        Assert.Equal("Create /q/~lock-", scripted.Listed("other-lock-0000000002").TakeOutput());   // deleted again, before its event arrives
+        // deleted again, before its event arrives
+        Assert.Equal("Create /q/~lock-", scripted.Listed("other-lock-0000000002").TakeOutput());
     }
 
     [Fact]
@@ -256,7 +259,8 @@ public sealed class ContenderTests
         Assert.Equal("", scripted.Advance(0.09).TakeOutput());
         Assert.Equal("Create /q/~lock-", scripted.Advance(0.01).TakeOutput());
         scripted.Created("~lock-0000000003").TakeOutput();
-        Assert.Equal("", scripted.Done(OpCode.GetData, RequestOutcome.NotExecuted, ErrorCode.ThrottledOp).Listed("other-lock-0000000002", "~lock-0000000003").TakeOutput());
+        Assert.Equal("", scripted.Done(OpCode.GetData, RequestOutcome.NotExecuted, ErrorCode.ThrottledOp)
+            .Listed("other-lock-0000000002", "~lock-0000000003").TakeOutput());
         Assert.Equal("GetData /q/~lock-0000000003", scripted.Advance(0.1).TakeOutput());
         Assert.EndsWith("other-lock-0000000002", scripted.Read(0x77).TakeOutput(), StringComparison.Ordinal);
         scripted.Answer(OpCode.GetData, ErrorCode.ThrottledOp).TakeOutput();
@@ -312,7 +316,8 @@ public sealed class ContenderTests
         Assert.Equal("Ended SessionOver; Left", ScriptedContender.Leading().Become(state).TakeOutput());
         Assert.Equal("Ended SessionOver; Left", ScriptedContender.Waiting().Become(state).TakeOutput());
         Assert.Equal("Left", ToldOfTheEnd(ScriptedContender.Leading().Leave()).Become(state).TakeOutput());
-        Assert.Equal("Ended SessionOver; Left", ToldOfTheEnd(new ScriptedContender()).Done(OpCode.Create, RequestOutcome.NotExecuted, ErrorCode.SessionExpired).TakeOutput());
+        Assert.Equal("Ended SessionOver; Left",
+            ToldOfTheEnd(new ScriptedContender()).Done(OpCode.Create, RequestOutcome.NotExecuted, ErrorCode.SessionExpired).TakeOutput());
     }
 
     [Fact]
@@ -324,7 +329,8 @@ public sealed class ContenderTests
 
         scripted = new ScriptedContender();
         scripted.Created("~lock-0000000003").TakeOutput();
-        Assert.Equal("Ended Refused NoAuth; Delete /q/~lock-0000000003", scripted.Answer(OpCode.GetChildren, ErrorCode.NoAuth).TakeOutput());
+        Assert.Equal(
+            "Ended Refused NoAuth; Delete /q/~lock-0000000003", scripted.Answer(OpCode.GetChildren, ErrorCode.NoAuth).TakeOutput());
     }
 
     private static ScriptedContender ToldOfTheEnd(ScriptedContender scripted)

@@ -46,7 +46,8 @@ public sealed class LockModeTests
         Assert.Equal("GetData /q/d-lease-0000000004; GetData /q/c-lease-0000000003", scripted.TakeOutput());
         scripted.Read(0x66, owner: 5).Read(0x65, owner: 6);
         Assert.Equal("GetChildren /q", scripted.Event("c-lease-0000000003").TakeOutput());
-        Assert.Equal("GetData /q/b-lease-0000000002", scripted.Listed("~lease-0000000005", "b-lease-0000000002", "d-lease-0000000004").TakeOutput());
+        Assert.Equal(
+            "GetData /q/b-lease-0000000002", scripted.Listed("~lease-0000000005", "b-lease-0000000002", "d-lease-0000000004").TakeOutput());
         scripted.Event("d-lease-0000000004").TakeOutput();
         Assert.Equal("Won 0x77", scripted.Listed("~lease-0000000005", "b-lease-0000000002").TakeOutput());
     }

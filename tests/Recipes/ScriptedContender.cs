@@ -78,7 +78,8 @@ internal sealed partial class ScriptedContender
     });
 
     /// <summary>Answers the oldest request with an operation code.</summary>
-    public ScriptedContender Answer(OpCode op, ErrorCode error = ErrorCode.Ok, Action<JuteWriter>? body = null) => Done(op, RequestOutcome.Answered, error, body);
+    public ScriptedContender Answer(OpCode op, ErrorCode error = ErrorCode.Ok, Action<JuteWriter>? body = null) =>
+        Done(op, RequestOutcome.Answered, error, body);
 
     public ScriptedContender Done(OpCode op, RequestOutcome outcome, ErrorCode error, Action<JuteWriter>? body = null)
     {
@@ -91,7 +92,8 @@ internal sealed partial class ScriptedContender
         return Step(Input(RecipeInputKind.Done) with { Ticket = ticket, Outcome = outcome, Error = error, Bytes = arena.Written });
     }
 
-    public ScriptedContender Created(string name) => Answer(OpCode.Create, ErrorCode.Ok, writer => writer.Buffer(Bytes($"{Queue}/{FullName(name)}")));
+    public ScriptedContender Created(string name) =>
+        Answer(OpCode.Create, ErrorCode.Ok, writer => writer.Buffer(Bytes($"{Queue}/{FullName(name)}")));
 
     public ScriptedContender Read(long czxid, long? owner = null) => Answer(OpCode.GetData, ErrorCode.Ok, writer =>
     {

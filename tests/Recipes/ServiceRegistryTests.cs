@@ -122,9 +122,11 @@ public abstract class ServiceRegistryTests : TwoServers
         await using var connection = Connection();
         var registry = new ServiceRegistry(connection);
         Assert.Contains(
-            "a/b", (await Assert.ThrowsAsync<ArgumentException>(() => registry.DiscoverAsync("a/b", Cancel).AsTask())).Message, StringComparison.Ordinal);
+            "a/b", (await Assert.ThrowsAsync<ArgumentException>(() => registry.DiscoverAsync("a/b", Cancel).AsTask())).Message,
+            StringComparison.Ordinal);
         var relative = Order(1) with { Endpoint = new("/here", UriKind.Relative) };
-        Assert.Contains("relative", (await Assert.ThrowsAsync<ArgumentException>(() => registry.RegisterAsync(relative, Cancel).AsTask())).Message,
+        Assert.Contains("relative",
+            (await Assert.ThrowsAsync<ArgumentException>(() => registry.RegisterAsync(relative, Cancel).AsTask())).Message,
             StringComparison.Ordinal);
         await using var client = await Connect();
         await client.CreateAsync("/services", acl: AclRule.ReadOnly, cancellationToken: Cancel);

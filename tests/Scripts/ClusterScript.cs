@@ -152,5 +152,6 @@ internal sealed class ClusterScript : Script
             $"committed={raft.Committed}{(raft.Role == Role.Leader ? $" confirmed={raft.ConfirmedRound}" : "")}";
     }
 
-    private static bool IsOn(FrameInFlight flight, string[] way) => flight.From.Value == Number(way[0]) && (way.Length == 1 || flight.To.Value == Number(way[1]));
+    private static bool IsOn(FrameInFlight flight, string[] way) =>
+        flight.From.Value == Number(way[0]) && (way.Length == 1 || flight.To.Value == Number(way[1]));
 }

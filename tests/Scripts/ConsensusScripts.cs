@@ -5,7 +5,8 @@ namespace Quorate.Tests.Scripts;
 /// <summary>The scripts in Scripts/consensus: readable conversations between members.</summary>
 public class ConsensusScripts
 {
-    public static TheoryData<string> All => [.. Directory.GetFiles(Folder(), "*.txt").Select(file => Path.GetFileNameWithoutExtension(file)).Order(StringComparer.Ordinal)];
+    public static TheoryData<string> All =>
+        [.. Directory.GetFiles(Folder(), "*.txt").Select(file => Path.GetFileNameWithoutExtension(file)).Order(StringComparer.Ordinal)];
 
     [Theory]
     [MemberData(nameof(All))]

@@ -5,7 +5,8 @@ namespace Quorate.Tests.Scripts;
 /// <summary>The scripts in Scripts/ensemble: complete servers with disks and clients.</summary>
 public class EnsembleScripts
 {
-    public static TheoryData<string> All => [.. Directory.GetFiles(Folder(), "*.txt").Select(file => Path.GetFileNameWithoutExtension(file)).Order(StringComparer.Ordinal)];
+    public static TheoryData<string> All =>
+        [.. Directory.GetFiles(Folder(), "*.txt").Select(file => Path.GetFileNameWithoutExtension(file)).Order(StringComparer.Ordinal)];
 
     [Theory]
     [MemberData(nameof(All))]

@@ -25,7 +25,8 @@ internal abstract class Script
     protected void Print(ServerId id, string text)
     {
         var beginning = $"{id} committed ";
-        if (text.StartsWith("committed ", StringComparison.Ordinal) && _output.Count > 0 && _output[^1].StartsWith(beginning, StringComparison.Ordinal))
+        if (text.StartsWith("committed ", StringComparison.Ordinal) && _output.Count > 0
+            && _output[^1].StartsWith(beginning, StringComparison.Ordinal))
             _output[^1] = $"{beginning}{_output[^1][beginning.Length..].Split(' ')[0]} to {text["committed ".Length..]}";
         else
             _output.Add($"{id} {text}");
@@ -39,7 +40,9 @@ internal abstract class Script
 
     /// <summary>Returns the number in a word name=number, or a default.</summary>
     protected static int NumberOf(string name, string[] words, int otherwise) =>
-        words.FirstOrDefault(word => word.StartsWith(name + "=", StringComparison.Ordinal)) is { } word ? Number(word[(name.Length + 1)..]) : otherwise;
+        words.FirstOrDefault(word => word.StartsWith(name + "=", StringComparison.Ordinal)) is { } word
+            ? Number(word[(name.Length + 1)..])
+            : otherwise;
 
     protected static int Number(string word) => int.Parse(word, CultureInfo.InvariantCulture);
 

@@ -27,7 +27,8 @@ internal static class ScriptRunner
             outcome.Add(line);
             if (!IsCommand(line))
                 continue;
-            var expected = script.Skip(i + 1).TakeWhile(next => next.StartsWith(Indent, StringComparison.Ordinal)).Select(next => next[Indent.Length..]).ToList();
+            var expected = script.Skip(i + 1).TakeWhile(next => next.StartsWith(Indent, StringComparison.Ordinal))
+                .Select(next => next[Indent.Length..]).ToList();
             var actual = command(line).ToList();
             outcome.AddRange(actual.Select(text => Indent + text));
             if (!Rewrites && !expected.SequenceEqual(actual))

@@ -50,7 +50,8 @@ internal sealed class ServerClient
     }
 
     /// <summary>Sends an incremental reconfig.</summary>
-    public void Reconfig(string? joining, string? leaving) => Send("reconfig", leaving ?? joining ?? "", xid => RequestFrames.Request(xid, OpCode.Reconfig, w =>
+    public void Reconfig(string? joining, string? leaving) => Send("reconfig", leaving ?? joining ?? "",
+        xid => RequestFrames.Request(xid, OpCode.Reconfig, w =>
     {
         foreach (var part in (string?[])[joining, leaving, null])
             w.Buffer(Encoding.UTF8.GetBytes(part ?? ""), isNull: part is null);
@@ -90,7 +91,9 @@ internal sealed class ServerClient
         }
         var (xid, zxid, error) = (reader.Int(), new Zxid(reader.Long()), (ErrorCode)reader.Int());
         var asked = _asked[xid];
-        var found = asked.StartsWith("get", StringComparison.Ordinal) && error == ErrorCode.Ok ? $" {Encoding.UTF8.GetString(reader.Buffer(out _))}" : "";
+        var found = asked.StartsWith("get", StringComparison.Ordinal) && error == ErrorCode.Ok
+            ? $" {Encoding.UTF8.GetString(reader.Buffer(out _))}"
+            : "";
         _output($"{Name} <- {asked} {error} zxid={zxid.Epoch}/{zxid.Counter}{found}");
     }
 }

@@ -47,7 +47,9 @@ internal sealed class ServerMember : ITrace
     public bool IsSuspended { get; set; }
 
     /// <summary>The next deadline of the server, by the clock of the world.</summary>
-    public Instant NextDeadline => !IsSuspended && _driver is { } driver && driver.Server.NextDeadline is var next && next != Instant.Never ? next + -Ahead : Instant.Never;
+    public Instant NextDeadline => !IsSuspended && _driver is { } driver && driver.Server.NextDeadline is var next && next != Instant.Never
+        ? next + -Ahead
+        : Instant.Never;
 
     bool ITrace.SeesEntries => false;
     bool ITrace.SeesCommits => true;

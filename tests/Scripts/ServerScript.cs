@@ -72,7 +72,8 @@ internal sealed class ServerScript : Script
                 Rot(_world[id], words[0]);
                 break;
             default:
-                _world[id].Step(InputKind.Operator, (ulong)(verb == "snapshot" ? OperatorRequest.Snapshot : OperatorRequest.TransferLeadership), default);
+                _world[id].Step(InputKind.Operator,
+                    (ulong)(verb == "snapshot" ? OperatorRequest.Snapshot : OperatorRequest.TransferLeadership), default);
                 break;
         }
     }
@@ -183,7 +184,8 @@ internal sealed class ServerScript : Script
         if (!member.IsUp)
             return $"{member.Id} down";
         var (server, machine) = (member.Server, member.Server.Machine);
-        return $"{member.Id} {member.Role.ToString().ToLowerInvariant()} {server.State.ToString().ToLowerInvariant()} term={server.Term} leader={member.Leader} "
+        return $"{member.Id} {member.Role.ToString().ToLowerInvariant()} {server.State.ToString().ToLowerInvariant()} term={server.Term} "
+            + $"leader={member.Leader} "
             + $"applied={machine.AppliedTerm}/{machine.AppliedIndex} zxid={machine.Zxid.Epoch}/{machine.Zxid.Counter}";
     }
 

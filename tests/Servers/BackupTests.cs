@@ -261,7 +261,8 @@ public class BackupTests
         return Backups.Take(server, 0, disks[0]);
     }
 
-    private MemoryEnsemble Start(MemoryDisk[] disks) => MemoryEnsemble.Start(Options() with { Disk = disks[0], Disks = disks }, disks.Length);
+    private MemoryEnsemble Start(MemoryDisk[] disks) =>
+        MemoryEnsemble.Start(Options() with { Disk = disks[0], Disks = disks }, disks.Length);
 
     private MemoryOptions Options() => new()
     {

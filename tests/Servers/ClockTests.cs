@@ -22,7 +22,8 @@ public sealed class ClockTests
         world.Client().Exists("/mine").SendAll().Expect("exists v0");
         Assert.Equal(
             ["was set forward by 365 days", "was set back by 730 days"],
-            world.Notes.Where(IsAboutTheClock).Select(note => note["Warning: The computer's clock ".Length..note.IndexOf('.', StringComparison.Ordinal)]));
+            world.Notes.Where(IsAboutTheClock)
+                .Select(note => note["Warning: The computer's clock ".Length..note.IndexOf('.', StringComparison.Ordinal)]));
 
         // Times never go back: a znode that was created later has the later time, whatever the clock says.
         var (own, forward, back) = (CreatedAt(world, "/mine"), CreatedAt(world, "/forward"), CreatedAt(world, "/back"));

@@ -97,7 +97,8 @@ public class DiskFaultTests
     public void A_failed_snapshot_is_followed_by_a_successful_one()
     {
         var world = World.Serving(Small, Few);
-        world.Disk.OutcomeOf = effect => effect.Place.File is { Kind: DiskFileKind.Snapshot, Number: 1 } ? DiskOutcome.Full : DiskOutcome.Done;
+        world.Disk.OutcomeOf =
+            effect => effect.Place.File is { Kind: DiskFileKind.Snapshot, Number: 1 } ? DiskOutcome.Full : DiskOutcome.Done;
         Work(world, []);
         var reason = Assert.Single(world.Notes, note => note.Contains("Writing a snapshot failed", StringComparison.Ordinal));
         Assert.Contains("no space", reason, StringComparison.Ordinal);

@@ -90,7 +90,8 @@ internal static class FuzzFrames
     ];
 
     private static readonly Gen<string> GenPath = Gen.OneOf(
-        "/", "/a", "/b", "/a/c", "/a/d", "/zookeeper", "/zookeeper/config", "/healthy", "", "a", "/a//b", "/a/", "/..", "/a\0", "/\ud7ff\ufffe",
+        "/", "/a", "/b", "/a/c", "/a/d", "/zookeeper", "/zookeeper/config", "/healthy", "", "a", "/a//b", "/a/", "/..", "/a\0",
+        "/\ud7ff\ufffe",
         "/zookeeper/quota/a/zookeeper_limits", "/zookeeper/quota/a/zookeeper_stats", "/zookeeper/quota/a");
 
     private static readonly Gen<string> GenText = Gen.OneOf(

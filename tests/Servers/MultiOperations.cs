@@ -6,13 +6,15 @@ namespace Quorate.Tests.Servers;
 /// <summary>Encodes the operations of a multi.</summary>
 internal static class MultiOperations
 {
-    public static (OpCode Op, Action<JuteWriter> Record) Create(string path, string data = "") => (OpCode.Create, w => Create(w, path, data));
+    public static (OpCode Op, Action<JuteWriter> Record) Create(string path, string data = "") =>
+        (OpCode.Create, w => Create(w, path, data));
 
     public static (OpCode Op, Action<JuteWriter> Record) Set(string path, string data) => (OpCode.SetData, w => Set(w, path, data));
 
     public static (OpCode Op, Action<JuteWriter> Record) Delete(string path) => (OpCode.Delete, w => PathInt(w, path, -1));
 
-    public static (OpCode Op, Action<JuteWriter> Record) Check(string path, int version = -1) => (OpCode.Check, w => PathInt(w, path, version));
+    public static (OpCode Op, Action<JuteWriter> Record) Check(string path, int version = -1) =>
+        (OpCode.Check, w => PathInt(w, path, version));
 
     /// <summary>
     /// Writes a setACL with many foreign users, and with permissions for anyone: by default, to read and to change the ACL.

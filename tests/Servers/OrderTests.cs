@@ -43,7 +43,8 @@ public class OrderTests
         client.Create("/a", "0").SendAll().Expect("create /a");
         client.Get("/a", watch: true).Set("/a", "1").SendAll().Expect("get 0", "! NodeDataChanged /a", "set v1");
         client.Create("/b").Exists("/b/c", watch: true).Create("/b/c").Children("/b", watch: true).Delete("/b/c").SendAll();
-        client.Expect("create /b", "exists NoNode", "! NodeCreated /b/c", "create /b/c", "children c", "! NodeChildrenChanged /b", "delete");
+        client.Expect(
+            "create /b", "exists NoNode", "! NodeCreated /b/c", "create /b/c", "children c", "! NodeChildrenChanged /b", "delete");
     }
 
     [Fact]

@@ -13,7 +13,8 @@ public sealed class OwnAddressTests
     {
         var world = Found(static (self, line) => line.Id == self ? line with { PeerAddress = "" } : line);
         world.Elect(2);
-        Assert.All(world.All, static member => Assert.Equal(["member-1:2888", "member-2:2888", "member-3:2888", "member-4:2888"], Addresses(member.Server)));
+        Assert.All(world.All,
+            static member => Assert.Equal(["member-1:2888", "member-2:2888", "member-3:2888", "member-4:2888"], Addresses(member.Server)));
     }
 
     [Fact]
@@ -21,11 +22,13 @@ public sealed class OwnAddressTests
     {
         var world = Found(static (self, line) => line with { PeerAddress = line.Id == self ? "" : $"{line.PeerAddress}:by-{self}" });
         world.Elect(1);
-        Assert.All(world.All, static member => Assert.Equal(["member-1:2888:by-2", "member-2:2888:by-1", "member-3:2888:by-1", "member-4:2888:by-1"], Addresses(member.Server)));
+        Assert.All(world.All, static member => Assert.Equal(
+            ["member-1:2888:by-2", "member-2:2888:by-1", "member-3:2888:by-1", "member-4:2888:by-1"], Addresses(member.Server)));
         world.End(1, keeps: null);
         world.Elect(3);
         Assert.All(world.All.Where(static member => member.IsUp), static member =>
-            Assert.Equal(["member-1:2888:by-3", "member-2:2888:by-3", "member-3:2888:by-1", "member-4:2888:by-3"], Addresses(member.Server)));
+            Assert.Equal(
+                ["member-1:2888:by-3", "member-2:2888:by-3", "member-3:2888:by-1", "member-4:2888:by-3"], Addresses(member.Server)));
     }
 
     [Fact]

@@ -34,32 +34,39 @@ public sealed class SameBytesTests : IDisposable
 
         // Writes and reads in one segment, then a watch event in between.
         conversation.Send(a, 6,
-            RequestFrames.Create(1, "/a", "0"), RequestFrames.Read(2, OpCode.GetData, "/a"), RequestFrames.SetData(3, "/a", "1"), RequestFrames.Read(4, OpCode.GetData, "/a"),
+            RequestFrames.Create(1, "/a", "0"), RequestFrames.Read(2, OpCode.GetData, "/a"), RequestFrames.SetData(3, "/a", "1"),
+            RequestFrames.Read(4, OpCode.GetData, "/a"),
             RequestFrames.Delete(5, "/a"), RequestFrames.Read(6, OpCode.Exists, "/a"));
-        conversation.Send(a, 4, RequestFrames.Create(7, "/b", "x"), RequestFrames.Read(8, OpCode.GetData, "/b", watch: true), RequestFrames.SetData(9, "/b", "y"));
+        conversation.Send(a, 4, RequestFrames.Create(7, "/b", "x"), RequestFrames.Read(8, OpCode.GetData, "/b", watch: true),
+            RequestFrames.SetData(9, "/b", "y"));
 
         // Events of another client, and operations that it may not carry out.
-        conversation.Send(b, 2, RequestFrames.Read(1, OpCode.Exists, "/e", watch: true), RequestFrames.Read(2, OpCode.GetChildren2, "/", watch: true));
+        conversation.Send(
+            b, 2, RequestFrames.Read(1, OpCode.Exists, "/e", watch: true), RequestFrames.Read(2, OpCode.GetChildren2, "/", watch: true));
         conversation.Send(a, 1, RequestFrames.Create(10, "/e", "", flags: 1));
         conversation.Receive(b, 2);
         conversation.Send(a, 3,
-            RequestFrames.Auth("digest", "me:secret"), RequestFrames.Create(11, "/mine", "m", acl: w => RequestFrames.Acl(w, (31, "auth", ""))),
+            RequestFrames.Auth("digest", "me:secret"),
+            RequestFrames.Create(11, "/mine", "m", acl: w => RequestFrames.Acl(w, (31, "auth", ""))),
             RequestFrames.Path(12, OpCode.GetAcl, "/mine"));
         conversation.Send(b, 2, RequestFrames.Read(3, OpCode.GetData, "/mine"), RequestFrames.Path(4, OpCode.WhoAmI, ""));
 
         // Sequential znodes, multis that succeed and fail, all errors, sync and ping.
-        conversation.Send(a, 3, RequestFrames.Create(13, "/s-", "", flags: 2), RequestFrames.Request(14, OpCode.Create2, SequentialWithoutData), RequestFrames.Create(15, "/b", ""));
+        conversation.Send(a, 3, RequestFrames.Create(13, "/s-", "", flags: 2),
+            RequestFrames.Request(14, OpCode.Create2, SequentialWithoutData), RequestFrames.Create(15, "/b", ""));
         conversation.Send(a, 2,
             Multi(16, MultiOperations.Create("/m"), MultiOperations.Set("/m", "z"), MultiOperations.Check("/m", 1)),
             Multi(17, MultiOperations.Delete("/m"), MultiOperations.Check("/b", 77)));
         conversation.Send(a, 5,
-            RequestFrames.Create(18, "no slash", ""), RequestFrames.Delete(19, "/missing"), RequestFrames.PathInt(20, OpCode.Delete, "/b", 9),
+            RequestFrames.Create(18, "no slash", ""), RequestFrames.Delete(19, "/missing"),
+            RequestFrames.PathInt(20, OpCode.Delete, "/b", 9),
             RequestFrames.Request(21, OpCode.SetData, w => w.Int(3)), RequestFrames.Path(22, OpCode.Sync, "/b"));
         conversation.Send(a, 1, RequestFrames.Ping);
         conversation.Send(a, 3,
             RequestFrames.PathInt(23, OpCode.AddWatch, "/", 1), RequestFrames.PathInt(24, OpCode.CheckWatches, "/", 5),
             RequestFrames.PathInt(25, OpCode.RemoveWatches, "/", 5));
-        conversation.Send(a, 2, RequestFrames.Path(26, OpCode.GetEphemerals, "/"), RequestFrames.Path(27, OpCode.GetAllChildrenNumber, "/"));
+        conversation.Send(
+            a, 2, RequestFrames.Path(26, OpCode.GetEphemerals, "/"), RequestFrames.Path(27, OpCode.GetAllChildrenNumber, "/"));
 
         // The session moves to another connection and ends, and its ephemerals are deleted.
         var again = conversation.Open();

@@ -61,7 +61,8 @@ public class SnapshotTests
         for (var i = 0; i < 200; i++)
         {
             var path = $"/n/{2999 - i}";
-            client.Multi(MultiOperations.Delete(path), MultiOperations.Create(path + "x", "new"), MultiOperations.Check("/n", version: 99)).SendAll();
+            client.Multi(MultiOperations.Delete(path), MultiOperations.Create(path + "x", "new"), MultiOperations.Check("/n", version: 99))
+                .SendAll();
             client.Set(path, "later").SendAll();
         }
         world.Wait(1);

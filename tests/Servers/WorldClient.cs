@@ -63,7 +63,8 @@ internal sealed class WorldClient(World world, ConnectionId id)
         return Send(RequestFrames.Connect(session, password, timeout, lastZxid));
     }
 
-    public WorldClient Create(string path, string data = "", int flags = 0) => Send("create", xid => RequestFrames.Create(xid, path, data, flags));
+    public WorldClient Create(string path, string data = "", int flags = 0) =>
+        Send("create", xid => RequestFrames.Create(xid, path, data, flags));
 
     public WorldClient Ephemeral(string path) => Create(path, "", 1);
 
@@ -73,15 +74,19 @@ internal sealed class WorldClient(World world, ConnectionId id)
 
     public WorldClient Get(string path, bool watch = false) => Send("get", xid => RequestFrames.Read(xid, OpCode.GetData, path, watch));
 
-    public WorldClient Exists(string path, bool watch = false) => Send("exists", xid => RequestFrames.Read(xid, OpCode.Exists, path, watch));
+    public WorldClient Exists(string path, bool watch = false) =>
+        Send("exists", xid => RequestFrames.Read(xid, OpCode.Exists, path, watch));
 
-    public WorldClient Children(string path, bool watch = false) => Send("children", xid => RequestFrames.Read(xid, OpCode.GetChildren, path, watch));
+    public WorldClient Children(string path, bool watch = false) =>
+        Send("children", xid => RequestFrames.Read(xid, OpCode.GetChildren, path, watch));
 
     public WorldClient Sync(string path) => Send("sync", xid => RequestFrames.Path(xid, OpCode.Sync, path));
 
-    public WorldClient RemoveWatches(string path, int type) => Send("remove", xid => RequestFrames.PathInt(xid, OpCode.RemoveWatches, path, type));
+    public WorldClient RemoveWatches(string path, int type) =>
+        Send("remove", xid => RequestFrames.PathInt(xid, OpCode.RemoveWatches, path, type));
 
-    public WorldClient CheckWatches(string path, int type) => Send("check", xid => RequestFrames.PathInt(xid, OpCode.CheckWatches, path, type));
+    public WorldClient CheckWatches(string path, int type) =>
+        Send("check", xid => RequestFrames.PathInt(xid, OpCode.CheckWatches, path, type));
 
     public WorldClient AddWatch(string path, int mode) => Send("add", xid => RequestFrames.PathInt(xid, OpCode.AddWatch, path, mode));
 
@@ -105,7 +110,8 @@ internal sealed class WorldClient(World world, ConnectionId id)
         return Send(RequestFrames.SetWatches(zxid, data, [], []));
     }
 
-    public WorldClient Request(string name, OpCode op, Action<JuteWriter> record) => Send(name, xid => RequestFrames.Request(xid, op, record));
+    public WorldClient Request(string name, OpCode op, Action<JuteWriter> record) =>
+        Send(name, xid => RequestFrames.Request(xid, op, record));
 
     /// <summary>Adds a multi of <see cref="MultiOperations"/>.</summary>
     public WorldClient Multi(params (OpCode Op, Action<JuteWriter> Record)[] operations) =>

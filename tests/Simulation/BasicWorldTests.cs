@@ -12,7 +12,8 @@ public class BasicWorldTests
     {
         Seed = seed,
         Members = 1,
-        Clients = [.. Enumerable.Range(1, 3).Select(n => new ClientPlan { Number = n, Operations = 500, ThinkTime = TimeSpan.FromMilliseconds(20) })],
+        Clients = [.. Enumerable.Range(1, 3)
+            .Select(n => new ClientPlan { Number = n, Operations = 500, ThinkTime = TimeSpan.FromMilliseconds(20) })],
         Storm = TimeSpan.FromSeconds(10),
         Faults = faults,
     };
@@ -74,7 +75,8 @@ public class BasicWorldTests
 
     /// <summary>Seeds that once revealed a bug; see <c>simulation/docs/bugs-found.md</c>.</summary>
     [Theory]
-    [InlineData(3, 3), InlineData(12, 3), InlineData(18, 3), InlineData(37, 3), InlineData(38, 5), InlineData(41, 3), InlineData(66, 3), InlineData(78, 3)]
+    [InlineData(3, 3), InlineData(12, 3), InlineData(18, 3), InlineData(37, 3), InlineData(38, 5), InlineData(41, 3), InlineData(66, 3),
+        InlineData(78, 3)]
     [InlineData(1631, 3), InlineData(2027, 5), InlineData(500119, 3)]
     public void A_seed_that_once_revealed_a_bug_breaks_no_property(int seed, int members) =>
         Assert.Null(Outcome.Of(Swarm.Expand((ulong)seed, members)).Violation);

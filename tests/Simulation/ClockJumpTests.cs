@@ -22,7 +22,8 @@ public class ClockJumpTests
         {
             Seed = (ulong)seed,
             Members = 3,
-            Clients = [.. Enumerable.Range(1, 4).Select(n => new ClientPlan { Number = n, Operations = 400, ThinkTime = TimeSpan.FromMilliseconds(20) })],
+            Clients = [.. Enumerable.Range(1, 4)
+                .Select(n => new ClientPlan { Number = n, Operations = 400, ThinkTime = TimeSpan.FromMilliseconds(20) })],
             Storm = TimeSpan.FromSeconds(12),
             Faults = faults,
         });

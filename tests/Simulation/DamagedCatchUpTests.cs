@@ -15,7 +15,8 @@ public class DamagedCatchUpTests
         {
             var chance = new RandomStream(1, "decay");
             foreach (var file in world.Leader!.Disk.Files)
-                for (var sector = kind == DiskFileKind.Journal ? 16 : 0; file.Name.Kind == kind && sector * SimFile.SectorBytes < file.Length; sector++)
+                for (var sector = kind == DiskFileKind.Journal ? 16 : 0;
+                    file.Name.Kind == kind && sector * SimFile.SectorBytes < file.Length; sector++)
                     file.Rot(sector, ref chance);
         }
     }
@@ -30,10 +31,17 @@ public class DamagedCatchUpTests
             Members = 3,
             Settings = new() { SnapshotEveryEntries = snapshotEntries, SnapshotsKept = 1, SegmentBytes = 16 << 10 },
             Limits = Scenario.SmallLimits with { LogRingEntries = 16 },
-            Clients = [.. Enumerable.Range(1, 4).Select(static n => new ClientPlan { Number = n, Operations = 100_000, ThinkTime = TimeSpan.FromMilliseconds(4) })],
+            Clients = [.. Enumerable.Range(1, 4)
+                .Select(static n => new ClientPlan { Number = n, Operations = 100_000, ThinkTime = TimeSpan.FromMilliseconds(4) })],
             Storm = TimeSpan.FromSeconds(10),
             Core = [new(1), new(2), new(3)],
-            Faults = [new() { At = TimeSpan.FromSeconds(3), Duration = TimeSpan.FromSeconds(6), Kind = FaultKind.Kill, Targets = [FaultTarget.Member(new(3))] }],
+            Faults = [new()
+            {
+                At = TimeSpan.FromSeconds(3),
+                Duration = TimeSpan.FromSeconds(6),
+                Kind = FaultKind.Kill,
+                Targets = [FaultTarget.Member(new(3))],
+            }],
         };
         var world = new World(scenario);
         var decay = new DiskRot(world, kind);

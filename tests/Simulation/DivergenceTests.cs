@@ -34,7 +34,8 @@ public class DivergenceTests
         var scenario = new Scenario
         {
             Members = 3,
-            Clients = [.. Enumerable.Range(1, 3).Select(static n => new ClientPlan { Number = n, ThinkTime = TimeSpan.FromMilliseconds(5) })],
+            Clients =
+                [.. Enumerable.Range(1, 3).Select(static n => new ClientPlan { Number = n, ThinkTime = TimeSpan.FromMilliseconds(5) })],
             Storm = TimeSpan.FromSeconds(10),
             Core = [new(1), new(2), new(3)],
         };

@@ -59,7 +59,8 @@ public class FaultAtlasTests
     [Fact]
     public void A_core_that_lost_acknowledged_data_to_damaged_disks_is_excused()
     {
-        var outcome = Run("members 3\nat 3s rot 1 journal\nat 3.2s rot 2 journal\nat 4s cut 3 | 1,2 for 3s\nat 6s crash 1,2 for 300ms lose");
+        var outcome =
+            Run("members 3\nat 3s rot 1 journal\nat 3.2s rot 2 journal\nat 4s cut 3 | 1,2 for 3s\nat 6s crash 1,2 for 300ms lose");
         Assert.Empty(outcome.IneffectiveFaults);
         Assert.Contains("injected damage has destroyed it on [1 2]", outcome.ProofOfLoss, StringComparison.Ordinal);
     }

@@ -10,7 +10,8 @@ namespace Quorate.Tests.Simulation;
 public sealed class MutantTests(MutantTests.Replay replay) : IClassFixture<MutantTests.Replay>
 {
     /// <summary>The names of the recorded bugs.</summary>
-    public static TheoryData<string> Recorded => [.. File.ReadLines(Record).Where(static line => line[0] != '#').Select(static line => line.Split(' ')[0])];
+    public static TheoryData<string> Recorded =>
+        [.. File.ReadLines(Record).Where(static line => line[0] != '#').Select(static line => line.Split(' ')[0])];
 
     private static string Record => Path.Combine(Root.FullName, "tests", "mutants", "catches.txt");
 
@@ -28,7 +29,8 @@ public sealed class MutantTests(MutantTests.Replay replay) : IClassFixture<Mutan
     [MemberData(nameof(Recorded))]
     public void The_swarm_finds_the_bug(string mutant)
     {
-        var message = replay.Lines.Find(line => line.StartsWith(mutant + " ", StringComparison.Ordinal)) ?? $"Nothing was told: {replay.Errors}";
+        var message = replay.Lines.Find(line => line.StartsWith(mutant + " ", StringComparison.Ordinal))
+            ?? $"Nothing was told: {replay.Errors}";
         Assert.Contains(" caught by ", message, StringComparison.Ordinal);
     }
 
@@ -47,7 +49,8 @@ public sealed class MutantTests(MutantTests.Replay replay) : IClassFixture<Mutan
         var (code, table, errors) = await Run("--table");
         Assert.True(code == 0, errors);
         Assert.Contains(table.ReplaceLineEndings("\n"), await File.ReadAllTextAsync(
-            Path.Combine(Root.FullName, "simulation", "docs", "planted-bugs.md"), TestContext.Current.CancellationToken), StringComparison.Ordinal);
+            Path.Combine(Root.FullName, "simulation", "docs", "planted-bugs.md"), TestContext.Current.CancellationToken),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -62,7 +65,11 @@ public sealed class MutantTests(MutantTests.Replay replay) : IClassFixture<Mutan
         var cancel = TestContext.Current.CancellationToken;
         var command = new FileInfo(QuorateProcess.CommandFile()).Directory!;
         var program = Path.Combine(Root.FullName, "tests", "mutants", "bin", command.Parent!.Name, command.Name, "quorate-mutants.dll");
-        var start = new ProcessStartInfo(Tools.Dotnet, [program, .. arguments]) { RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo(Tools.Dotnet, [program, .. arguments])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
         using var process = Process.Start(start)!;
         var (output, errors) = (process.StandardOutput.ReadToEndAsync(cancel), process.StandardError.ReadToEndAsync(cancel));
         await process.WaitForExitAsync(cancel);

@@ -16,7 +16,8 @@ public class ScenarioFiles
     private static readonly string Folder = Path.Combine(AppContext.BaseDirectory, "Simulation", "scenarios");
 
     public static TheoryData<string> All =>
-        [.. Directory.EnumerateFiles(Folder, "*.scenario").Select(static file => Path.GetFileNameWithoutExtension(file)).Order(StringComparer.Ordinal)];
+        [.. Directory.EnumerateFiles(Folder, "*.scenario").Select(static file => Path.GetFileNameWithoutExtension(file))
+            .Order(StringComparer.Ordinal)];
 
     [Theory]
     [MemberData(nameof(All))]
@@ -42,7 +43,8 @@ public class ScenarioFiles
     public void The_first_comment_of_an_incident_names_the_service() =>
         Assert.All(Incidents(), static name => Assert.StartsWith($"# {name[..4]}, ", Text(name), StringComparison.Ordinal));
 
-    private static IEnumerable<string> Incidents() => All.Select(static row => row.Data).Where(static name => name.StartsWith("S-", StringComparison.Ordinal));
+    private static IEnumerable<string> Incidents() =>
+        All.Select(static row => row.Data).Where(static name => name.StartsWith("S-", StringComparison.Ordinal));
 
     private static string Text(string name) => File.ReadAllText(Path.Combine(Folder, name + ".scenario"));
 }

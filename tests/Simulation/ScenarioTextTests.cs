@@ -11,7 +11,8 @@ public class ScenarioTextTests
 {
     private static readonly Gen<FaultTarget> GenTarget = Gen.OneOf(
         Gen.Int[1, 5].Select(static id => FaultTarget.Member(new((byte)id))), Gen.Int[1, 3].Select(FaultTarget.Client),
-        Gen.Const(FaultTarget.Leader), Gen.Const(FaultTarget.FormerLeader), Gen.Const(FaultTarget.Follower), Gen.Const(FaultTarget.Others), Gen.Const(FaultTarget.Clients));
+        Gen.Const(FaultTarget.Leader), Gen.Const(FaultTarget.FormerLeader), Gen.Const(FaultTarget.Follower), Gen.Const(FaultTarget.Others),
+        Gen.Const(FaultTarget.Clients));
 
     private static readonly Gen<TimeSpan> GenSpan = Gen.Long[1, 100_000_000].Select(static ticks => new TimeSpan(ticks));
 
@@ -70,9 +71,24 @@ public class ScenarioTextTests
         var text = ScenarioText.Print(scenario);
         var parsed = ScenarioText.Parse(text);
         Assert.Equal(text, ScenarioText.Print(parsed));
-        Assert.Equal(scenario with { Clients = [], Faults = [], Expectations = [], Core = [], Settings = parsed.Settings, Limits = parsed.Limits },
+        Assert.Equal(scenario with
+        {
+            Clients = [],
+            Faults = [],
+            Expectations = [],
+            Core = [],
+            Settings = parsed.Settings,
+            Limits = parsed.Limits,
+        },
             parsed with { Clients = [], Faults = [], Expectations = [], Core = [] });
-        Assert.Equal(scenario.Settings with { Ensemble = [], RequiredSchemes = [], FourLetterWordsAllowed = [], ConfLines = [], EnviLines = [] },
+        Assert.Equal(scenario.Settings with
+        {
+            Ensemble = [],
+            RequiredSchemes = [],
+            FourLetterWordsAllowed = [],
+            ConfLines = [],
+            EnviLines = [],
+        },
             parsed.Settings with { Ensemble = [], RequiredSchemes = [], FourLetterWordsAllowed = [], ConfLines = [], EnviLines = [] });
         Assert.Equal(scenario.Limits, parsed.Limits);
         Assert.Equal(scenario.Core, parsed.Core);
@@ -105,16 +121,20 @@ public class ScenarioTextTests
     [InlineData("calm 10s core=1", "the core 1 is not a majority of 3 members")]
     [InlineData("calm 10s core=1,2\nat 1s rot 2 superblock", "members of the core can only be damaged by rot of journals")]
     [InlineData("at 1s misdirect leader journal", "members of the core can only be damaged by rot of journals")]
-    [InlineData("settings reconfig=yes\nclient 1 workload=operator\nat 1s rot 1 journal", "members of the core can only be damaged by rot of journals")]
+    [InlineData("settings reconfig=yes\nclient 1 workload=operator\nat 1s rot 1 journal",
+        "members of the core can only be damaged by rot of journals")]
     [InlineData("at 1s crash 1 for 2s before", "line 1: a kind of file is missing")]
     [InlineData("at 1s pause 1 for 2s before journal", "line 1: 'before' is not valid for a pause")]
-    [InlineData("at 1s drop 1 -> 2 append for 1s", "frames can be lost or reordered only with datagrams=yes: at 1s drop 1 -> 2 for 1s append")]
-    [InlineData("network datagrams=yes\nclient 1\nat 1s hold 1 -> c1 append for 1s", "frames can be selected by kind only between members: at 1s hold 1 -> c1 for 1s append")]
+    [InlineData(
+        "at 1s drop 1 -> 2 append for 1s", "frames can be lost or reordered only with datagrams=yes: at 1s drop 1 -> 2 for 1s append")]
+    [InlineData("network datagrams=yes\nclient 1\nat 1s hold 1 -> c1 append for 1s",
+        "frames can be selected by kind only between members: at 1s hold 1 -> c1 for 1s append")]
     [InlineData("expect elections", "line 1: an expectation needs an event and a count: expect elections 2, expect expirations none")]
     [InlineData("expect elections many", "line 1: 'many' is not a whole number")]
     [InlineData("expect elections 1..2..3", "line 1: '1..2..3' is not a count, such as 2, 1..3 or none")]
     [InlineData("expect miracles 1", "unknown expectation miracles. Known ones: elections, leaderChanges")]
-    [InlineData("client 1 guarded=yes", "client 1 cannot write guarded, because only these workloads hold locks: contender, locker, sharer, taker")]
+    [InlineData(
+        "client 1 guarded=yes", "client 1 cannot write guarded, because only these workloads hold locks: contender, locker, sharer, taker")]
     [InlineData("settings heartbeat=10s", "Settings: HeartbeatInterval must be positive and at most a sixth of MinSessionTimeout.")]
     public void An_error_is_named(string text, string complaint)
     {
@@ -132,9 +152,13 @@ public class ScenarioTextTests
         Duration = fault.Lasts ? fault.Duration : default,
         Receivers = fault.HasTwoSides ? fault.Receivers : [],
         BothWays = fault.HasTwoSides && fault.BothWays,
-        Amount = fault.Kind is FaultKind.Slow or FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes or FaultKind.Jump ? fault.Amount : 0,
+        Amount = fault.Kind is FaultKind.Slow or FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes or FaultKind.Jump
+            ? fault.Amount
+            : 0,
         Mode = fault.Kind == FaultKind.Crash ? fault.Mode : default,
-        FileKind = fault.Kind is FaultKind.Rot or FaultKind.Misdirect || (fault.StopsProcess && fault.Cue != FaultCue.None) ? fault.FileKind : DiskFileKind.Journal,
+        FileKind = fault.Kind is FaultKind.Rot or FaultKind.Misdirect || (fault.StopsProcess && fault.Cue != FaultCue.None)
+            ? fault.FileKind
+            : DiskFileKind.Journal,
         Cue = fault.StopsProcess ? fault.Cue : default,
         FrameKind = fault.AffectsFrames ? fault.FrameKind : PeerKind.Append,
     };

@@ -20,7 +20,8 @@ public class SequenceOffsetTests
     public void In_a_transaction_the_path_of_the_guard_has_the_sequence_number()
     {
         var record = Record(new Request.Check("/q/_c_0-lock-2147483647", -1), new Request.SetData("/q-done", [1], -1));
-        Assert.Equal(Record(new Request.Check("/q/_c_0-lock-0000000001", -1), new Request.SetData("/q-done", [1], -1)), Shifted.ToService(OpCode.Multi, record));
+        Assert.Equal(Record(new Request.Check("/q/_c_0-lock-0000000001", -1), new Request.SetData("/q-done", [1], -1)),
+            Shifted.ToService(OpCode.Multi, record));
         Assert.Same(record, new SequenceOffset(0).ToService(OpCode.Multi, record));
     }
 

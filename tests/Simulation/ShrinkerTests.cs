@@ -8,7 +8,8 @@ namespace Quorate.Tests.Simulation;
 /// <summary>A scenario becomes as small as possible and still fails in the same way.</summary>
 public class ShrinkerTests
 {
-    private static readonly Violation Broken = new("Durability", "Operation 12 of client 3 was acknowledged and is nowhere.", new(50_000_000));
+    private static readonly Violation Broken =
+        new("Durability", "Operation 12 of client 3 was acknowledged and is nowhere.", new(50_000_000));
 
     /// <summary>Applies a rule instead of running scenarios, and records their order.</summary>
     private sealed class Rule(Predicate<Scenario> isGuilty, int most = int.MaxValue) : ITrials
@@ -55,11 +56,16 @@ public class ShrinkerTests
     [Fact]
     public void Clients_are_removed_and_faults_name_the_others_by_their_new_numbers()
     {
-        var scenario = Swarm.Expand(12, members: 3) with { Faults = [Cut(FaultTarget.Client(2), FaultTarget.Client(4)), Cut(FaultTarget.Client(5), FaultTarget.Client(1))] };
+        var scenario = Swarm.Expand(12, members: 3) with
+        {
+            Faults = [Cut(FaultTarget.Client(2), FaultTarget.Client(4)), Cut(FaultTarget.Client(5), FaultTarget.Client(1))],
+        };
         scenario = scenario with { Clients = [.. scenario.Clients.Take(5)] };
         var wanted = scenario.Clients[3];
-        var shrunk = Shrunk(scenario, new Rule(tried => tried.Clients.Any(client => client.Workload == wanted.Workload && client.Operations >= 37)
-            && tried.Faults.Any(fault => fault.Receivers is [{ Kind: FaultTargetKind.Client, Number: var number }] && tried.Clients[number - 1].Workload == wanted.Workload)));
+        var shrunk = Shrunk(scenario,
+            new Rule(tried => tried.Clients.Any(client => client.Workload == wanted.Workload && client.Operations >= 37)
+            && tried.Faults.Any(fault => fault.Receivers is [{ Kind: FaultTargetKind.Client, Number: var number }]
+                && tried.Clients[number - 1].Workload == wanted.Workload)));
         var client = shrunk.Clients.Single(client => client.Operations > 0);
         Assert.Equal(37, client.Operations);
         Assert.Equal([FaultTarget.Client(client.Number)], Assert.Single(shrunk.Faults).Receivers);
@@ -88,7 +94,8 @@ public class ShrinkerTests
     [Fact]
     public void Unusual_settings_become_usual_and_varying_ones_constant()
     {
-        var shrunk = Shrunk(Swarm.Expand(12), new Rule(static tried => tried.Settings.SnapshotEveryEntries == Swarm.Expand(12).Settings.SnapshotEveryEntries));
+        var shrunk = Shrunk(Swarm.Expand(12),
+            new Rule(static tried => tried.Settings.SnapshotEveryEntries == Swarm.Expand(12).Settings.SnapshotEveryEntries));
         var text = ScenarioText.Print(shrunk).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Contains($"settings snapshotEntries={Swarm.Expand(12).Settings.SnapshotEveryEntries}", text);
         Assert.DoesNotContain(text, static line => line.StartsWith("limits", StringComparison.Ordinal));
@@ -127,18 +134,24 @@ public class ShrinkerTests
     [InlineData("TreeAgreement", "Entry 9 is of term 2 with chain aa on member 1, and of term 3 with chain b1 on member 2.", false)]
     public void Violations_are_equal_if_checker_and_words_are_equal(string checker, string text, bool isSame)
     {
-        var violation = new Violation("LogAgreement", "Entry 189 is of term 1 with chain 8577 on member 3, and of term 22 with chain 35e8 on member 1.", default);
+        var violation = new Violation(
+            "LogAgreement", "Entry 189 is of term 1 with chain 8577 on member 3, and of term 22 with chain 35e8 on member 1.", default);
         Assert.Equal(isSame, new ViolationMatcher(violation).Matches(new(checker, text, default)));
     }
 
     [Theory]
-    [InlineData("member 2 is down, Follower of term 9, has applied 3 and failed once: The snapshot that is named is not there. Not finished: .", true)]
-    [InlineData("member 2 is down, Follower of term 9, has applied 3 and failed once: A segment of the journal is damaged. Not finished: .", false)]
+    [InlineData(
+        "member 2 is down, Follower of term 9, has applied 3 and failed once: The snapshot that is named is not there. Not finished: .",
+        true)]
+    [InlineData(
+        "member 2 is down, Follower of term 9, has applied 3 and failed once: A segment of the journal is damaged. Not finished: .", false)]
     [InlineData("member 2 is Serving, Follower of term 9, has applied 3. Not finished: client 1 (connected to member 2).", false)]
     public void A_core_that_does_not_come_to_rest_must_have_the_same_reason(string text, bool isSame)
     {
         var violation = new Violation(
-            "Rest", "The core did not come to rest: member 1 is down, Leader of term 4, has applied 20 and failed once: The snapshot that is named is not there. Not finished: client 3.", default);
+            "Rest",
+            "The core did not come to rest: member 1 is down, Leader of term 4, has applied 20 and failed once: The snapshot that is "
+            + "named is not there. Not finished: client 3.", default);
         Assert.Equal(isSame, new ViolationMatcher(violation).Matches(new("Rest", "The core did not come to rest: " + text, default)));
     }
 

@@ -16,12 +16,14 @@ public class SimDiskTests
     private enum Operation { Write, Flush, Settle, Crash, Kill }
 
     private static readonly Gen<(Operation Deed, int Offset, int Length, byte Fill, CrashMode Mode)> GenDeed = Gen.Select(
-        Gen.Frequency((6, Gen.Const(Operation.Write)), (3, Gen.Const(Operation.Flush)), (3, Gen.Const(Operation.Settle)), (2, Gen.Const(Operation.Crash)), (1, Gen.Const(Operation.Kill))),
+        Gen.Frequency((6, Gen.Const(Operation.Write)), (3, Gen.Const(Operation.Flush)), (3, Gen.Const(Operation.Settle)),
+            (2, Gen.Const(Operation.Crash)), (1, Gen.Const(Operation.Kill))),
         Gen.Int[0, 4000], Gen.Int[1, 2000], Gen.Byte, Gen.Enum<CrashMode>());
 
     /// <summary>Compares the disk with a simple model: the possible values of each byte after a crash.</summary>
     [Fact]
-    public void After_a_crash_sectors_have_flushed_or_later_data() => Gen.Select(GenDeed.Array[1, 60], Gen.ULong).Sample((operations, seed) =>
+    public void After_a_crash_sectors_have_flushed_or_later_data() => Gen.Select(GenDeed.Array[1, 60], Gen.ULong)
+        .Sample((operations, seed) =>
     {
         var bench = new DiskHarness(seed);
         var (written, flushed) = (new byte[8192], new byte[8192]);

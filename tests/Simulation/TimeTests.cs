@@ -15,7 +15,8 @@ public class TimeTests
 
     [Fact]
     public void A_monotonic_clock_never_goes_back() =>
-        Gen.Select(GenClock, Gen.Select(Gen.Long[0, 10_000_000], Gen.Int[-100_000, 100_000], Gen.Int[0, 2]).Array[1, 50]).Sample((clock, steps) =>
+        Gen.Select(GenClock, Gen.Select(Gen.Long[0, 10_000_000], Gen.Int[-100_000, 100_000], Gen.Int[0, 2]).Array[1, 50])
+            .Sample((clock, steps) =>
         {
             var (now, last) = (TrueTime.Start, clock.Read(TrueTime.Start).Instant);
             foreach (var (span, amount, what) in steps)

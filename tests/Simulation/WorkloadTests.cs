@@ -23,7 +23,8 @@ public class WorkloadTests
             Assert.Null(outcome.Violation);
             Assert.True(world.IsAtRest, $"seed {seed}: " + string.Join('\n', world.Checkers.Log.TakeLast(5)));
             Assert.True(world.HistoryCheckers.History.Operations.Count(operation => operation.Outcome == OperationOutcome.Answered) > 300);
-            Assert.Contains(world.HistoryCheckers.History.Operations, operation => operation.Outcome == OperationOutcome.Unknown && operation.Request.IsWrite);
+            Assert.Contains(world.HistoryCheckers.History.Operations,
+                operation => operation.Outcome == OperationOutcome.Unknown && operation.Request.IsWrite);
         }
     }
 
@@ -36,12 +37,16 @@ public class WorkloadTests
         Assert.Empty(Enum.GetValues<OpCode>()
             .Except([OpCode.Notification, OpCode.Reconfig, OpCode.Sasl, OpCode.SetWatches, OpCode.CreateSession, OpCode.Error])
             .Except(answered.Select(operation => operation.Request.Op)));
-        Assert.Empty(Enumerable.Range(0, 7).Except(answered.Where(IsOk).Select(operation => operation.Request).OfType<Request.Create>().Select(create => create.Flags)));
-        Assert.Empty(new[] { ErrorCode.Ok, ErrorCode.NoNode, ErrorCode.NodeExists, ErrorCode.BadVersion, ErrorCode.NotEmpty, ErrorCode.NoAuth,
+        Assert.Empty(Enumerable.Range(0, 7)
+            .Except(answered.Where(IsOk).Select(operation => operation.Request).OfType<Request.Create>().Select(create => create.Flags)));
+        Assert.Empty(
+            new[] { ErrorCode.Ok, ErrorCode.NoNode, ErrorCode.NodeExists, ErrorCode.BadVersion, ErrorCode.NotEmpty, ErrorCode.NoAuth,
             ErrorCode.InvalidAcl, ErrorCode.BadArguments, ErrorCode.NoWatcher, ErrorCode.NoChildrenForEphemerals, ErrorCode.AuthFailed }
             .Except(answered.Select(operation => operation.Answer!.Error)));
-        Assert.Contains(answered, operation => operation.Request is Request.Multi && operation.Answer!.Parts!.All(part => part.Error == ErrorCode.Ok));
-        Assert.Contains(answered, operation => operation.Request is Request.Multi && operation.Answer!.Parts!.Any(part => part.Error == ErrorCode.RuntimeInconsistency));
+        Assert.Contains(
+            answered, operation => operation.Request is Request.Multi && operation.Answer!.Parts!.All(part => part.Error == ErrorCode.Ok));
+        Assert.Contains(answered, operation =>
+            operation.Request is Request.Multi && operation.Answer!.Parts!.Any(part => part.Error == ErrorCode.RuntimeInconsistency));
         Assert.Empty(Enum.GetValues<WatchEvent>().Except(world.HistoryCheckers.History.Watches.Select(seen => seen.What)));
         Assert.Contains(world.HistoryCheckers.History.Watches, seen => seen.Zxid == ObservedEvent.CaughtUp);
         Assert.Empty(Enum.GetValues<SessionChange>().Except([SessionChange.ReadOnly])
@@ -57,19 +62,27 @@ public class WorkloadTests
             .Select(operation => (operation.Client, Island: operation.Request.Path.Split('/')[1])).Distinct().ToList();
         Assert.Equal(world.Scenario.Clients.Count, touched.Count);
         Assert.All(touched, pair => Assert.StartsWith("isle", pair.Island, StringComparison.Ordinal));
-        var first = world.HistoryCheckers.History.Operations.Where(operation => operation.Client == 1).Select(operation => operation.Request).ToList();
+        var first = world.HistoryCheckers.History.Operations.Where(operation => operation.Client == 1)
+            .Select(operation => operation.Request).ToList();
         Assert.Contains(first.Zip(first.Skip(1)), pair => pair is (Request.Sync, Request.Read));
     }
 
     [Fact]
     public void A_client_whose_computer_crashes_continues_afterwards()
     {
-        Fault crash = new() { At = TimeSpan.FromSeconds(5), Duration = TimeSpan.FromSeconds(1), Kind = FaultKind.Crash, Targets = [FaultTarget.Client(1)] };
+        Fault crash = new()
+        {
+            At = TimeSpan.FromSeconds(5),
+            Duration = TimeSpan.FromSeconds(1),
+            Kind = FaultKind.Crash,
+            Targets = [FaultTarget.Client(1)],
+        };
         var world = new World(Of(7, "islands", [crash]));
         var outcome = world.Run();
         Assert.Null(outcome.Violation);
         Assert.Equal(1, outcome.Faults[FaultClass.ClientCrash]);
-        Assert.True(world.HistoryCheckers.History.Sessions.Where(seen => seen.Client == 1 && seen.What == SessionChange.Connected).Select(seen => seen.Session).Distinct().Count() > 1);
+        Assert.True(world.HistoryCheckers.History.Sessions.Where(seen => seen.Client == 1 && seen.What == SessionChange.Connected)
+            .Select(seen => seen.Session).Distinct().Count() > 1);
         Assert.InRange(world.HistoryCheckers.History.Operations.Count(operation => operation.Client == 1 && IsOwners(operation)), 560, 600);
     }
 
@@ -77,7 +90,8 @@ public class WorkloadTests
     public void Sleeping_clients_watch_everything_that_they_read_and_get_events()
     {
         var world = Odd("sleepers", "mixed");
-        var asked = world.HistoryCheckers.History.Operations.Where(static operation => operation.Client == 1 && IsOwners(operation)).ToList();
+        var asked =
+            world.HistoryCheckers.History.Operations.Where(static operation => operation.Client == 1 && IsOwners(operation)).ToList();
         Assert.All(asked, static operation => Assert.True(operation.Request is Request.Read { Watch: true }));
         Assert.Contains(world.HistoryCheckers.History.Watches, static seen => seen.Client == 1);
     }
@@ -86,7 +100,8 @@ public class WorkloadTests
     public void A_client_that_changes_its_timeout_again_and_again_keeps_its_session()
     {
         var world = Odd(TimeoutNegotiator.Name, "mixed");
-        var granted = world.HistoryCheckers.History.Sessions.Where(static seen => seen.Client == 1 && seen.What == SessionChange.Connected).ToList();
+        var granted =
+            world.HistoryCheckers.History.Sessions.Where(static seen => seen.Client == 1 && seen.What == SessionChange.Connected).ToList();
         Assert.InRange(granted.Select(static seen => seen.Timeout).Distinct().Count(), 3, 4);
         Assert.Single(granted.Select(static seen => seen.Session).Distinct());
     }
@@ -95,7 +110,8 @@ public class WorkloadTests
     public void A_client_that_is_held_for_longer_than_its_timeout_keeps_its_session()
     {
         var world = Odd(SlowReaderClient.Name, "mixed");
-        var granted = world.HistoryCheckers.History.Sessions.Where(static seen => seen.Client == 1 && seen.What == SessionChange.Connected).ToList();
+        var granted =
+            world.HistoryCheckers.History.Sessions.Where(static seen => seen.Client == 1 && seen.What == SessionChange.Connected).ToList();
         Assert.Single(granted.Select(static seen => seen.Session).Distinct());
         var pongs = world.HistoryCheckers.History.Operations.Where(static operation =>
             operation is { Client: 1, Outcome: OperationOutcome.Answered, Request.Op: OpCode.Ping }).ToList();
@@ -132,7 +148,8 @@ public class WorkloadTests
         {
             var world = new World(Of(seed, "churn", Faults));
             world.Run();
-            return string.Join('\n', world.HistoryCheckers.History.Operations.Select(operation => $"{operation} {operation.Called} {operation.Returned} {operation.Answer}"));
+            return string.Join('\n', world.HistoryCheckers.History.Operations.Select(
+                operation => $"{operation} {operation.Called} {operation.Returned} {operation.Answer}"));
         }
         Assert.Equal(Run(8), Run(8));
         Assert.NotEqual(Run(8), Run(9));
@@ -140,8 +157,15 @@ public class WorkloadTests
 
     private static IReadOnlyList<Fault> Faults { get; } =
     [
-        At(4, FaultKind.Crash, 0.5), At(6, FaultKind.Kill, 0.1), At(7, FaultKind.Pause, 2), At(10, FaultKind.Crash, 0.2), At(12, FaultKind.Slow, 1, amount: 20),
-        new() { At = TimeSpan.FromSeconds(5), Duration = TimeSpan.FromSeconds(10), Kind = FaultKind.Pause, Targets = [FaultTarget.Client(2)] },
+        At(4, FaultKind.Crash, 0.5), At(6, FaultKind.Kill, 0.1), At(7, FaultKind.Pause, 2), At(10, FaultKind.Crash, 0.2),
+        At(12, FaultKind.Slow, 1, amount: 20),
+        new()
+        {
+            At = TimeSpan.FromSeconds(5),
+            Duration = TimeSpan.FromSeconds(10),
+            Kind = FaultKind.Pause,
+            Targets = [FaultTarget.Client(2)],
+        },
     ];
 
     private static bool IsOk(Operation operation) => operation.Answer!.Error == ErrorCode.Ok;

@@ -22,7 +22,8 @@ namespace Quorate.Tests.Specs;
 /// <param name="Last">The last assigned number.</param>
 /// <param name="Accepted">The token of the last write that the resource has accepted.</param>
 public readonly record struct ElectionState(
-    int Number, int Orphan, int OrphanTimer, int Fence, int Timer, bool IsLinked, bool IsPaused, bool IsLeader, bool IsLeaving, bool IsExpired,
+    int Number, int Orphan, int OrphanTimer, int Fence, int Timer, bool IsLinked, bool IsPaused, bool IsLeader, bool IsLeaving,
+    bool IsExpired,
     int InTransit, int Other, bool OtherIsLeader, int Last, int Accepted)
 {
     /// <summary>Whether the unreliable client would act now.</summary>
@@ -87,7 +88,8 @@ public static class ElectionSpec
             (before, after) => after with { IsLeader = true, IsLeaving = false, Fence = Length })
         .Fault("ignores the clients ahead of it", "Stand", (_, after) => after with { IsLeader = true })
         .Fault("a resource that ignores tokens", "Deliver", (before, after) => after with { Accepted = before.InTransit })
-        .Fault("the other client does not wait", "OtherStands", (before, _) => before.MayAct, (_, after) => after with { OtherIsLeader = true })
+        .Fault("the other client does not wait", "OtherStands", (before, _) => before.MayAct,
+            (_, after) => after with { OtherIsLeader = true })
         .Fault("the other client ignores the session of a crashed one", "OtherStands", (before, _) => before.Orphan > 0,
             (_, after) => after with { OtherIsLeader = true });
 

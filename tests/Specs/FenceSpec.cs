@@ -57,15 +57,19 @@ public static class FenceSpec
             state => state with { Stage = RequestStage.Sent, IsAttach = state.Stage == RequestStage.Disconnected, Age = 0 })
         .Action("Record", state => state.Stage == RequestStage.Sent && !state.IsClosed,
             state => state.Refuses ? state : state with { Stage = RequestStage.Recorded, Timer = Timeout })
-        .Action("RecordInVain", state => state.Stage == RequestStage.Sent && !state.IsClosed, state => state with { Stage = RequestStage.RecordedByDeposed })
+        .Action("RecordInVain", state => state.Stage == RequestStage.Sent && !state.IsClosed,
+            state => state with { Stage = RequestStage.RecordedByDeposed })
         .Action("ForwardAgain", state => state.Stage == RequestStage.RecordedByDeposed, state => state with { Stage = RequestStage.Sent })
         .Action("Confirm", state => state.Stage == RequestStage.Recorded, state => state with { Stage = RequestStage.Confirmed })
         .Action("Answer", state => state.Stage == RequestStage.Confirmed,
             state => state with { Stage = RequestStage.None, IsAttach = false, Age = 0, Fence = Math.Max(state.Fence, Length - state.Age) })
-        .Action("Break", state => state.Stage is not RequestStage.Disconnected && !state.IsClosed, state => state with { Stage = RequestStage.Disconnected, IsAttach = false, Age = 0 })
+        .Action("Break", state => state.Stage is not RequestStage.Disconnected && !state.IsClosed,
+            state => state with { Stage = RequestStage.Disconnected, IsAttach = false, Age = 0 })
         .Action("Second", state => !state.IsClosed || state.Fence > 0, state => Pass(state, owner: 1, leader: 1))
-        .Action("SecondOfASlowOwner", state => state.Lag == 0 && !state.IsClosed, state => Pass(state, owner: 0, leader: 1) with { Lag = Steady })
-        .Action("SecondOfAFastLeader", state => state.Lead == 0 && !state.IsClosed, state => Pass(state, owner: 1, leader: 2) with { Lead = Steady })
+        .Action("SecondOfASlowOwner", state => state.Lag == 0 && !state.IsClosed,
+            state => Pass(state, owner: 0, leader: 1) with { Lag = Steady })
+        .Action("SecondOfAFastLeader", state => state.Lead == 0 && !state.IsClosed,
+            state => Pass(state, owner: 1, leader: 2) with { Lead = Steady })
         .Action("SecondOfBoth", state => state is { Lag: 0, Lead: 0, IsClosed: false },
             state => Pass(state, owner: 0, leader: 2) with { Lag = Steady, Lead = Steady })
         .Action("ProposeClose", state => state is { Timer: 0, IsProposed: false, IsClosed: false },
@@ -82,11 +86,14 @@ public static class FenceSpec
         .Fault("a pong before the sign of life is confirmed", "RecordInVain",
             (before, after) => after with { Fence = Math.Max(before.Fence, Length - before.Age) })
         .Fault("a lease that starts with the reply", "Answer", (_, after) => after with { Fence = Length })
-        .Fault("a lease that ignores clock drift", "Answer", (before, after) => after with { Fence = Math.Max(before.Fence, Timeout - before.Age) })
-        .Fault("a leader that accepts signs of life after it has proposed the close", "ProposeClose", (_, after) => after with { Refuses = false })
+        .Fault("a lease that ignores clock drift", "Answer",
+            (before, after) => after with { Fence = Math.Max(before.Fence, Timeout - before.Age) })
+        .Fault("a leader that accepts signs of life after it has proposed the close", "ProposeClose",
+            (_, after) => after with { Refuses = false })
         .Fault("a sign of life that is not recorded", "Record", (before, after) => after with { Timer = before.Timer })
         .Fault("a new leader that ignores the records of the former one", "ElectWithoutTheClose", (_, after) => after with { Timer = 1 })
-        .Fault("a lease that lasts a whole timeout after a lost connection", "Break", (before, after) => after with { Fence = Math.Max(before.Fence, Timeout) });
+        .Fault("a lease that lasts a whole timeout after a lost connection", "Break",
+            (before, after) => after with { Fence = Math.Max(before.Fence, Timeout) });
 
     private static FenceState Pass(in FenceState state, int owner, int leader) => state with
     {
@@ -97,7 +104,8 @@ public static class FenceSpec
         Lead = Math.Max(0, state.Lead - 1),
     };
 
-    private static FenceState Close(FenceState state) => state with { IsClosed = true, IsProposed = false, Stage = RequestStage.Disconnected, IsAttach = false, Age = 0 };
+    private static FenceState Close(FenceState state) =>
+        state with { IsClosed = true, IsProposed = false, Stage = RequestStage.Disconnected, IsAttach = false, Age = 0 };
 
     /// <summary>
     /// Elects another leader. The requests that the former leader had recorded but not confirmed are forwarded to it. A close by the former

@@ -29,7 +29,8 @@ public class FenceSpecTests(ITestOutputHelper output)
     [Fact]
     public void The_shipped_heartbeat_and_expiry_agree_with_the_model_in_every_transition()
     {
-        var report = FenceSpec.Make().ConformExhaustive(static () => new Shipped(), static (shipped, transition) => shipped.Follow(transition), output.WriteLine);
+        var report = FenceSpec.Make()
+            .ConformExhaustive(static () => new Shipped(), static (shipped, transition) => shipped.Follow(transition), output.WriteLine);
         Assert.Equal(report.Transitions, report.ConformedTransitions);
     }
 

@@ -56,18 +56,22 @@ public static class LockSpec
         .Action("Leave", Clients, (state, client) => state[client].Number > 0, (state, client) => Settle(state.With(client, default)))
         .Action("Lose", Clients, (state, client) => state[client].Number > 0, (state, client) => Settle(Lose(state, client)))
         .Never(Excludes, "A writer holds the lock alone.",
-            (_, after) => after.Any((one, writer) => writer is { Writes: true, Holds: true } && after.Any((other, place) => other != one && place.Holds)))
+            (_, after) => after.Any(
+                (one, writer) => writer is { Writes: true, Holds: true } && after.Any((other, place) => other != one && place.Holds)))
         .Never(InOrder, "No client gets the lock before an earlier one that cannot share it.",
             (before, after) => after.Any((one, winner) => winner.Holds && !before[one].Holds && after.Any((_, earlier) =>
                 earlier is { Number: > 0, Holds: false } && earlier.Number < winner.Number && (earlier.Writes || winner.Writes))))
         .Invariant(Moves, "The first client in the queue holds the lock.", state =>
-            !state.Any((_, first) => first is { Number: > 0, Holds: false } && !state.Any((_, other) => other.Number > 0 && other.Number < first.Number)))
-        .Reachable("READERS-SHARE", "All three clients read at the same time.", state => state is { A.Holds: true, B.Holds: true, C.Holds: true })
+            !state.Any((_, first) =>
+                first is { Number: > 0, Holds: false } && !state.Any((_, other) => other.Number > 0 && other.Number < first.Number)))
+        .Reachable(
+            "READERS-SHARE", "All three clients read at the same time.", state => state is { A.Holds: true, B.Holds: true, C.Holds: true })
         .Fault("a reader passes a writer that waits", "Read", (before, after) => With(before, after, static (state, place) =>
             place with { Holds = !state.Any(static (_, other) => other is { Writes: true, Holds: true }) }))
         .Fault("a writer ignores readers ahead of it", "Write", (before, after) => With(before, after, static (state, place) =>
             place with { Holds = !state.Any(static (_, other) => other is { Writes: true, Number: > 0 }) }))
-        .Fault("a client keeps the lock after its znode was deleted", "Lose", (before, after) => With(before, after, static (_, place) => place with { Holds = true }))
+        .Fault("a client keeps the lock after its znode was deleted", "Lose",
+            (before, after) => With(before, after, static (_, place) => place with { Holds = true }))
         .Fault("no client is notified when the lock is free", "Leave", (before, after) => new(
             Still(before.A, after.A), Still(before.B, after.B), Still(before.C, after.C), after.Last));
 
@@ -75,7 +79,8 @@ public static class LockSpec
         state.With(client, new(state.Last + 1, writes, Holds: false)) with { Last = state.Last + 1 };
 
     /// <summary>The znode of a client is deleted. The client loses the lock, or waits again at the end of the queue.</summary>
-    private static LockState Lose(in LockState state, int client) => state[client].Holds ? state.With(client, default) : Enqueue(state, client, state[client].Writes);
+    private static LockState Lose(in LockState state, int client) =>
+        state[client].Holds ? state.With(client, default) : Enqueue(state, client, state[client].Writes);
 
     private static LockState Settle(LockState state)
     {

@@ -80,7 +80,13 @@ internal sealed class SpecContender
             return false;
         var body = new Arena();
         var error = Serve(request.Op, request.Record, new(body));
-        Step(Input(now, RecipeInputKind.Done) with { Ticket = request.Ticket, Outcome = RequestOutcome.Answered, Error = error, Bytes = body.Written });
+        Step(Input(now, RecipeInputKind.Done) with
+        {
+            Ticket = request.Ticket,
+            Outcome = RequestOutcome.Answered,
+            Error = error,
+            Bytes = body.Written,
+        });
         return true;
     }
 

@@ -228,7 +228,8 @@ public class JournalReaderTests
     private enum Operation { Append, Settle, Perform, Truncate, Drop, Read, Restart }
 
     private static readonly Gen<(Operation Deed, int Size)> GenDeed = Gen.Select(Gen.Frequency(
-        (6, Gen.Const(Operation.Append)), (3, Gen.Const(Operation.Settle)), (6, Gen.Const(Operation.Perform)), (2, Gen.Const(Operation.Truncate)),
+        (6, Gen.Const(Operation.Append)), (3, Gen.Const(Operation.Settle)), (6, Gen.Const(Operation.Perform)),
+        (2, Gen.Const(Operation.Truncate)),
         (1, Gen.Const(Operation.Drop)), (6, Gen.Const(Operation.Read)), (1, Gen.Const(Operation.Restart))), Gen.Int[0, 900]);
 
     [Fact]
@@ -319,7 +320,8 @@ public class JournalReaderTests
                             break;
                         case Operation.Drop when log.Count > 0:
                             folder.Settle();
-                            folder.Journal.DropBelow(new(1 + random.Below((ulong)log.Count)), pinned: LogIndex.Max, bytes: 0, folder.Effects);
+                            folder.Journal.DropBelow(
+                                new(1 + random.Below((ulong)log.Count)), pinned: LogIndex.Max, bytes: 0, folder.Effects);
                             break;
                         case Operation.Read:
                             var reader = followers[size % followers.Length];
@@ -342,6 +344,7 @@ public class JournalReaderTests
                             break;
                     }
                 }
-            }, print: run => $"{run.Item1} {run.Item2} " + string.Join(' ', run.Item3.Select(operation => $"{operation.Deed}({operation.Size})")));
+            }, print: run =>
+                $"{run.Item1} {run.Item2} " + string.Join(' ', run.Item3.Select(operation => $"{operation.Deed}({operation.Size})")));
     }
 }

@@ -173,7 +173,8 @@ public class RecoveryProperties
         public LogPosition PositionOf(int entries) => entries == 0 ? LogPosition.Start : Log[entries - 1];
     }
 
-    private static MemberHistory RunMember(long segmentBytes, Batch[] batches, int snapshotAt, bool restarts, bool hasOlder, bool isAlone = false)
+    private static MemberHistory RunMember(
+        long segmentBytes, Batch[] batches, int snapshotAt, bool restarts, bool hasOlder, bool isAlone = false)
     {
         var folder = StorageHarness.Founded(segmentBytes, isAlone: isAlone);
         var (bodies, log, snapshot) = (new List<string>(), new List<LogPosition>(), 0);
@@ -231,7 +232,8 @@ public class RecoveryProperties
                     }
                     Assert.False(repairTarget.IsNone);
                     var mark = repairTarget.Position;
-                    Assert.True(repairTarget.IsUnknown || mark.Index.Value >= witnessed && mark == history.PositionOf((int)mark.Index.Value), where);
+                    Assert.True(repairTarget.IsUnknown
+                        || mark.Index.Value >= witnessed && mark == history.PositionOf((int)mark.Index.Value), where);
 
                     // The result stays the same after more crashes. With the true history up to the mark, the folder is valid again.
                     next.Disk.Crash(() => sector % 2 == 0);

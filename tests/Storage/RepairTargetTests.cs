@@ -63,8 +63,10 @@ public class RepairTargetTests
         var changes = folder.Disk.Log.Where(line => line.StartsWith("DiskWrite", StringComparison.Ordinal)
             || line.StartsWith("DiskDrop", StringComparison.Ordinal) || line.StartsWith("DiskFlush Superblock", StringComparison.Ordinal))
             .Select(line => line.Split(" @")[0]).ToArray();
-        Assert.Equal(["DiskWrite Superblock 0", "DiskFlush Superblock 0", "DiskWrite Superblock 0", "DiskFlush Superblock 0"], changes[..4]);
-        Assert.Equal(["DiskDrop Journal 6", "DiskDrop Journal 7", "DiskDrop Journal 8", "DiskDrop Journal 9", "DiskDrop Journal 10"], changes[4..]);
+        Assert.Equal(
+            ["DiskWrite Superblock 0", "DiskFlush Superblock 0", "DiskWrite Superblock 0", "DiskFlush Superblock 0"], changes[..4]);
+        Assert.Equal(
+            ["DiskDrop Journal 6", "DiskDrop Journal 7", "DiskDrop Journal 8", "DiskDrop Journal 9", "DiskDrop Journal 10"], changes[4..]);
     }
 
     [Fact]
@@ -230,7 +232,13 @@ public class RepairTargetTests
         Assert.False(until.IsReachedAt(new(new(99), new(3), 2)));
         Assert.False(RepairTarget.Unknown.IsReachedAt(new(new(99), new(7), 1)));
 
-        var state = new SuperblockState { Starts = 4, RepairTarget = until, OlderSnapshots = [new(3, default)], Snapshot = new(4, default) };
+        var state = new SuperblockState
+        {
+            Starts = 4,
+            RepairTarget = until,
+            OlderSnapshots = [new(3, default)],
+            Snapshot = new(4, default),
+        };
         var installed = state.Installed(new(9, new(new(12), new(5), 6)), 7, [1, 2]);
         Assert.Equal((5U, 7UL, 9UL), (installed.Starts, installed.FirstSegment, installed.Snapshot.Number));
         Assert.True(installed.RepairTarget.IsNone && installed.OlderSnapshots.Count == 0);

@@ -14,8 +14,10 @@ public class StorageLifetimeProperty
     private enum Operation { Append, Settle, PerformSome, Rest, Truncate, Snapshot, Crash, Kill }
 
     private static readonly Gen<(Operation Deed, int Size)> GenDeed = Gen.Select(Gen.Frequency(
-        (6, Gen.Const(Operation.Append)), (3, Gen.Const(Operation.Settle)), (4, Gen.Const(Operation.PerformSome)), (2, Gen.Const(Operation.Rest)),
-        (2, Gen.Const(Operation.Truncate)), (1, Gen.Const(Operation.Snapshot)), (2, Gen.Const(Operation.Crash)), (1, Gen.Const(Operation.Kill))),
+        (6, Gen.Const(Operation.Append)), (3, Gen.Const(Operation.Settle)), (4, Gen.Const(Operation.PerformSome)),
+        (2, Gen.Const(Operation.Rest)),
+        (2, Gen.Const(Operation.Truncate)), (1, Gen.Const(Operation.Snapshot)), (2, Gen.Const(Operation.Crash)),
+        (1, Gen.Const(Operation.Kill))),
         Gen.Int[0, 900]);
 
     private sealed class StorageRun(long segmentBytes, ulong seed)
@@ -115,6 +117,7 @@ public class StorageLifetimeProperty
             foreach (var (operation, size) in operations)
                 life.Do(operation, size);
             life.Do(Operation.Crash, 0);
-        }, print: run => $"{run.Item1} {run.Item2} " + string.Join(' ', run.Item3.Select(operation => $"{operation.Deed}({operation.Size})")));
+        },
+        print: run => $"{run.Item1} {run.Item2} " + string.Join(' ', run.Item3.Select(operation => $"{operation.Deed}({operation.Size})")));
     }
 }

@@ -118,7 +118,8 @@ internal sealed class TreePair
 
     private void Create(TreeOp op, string parent, string path)
     {
-        if (!Model.Has(parent) || Model.Has(path) || path.Count(c => c == '/') > 9 || EphemeralType.Session(Model[parent].Owner) != SessionId.None)
+        if (!Model.Has(parent) || Model.Has(path) || path.Count(c => c == '/') > 9
+            || EphemeralType.Session(Model[parent].Owner) != SessionId.None)
             return;
         var owner = (op.How % 10) switch { 0 or 1 => 1 + op.What % 3, 2 => EphemeralType.Container, 3 => EphemeralType.Ttl(1000), _ => 0 };
         var (data, acl) = (Data(op, path), AclLists.All[op.How % 7 % AclLists.All.Length]);

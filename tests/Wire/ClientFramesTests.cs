@@ -30,11 +30,14 @@ public class ClientFramesTests
     [
         ("create", Bytes(w => w.Buffer("/a"u8)), (ref r) => CreateReply.Read(ref r, OpCode.Create).Path.SequenceEqual("/a"u8)),
         ("create2", Bytes(w => { w.Buffer("/a"u8); Some.Write(w); }), (ref r) => CreateReply.Read(ref r, OpCode.Create2).Stat == Some),
-        ("getData", Bytes(w => { w.Buffer("x"u8); Some.Write(w); }), (ref r) => DataReply.Read(ref r) is var data && data.Stat == Some && !data.DataIsNull),
+        ("getData", Bytes(w => { w.Buffer("x"u8); Some.Write(w); }),
+            (ref r) => DataReply.Read(ref r) is var data && data.Stat == Some && !data.DataIsNull),
         ("getData of null", Bytes(w => { w.Null(); Some.Write(w); }), (ref r) => DataReply.Read(ref r).DataIsNull),
-        ("getChildren", Bytes(w => { w.Int(1); w.Buffer("a"u8); }), (ref r) => ChildrenReply.Read(ref r, OpCode.GetChildren).Children.Count == 1),
+        ("getChildren", Bytes(w => { w.Int(1); w.Buffer("a"u8); }),
+            (ref r) => ChildrenReply.Read(ref r, OpCode.GetChildren).Children.Count == 1),
         ("getChildren2", Bytes(w => { w.Int(0); Some.Write(w); }), (ref r) => ChildrenReply.Read(ref r, OpCode.GetChildren2).Stat == Some),
-        ("getACL", Bytes(w => { w.Raw(AclList.Open); Some.Write(w); }), (ref r) => AclReply.Read(ref r) is var acl && acl.Acl.Count == 1 && acl.Stat == Some),
+        ("getACL", Bytes(w => { w.Raw(AclList.Open); Some.Write(w); }),
+            (ref r) => AclReply.Read(ref r) is var acl && acl.Acl.Count == 1 && acl.Stat == Some),
         ("event", Bytes(w => { w.Int(3); w.Int(3); w.Buffer("/a"u8); }), (ref r) => NotificationView.Read(ref r) is var notice
             && notice.Event == WatchEvent.NodeDataChanged && notice.Path.SequenceEqual("/a"u8)),
     ];
@@ -62,7 +65,8 @@ public class ClientFramesTests
         var frame = Bytes(w => ConnectRequest.Write(w, new(77), 9000, new(5), Password));
         Assert.Equal(4 + 44, frame.Length);
         Assert.True(ConnectRequest.TryRead(frame.AsSpan(4), out var request));
-        Assert.Equal((new Zxid(77), 9000, new SessionId(5), false), (request.LastZxidSeen, request.TimeoutMilliseconds, request.Session, request.HasReadOnly));
+        Assert.Equal((new Zxid(77), 9000, new SessionId(5), false),
+            (request.LastZxidSeen, request.TimeoutMilliseconds, request.Session, request.HasReadOnly));
         Assert.Equal(Password, request.Password.ToArray());
         Assert.True(request.AsksForConfirmedPongs);
     }
@@ -72,9 +76,11 @@ public class ClientFramesTests
     [InlineData(true)]
     public void A_connect_response_is_read_with_and_without_its_last_byte_and_never_when_truncated(bool withReadOnly)
     {
-        var frame = Bytes(w => ConnectResponse.WriteGranted(w, ProtocolVersion.ConfirmedPongs, 9000, new(5), Password, withReadOnly)).AsSpan(4);
+        var frame =
+            Bytes(w => ConnectResponse.WriteGranted(w, ProtocolVersion.ConfirmedPongs, 9000, new(5), Password, withReadOnly)).AsSpan(4);
         Assert.True(ConnectResponseView.TryRead(frame, out var answer));
-        Assert.Equal((9000, new SessionId(5), false, true), (answer.TimeoutMilliseconds, answer.Session, answer.IsRefused, answer.ConfirmsPongs));
+        Assert.Equal(
+            (9000, new SessionId(5), false, true), (answer.TimeoutMilliseconds, answer.Session, answer.IsRefused, answer.ConfirmsPongs));
         Assert.Equal(Password, answer.Password.ToArray());
         for (var length = 0; length < 36; length++)
             Assert.False(ConnectResponseView.TryRead(frame[..length], out _));
@@ -96,7 +102,8 @@ public class ClientFramesTests
         var created = CreateRequest.Read(ref create, OpCode.CreateTtl);
         Assert.Equal((5, 60L, 1, false), (created.Flags, created.Ttl, created.Acl.Count, create.Failed));
         foreach (var entry in created.Acl)
-            Assert.Equal((Permissions.All, "world", "anyone"), (entry.Permissions, Encoding.UTF8.GetString(entry.Scheme), Encoding.UTF8.GetString(entry.Id)));
+            Assert.Equal((Permissions.All, "world", "anyone"),
+                (entry.Permissions, Encoding.UTF8.GetString(entry.Scheme), Encoding.UTF8.GetString(entry.Id)));
         var set = new JuteReader(Bytes(w => RequestRecord.SetData(w, "/a"u8, "x"u8, 3)));
         Assert.Equal(3, SetDataRequest.Read(ref set).Version);
         var acl = new JuteReader(Bytes(w => RequestRecord.SetAcl(w, "/a"u8, AclList.Open, 4)));

@@ -61,7 +61,8 @@ public class FrameSplitterTests
     public void A_four_letter_word_may_replace_the_first_frame(string text, int length)
     {
         var splitter = new FrameSplitter(Max);
-        Assert.Equal(FrameKind.FourLetterWord, splitter.Next(Encoding.ASCII.GetBytes(text + "rest"), out var start, out var found, out var consumed));
+        Assert.Equal(FrameKind.FourLetterWord,
+            splitter.Next(Encoding.ASCII.GetBytes(text + "rest"), out var start, out var found, out var consumed));
         Assert.Equal((0, length, length), (start, found, consumed));
     }
 

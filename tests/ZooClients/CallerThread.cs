@@ -74,7 +74,8 @@ internal sealed class CallerThread : SynchronizationContext, IDisposable
     {
         protected override void QueueTask(Task task) => thread.Post(() => TryExecuteTask(task));
 
-        protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) => !taskWasPreviouslyQueued && TryExecuteTask(task);
+        protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) =>
+            !taskWasPreviouslyQueued && TryExecuteTask(task);
 
         protected override IEnumerable<Task> GetScheduledTasks() => [];
     }

@@ -23,7 +23,10 @@ public abstract class ClientTlsTests : IClassFixture<TlsAuthority>
     {
         Tools.NeedOpenSsl();
         await using var server = await Start(Cancel);
-        var alices = At(server) with { Tls = ClientTls.FromPem(Authority["authority.pem"], Authority["alice.crt"], Authority["alice.key"]) };
+        var alices = At(server) with
+        {
+            Tls = ClientTls.FromPem(Authority["authority.pem"], Authority["alice.crt"], Authority["alice.key"]),
+        };
         await using var alice = await ZooClient.ConnectAsync(alices, Cancel);
         Assert.Contains(new ZooIdentity("x509", TlsAuthority.Alice), await alice.WhoAmIAsync(Cancel));
         await alice.CreateAsync("/hers", "a"u8.ToArray(), acl: AclRule.Creator, cancellationToken: Cancel);
@@ -49,7 +52,8 @@ public abstract class ClientTlsTests : IClassFixture<TlsAuthority>
         var plain = await Assert.ThrowsAsync<ConnectionLossException>(() => ZooClient.ConnectAsync(briefly, Cancel).AsTask());
         Assert.Contains(server.Endpoint, plain.Message, StringComparison.Ordinal);
         var unknown = await Assert.ThrowsAsync<ConnectionLossException>(() => ZooClient.ConnectAsync(
-            briefly with { Tls = ClientTls.FromPem(Authority["authority.pem"], Authority["stranger.crt"], Authority["stranger.key"]) }, Cancel).AsTask());
+            briefly with { Tls = ClientTls.FromPem(Authority["authority.pem"], Authority["stranger.crt"], Authority["stranger.key"]) },
+            Cancel).AsTask());
         Assert.Contains("The last attempt:", unknown.Message, StringComparison.Ordinal);
     }
 
@@ -66,7 +70,8 @@ public sealed class ClientTlsAtQuorate(TlsAuthority authority) : ClientTlsTests(
         Tools.NeedOpenSsl();
         foreach (var make in (Action[])[
             () => ClientTls.FromPem(Authority["missing.pem"]), () => ClientTls.FromPem(Authority["names"]),
-            () => ClientTls.FromPem(null, Authority["alice.crt"]), () => ClientTls.FromPem(null, Authority["alice.crt"], Authority["bob.key"])])
+            () => ClientTls.FromPem(null, Authority["alice.crt"]),
+            () => ClientTls.FromPem(null, Authority["alice.crt"], Authority["bob.key"])])
             Assert.Contains(Authority.Folder, Assert.Throws<ArgumentException>(make).Message, StringComparison.Ordinal);
     }
 }

@@ -73,7 +73,8 @@ public class EndingTests
         await timeout.CancelAsync();
         foreach (var (request, i) in asked.Select(static (request, i) => (request, i)))
             if (isConnected)
-                Assert.True(await Assert.ThrowsAnyAsync<OperationCanceledException>(() => request.WaitAsync(TestTimeout, Cancel)) is not null,
+                Assert.True(
+                    await Assert.ThrowsAnyAsync<OperationCanceledException>(() => request.WaitAsync(TestTimeout, Cancel)) is not null,
                     $"request {i}");
             else
                 Assert.True(await Record.ExceptionAsync(() => request.WaitAsync(TestTimeout, Cancel)) is OperationCanceledException
@@ -158,7 +159,8 @@ public class EndingTests
             }, Cancel)).ToArray();
             var disposing = client.DisposeAsync();
             foreach (var problem in await Task.WhenAll(asking).WaitAsync(TestTimeout, Cancel))
-                Assert.True(problem is ConnectionLossException or UnknownOutcomeException or SessionExpiredException or ObjectDisposedException,
+                Assert.True(problem is ConnectionLossException or UnknownOutcomeException or SessionExpiredException
+                    or ObjectDisposedException,
                     problem.ToString());
             await disposing;
             Assert.Equal(SessionState.Closed, await client.Ended.WaitAsync(TestTimeout, Cancel));
@@ -210,7 +212,8 @@ public class EndingTests
         ensemble.Members[0].Restart();
         var noChroot = At(ensemble) with { ConnectionString = "member-1/none" };
         await Assert.ThrowsAsync<ArgumentException>(() => ZooClient.ConnectAsync(noChroot, Cancel).AsTask());
-        foreach (var ending in (Action<ZooClient>[])[_ => { }, _ => ensemble.Members[0].Pause(), client => ensemble.ExpireSession(client.Session.Value), _ => ensemble.Members[0].Kill()])
+        foreach (var ending in (Action<ZooClient>[])[_ => { }, _ => ensemble.Members[0].Pause(),
+            client => ensemble.ExpireSession(client.Session.Value), _ => ensemble.Members[0].Kill()])
         {
             var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
             await client.WatchAsync("/w", static _ => { }, cancellationToken: Cancel);
@@ -225,7 +228,8 @@ public class EndingTests
             await client.DisposeAsync();
             await watch.DisposeAsync();
             Assert.True(
-                client.Ended.IsCompleted || await client.Ended.WaitAsync(TestTimeout, Cancel) is SessionState.Closed or SessionState.Expired);
+                client.Ended.IsCompleted
+                    || await client.Ended.WaitAsync(TestTimeout, Cancel) is SessionState.Closed or SessionState.Expired);
             if (ensemble.Members[0].IsDown)
                 ensemble.Members[0].Restart();
             ensemble.Members[0].Resume();
@@ -243,8 +247,10 @@ public class EndingTests
         await new DistributedBarrier(other, "/b").RaiseAsync(Cancel);
         Task[] Wait(CancellationToken cancel) =>
         [
-            client.Lock("/l").AcquireAsync(cancellationToken: cancel).AsTask(), client.Election("/e").AcquireLeadershipAsync(cancel).AsTask(),
-            new DistributedBarrier(client, "/b").WaitAsync(cancel).AsTask(), new DistributedQueue(client, "/q").DequeueAsync(cancel).AsTask(),
+            client.Lock("/l").AcquireAsync(cancellationToken: cancel).AsTask(),
+            client.Election("/e").AcquireLeadershipAsync(cancel).AsTask(),
+            new DistributedBarrier(client, "/b").WaitAsync(cancel).AsTask(),
+            new DistributedQueue(client, "/q").DequeueAsync(cancel).AsTask(),
             new DistributedDoubleBarrier(client, "/d", 2).EnterAsync(cancel).AsTask(),
         ];
         using var given = new CancellationTokenSource();
@@ -269,9 +275,12 @@ public class EndingTests
         var connection = new QuorateConnection(At(ensemble) with { ConnectTimeout = TimeSpan.FromSeconds(2) });
         Task[] Begin(string name, CancellationToken cancel) =>
         [
-            connection.GetAsync(cancel).AsTask(), First(connection, cancel), TreeCache.OpenAsync(connection, "/t", cancellationToken: cancel).AsTask(),
-            new ServiceRegistry(connection).DiscoverAsync("s", cancel).AsTask(), new ServiceRegistry(connection).WatchServicesAsync(cancel).AsTask(),
-            new ServiceRegistry(connection).RegisterAsync(new() { Service = "s", Id = name, Endpoint = new("http://a:1") }, cancel).AsTask(),
+            connection.GetAsync(cancel).AsTask(), First(connection, cancel),
+            TreeCache.OpenAsync(connection, "/t", cancellationToken: cancel).AsTask(),
+            new ServiceRegistry(connection).DiscoverAsync("s", cancel).AsTask(),
+            new ServiceRegistry(connection).WatchServicesAsync(cancel).AsTask(),
+            new ServiceRegistry(connection)
+                .RegisterAsync(new() { Service = "s", Id = name, Endpoint = new("http://a:1") }, cancel).AsTask(),
             GroupMembership.JoinAsync(connection, "/g", name, cancellationToken: cancel).AsTask(),
         ];
         ensemble.Members[0].Kill();

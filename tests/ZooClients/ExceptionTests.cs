@@ -32,7 +32,8 @@ public sealed class ExceptionTests
                 if (isWrite)
                     yield return (ClientErrors.Unanswered(RequestOutcome.Unknown, error, op, "/x", SessionState.Suspended, ""), true);
             }
-            foreach (var error in (ErrorCode[])[ErrorCode.ConnectionLoss, ErrorCode.SessionExpired, ErrorCode.AuthFailed, ErrorCode.ThrottledOp])
+            foreach (var error in (ErrorCode[])[ErrorCode.ConnectionLoss, ErrorCode.SessionExpired, ErrorCode.AuthFailed,
+                ErrorCode.ThrottledOp])
                 yield return (ClientErrors.Unanswered(RequestOutcome.NotExecuted, error, op, "/x", SessionState.Suspended, ""), false);
             yield return (ClientErrors.Undecodable(op, "/x", null), isWrite);
             yield return (ClientErrors.Interrupted(op, "/x", Cause), isWrite);
@@ -55,14 +56,16 @@ public sealed class ExceptionTests
     [Fact]
     public void Transient_errors_are_those_that_a_repeated_request_can_overcome() => Assert.Equal(
         [nameof(ConnectionLossException), nameof(ReconfigRefusedException), nameof(TooManyRequestsException)],
-        All().Where(static pair => pair.Error.IsTransient).Select(static pair => pair.Error.GetType().Name).Distinct().Order(StringComparer.Ordinal));
+        All().Where(static pair => pair.Error.IsTransient).Select(static pair => pair.Error.GetType().Name).Distinct()
+            .Order(StringComparer.Ordinal));
 
     [Fact]
     public void No_exception_type_but_the_base_covers_another()
     {
         var types = typeof(ZooException).Assembly.GetExportedTypes().Where(static type => type.IsAssignableTo(typeof(Exception))).ToList();
         Assert.Contains(typeof(UnknownOutcomeException), types);
-        Assert.All(types, static type => Assert.True(type == typeof(ZooException) || (type.IsSealed && type.BaseType == typeof(ZooException)), type.Name));
+        Assert.All(types, static type =>
+            Assert.True(type == typeof(ZooException) || (type.IsSealed && type.BaseType == typeof(ZooException)), type.Name));
     }
 
     [Theory]
@@ -77,7 +80,8 @@ public sealed class ExceptionTests
                 Interlocked.Increment(ref writes);
             return op == OpCode.Delete ? [1, 2, 3] : ScriptedServer.Reply(xid).ToArray();   // null: the client reconnects
         };
-        await using var client = await ZooClient.ConnectAsync(new ZooClientOptions { ConnectionString = "played", Transport = deletes }, Cancel);
+        await using var client =
+            await ZooClient.ConnectAsync(new ZooClientOptions { ConnectionString = "played", Transport = deletes }, Cancel);
         var error = await Assert.ThrowsAsync<UnknownOutcomeException>(async () =>
         {
             while (true)

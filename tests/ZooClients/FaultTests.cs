@@ -10,7 +10,8 @@ public class FaultTests
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static Task<ZooClient> Connect(ClientTransport server, Action<Exception>? failed = null) => ZooClient.ConnectAsync(new ZooClientOptions
+    private static Task<ZooClient> Connect(ClientTransport server,
+        Action<Exception>? failed = null) => ZooClient.ConnectAsync(new ZooClientOptions
     {
         ConnectionString = "member-1",
         Transport = server,
@@ -37,7 +38,10 @@ public class FaultTests
     [Fact]
     public async Task An_unreadable_reply_costs_only_its_request()
     {
-        var server = new ScriptedServer { Answer = static (xid, op) => ScriptedServer.Reply(xid).Int(op == OpCode.GetData ? 100 : 0).ToArray() };
+        var server = new ScriptedServer
+        {
+            Answer = static (xid, op) => ScriptedServer.Reply(xid).Int(op == OpCode.GetData ? 100 : 0).ToArray(),
+        };
         await using var client = await Connect(server);
         var read = client.GetDataAsync("/x", Cancel);
         var sync = client.SyncAsync(Cancel);

@@ -12,7 +12,8 @@ public sealed class FenceTests
     private static MemoryEnsemble Start() =>
         MemoryEnsemble.Start(new() { Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(6) } }, members: 3);
 
-    private static Task<ZooClient> Connect(MemoryEnsemble ensemble, string servers, double seconds) => ZooClient.ConnectAsync(new ZooClientOptions
+    private static Task<ZooClient> Connect(MemoryEnsemble ensemble, string servers,
+        double seconds) => ZooClient.ConnectAsync(new ZooClientOptions
     {
         ConnectionString = servers,
         Transport = new MemoryTransport(ensemble),
@@ -30,7 +31,8 @@ public sealed class FenceTests
         await using var others = other.Election("/master");
         var master = await election.AcquireLeadershipAsync(Cancel);
         var next = others.AcquireLeadershipAsync(Cancel).AsTask();
-        var mayActWhenOtherWon = next.ContinueWith(_ => master.MayAct, Cancel, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        var mayActWhenOtherWon =
+            next.ContinueWith(_ => master.MayAct, Cancel, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         ensemble.Partition(1);
         await master.Ended.WhenFired();
         Assert.Equal((Ending.Fenced, false), (master.Ending, master.MayAct));

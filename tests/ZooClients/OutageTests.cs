@@ -115,7 +115,8 @@ public abstract class OutageTests : IAsyncLifetime
         await using var others = other.Election("/master");
         var master = await election.AcquireLeadershipAsync(Cancel);
         var next = others.AcquireLeadershipAsync(Cancel).AsTask();
-        var mayActWhenOtherWon = next.ContinueWith(_ => master.MayAct, Cancel, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        var mayActWhenOtherWon =
+            next.ContinueWith(_ => master.MayAct, Cancel, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         wire.Cut();
         Assert.True((await next.WaitAsync(Cancel)).FencingToken > master.FencingToken);
         Assert.False(await mayActWhenOtherWon);

@@ -168,11 +168,13 @@ public abstract class RecipeTests : TwoServers
     {
         await using var client = await Connect();
         await client.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
-        var refused = await Assert.ThrowsAsync<NoChildrenForEphemeralsException>(() => client.Lock("/mine").AcquireAsync(cancellationToken: Cancel).AsTask());
+        var refused = await Assert.ThrowsAsync<NoChildrenForEphemeralsException>(
+            () => client.Lock("/mine").AcquireAsync(cancellationToken: Cancel).AsTask());
         Assert.Equal("/mine", refused.Path);
         Assert.Throws<ArgumentException>(() => client.Lock("/"));
         Assert.Throws<ArgumentException>(() => client.Election("master"));
-        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => client.Lock("/x").AcquireAsync(TimeSpan.FromSeconds(-1), Cancel).AsTask());
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(
+            () => client.Lock("/x").AcquireAsync(TimeSpan.FromSeconds(-1), Cancel).AsTask());
     }
 
     [Fact]
@@ -199,7 +201,8 @@ public abstract class RecipeTests : TwoServers
 
 public sealed class RecipesAtQuorate(QuorateFixture fixture) : RecipeTests(fixture, pongsConfirm: true), IClassFixture<QuorateFixture>;
 
-public sealed class RecipesAtZooKeeper(ZooKeeperFixture fixture) : RecipeTests(fixture, pongsConfirm: false), IClassFixture<ZooKeeperFixture>;
+public sealed class RecipesAtZooKeeper(ZooKeeperFixture fixture)
+    : RecipeTests(fixture, pongsConfirm: false), IClassFixture<ZooKeeperFixture>;
 
 internal static class Firing
 {

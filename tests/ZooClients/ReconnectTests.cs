@@ -40,7 +40,8 @@ public class ReconnectTests
     public async Task An_unanswered_write_has_an_unknown_outcome_and_an_unanswered_read_has_not()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
-        await using var client = await ZooClient.ConnectAsync(At(ensemble, "member-1,member-2,member-3") with { OutstandingMax = 2 }, Cancel);
+        await using var client =
+            await ZooClient.ConnectAsync(At(ensemble, "member-1,member-2,member-3") with { OutstandingMax = 2 }, Cancel);
         var suspended = new TaskCompletionSource();
         client.StateChanged += state =>
         {

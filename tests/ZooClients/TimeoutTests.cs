@@ -30,7 +30,8 @@ public sealed class TimeoutTests
         await using var client = await Connect(ensemble);
         await using var other = await Connect(ensemble);
         var acquire = Kinds[name];
-        foreach (var timeout in (TimeSpan[])[TimeSpan.Zero, TimeSpan.FromTicks(1), TimeSpan.FromMilliseconds(1), Timeout.InfiniteTimeSpan, TimeSpan.MaxValue])
+        foreach (var timeout in (TimeSpan[])[TimeSpan.Zero, TimeSpan.FromTicks(1), TimeSpan.FromMilliseconds(1), Timeout.InfiniteTimeSpan,
+            TimeSpan.MaxValue])
         {
             await using var held = await acquire(client, timeout);
             Assert.True(held?.MayAct, $"{timeout}");
@@ -59,7 +60,8 @@ public sealed class TimeoutTests
         }
         await using var forEver = await other.Lock("/x").AcquireAsync(Timeout.InfiniteTimeSpan, Cancel);
         Assert.True(forEver.MayAct);
-        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => client.Lock("/x").TryAcquireAsync(TimeSpan.FromSeconds(-1), Cancel).AsTask());
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(
+            () => client.Lock("/x").TryAcquireAsync(TimeSpan.FromSeconds(-1), Cancel).AsTask());
     }
 
     [Fact]

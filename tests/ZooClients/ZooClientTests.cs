@@ -58,7 +58,8 @@ public abstract class ZooClientTests : TwoServers
         await using (var client = await Connect())
         {
             Assert.Equal(
-                "/q/n-0000000000", (await client.CreateAsync("/q/n-", kind: ZnodeKind.EphemeralSequential, cancellationToken: Cancel)).Path);
+                "/q/n-0000000000",
+                (await client.CreateAsync("/q/n-", kind: ZnodeKind.EphemeralSequential, cancellationToken: Cancel)).Path);
             var second = await client.CreateAsync("/q/n-", kind: ZnodeKind.EphemeralSequential, cancellationToken: Cancel);
             Assert.Equal("/q/n-0000000001", second.Path);
             Assert.Equal(client.Session, second.Stat.EphemeralOwner);

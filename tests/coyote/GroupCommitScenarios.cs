@@ -51,7 +51,8 @@ public class GroupCommitScenarios
                 {
                     (durable, flushing) = (flushing, 0);
                     Specification.Assert(
-                        disk.Durable >= durable, "acknowledged {0} entries, of which only {1} are there: not durable", durable, disk.Durable);
+                        disk.Durable >= durable, "acknowledged {0} entries, of which only {1} are there: not durable", durable,
+                        disk.Durable);
                 }
             }
             if (flushing == 0 && written > durable)

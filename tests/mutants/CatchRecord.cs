@@ -12,7 +12,8 @@ namespace Quorate.Planted;
 /// </summary>
 internal static class CatchRecord
 {
-    private const string Heading = "# What the swarm caught, where: bug, checker, seed, members, seconds, commit. Written by quorate-mutants --record.";
+    private const string Heading =
+        "# What the swarm caught, where: bug, checker, seed, members, seconds, commit. Written by quorate-mutants --record.";
     private const string TableHead = "| planted bug | after | caught by | seed (members) | hunt | at |\n|---|---|---|---|---|---|\n";
     private static readonly Lock Gate = new();
     private static readonly string Root = FindRoot();
@@ -26,7 +27,9 @@ internal static class CatchRecord
 
     /// <summary>Returns all records in the order of the bugs, without bugs that no longer exist.</summary>
     public static List<Catch> Read() =>
-        File.Exists(Catches) ? [.. File.ReadLines(Catches).Where(static line => Enum.IsDefined(typeof(Mutants), line.Split(' ')[0])).Select(Parse)] : [];
+        File.Exists(Catches)
+            ? [.. File.ReadLines(Catches).Where(static line => Enum.IsDefined(typeof(Mutants), line.Split(' ')[0])).Select(Parse)]
+            : [];
 
     /// <summary>Replaces the record of a bug and updates the table in the documentation.</summary>
     public static void Add(Catch caught)
@@ -52,7 +55,8 @@ internal static class CatchRecord
         foreach (var caught in all)
             text.Append(
                 CultureInfo.InvariantCulture,
-                $"| `{caught.Mutant}`: {caught.Mutant.Planted().What} | {caught.Mutant.Planted().After} | `{caught.Checker}` | {caught.Seed} ({caught.Members}) | {caught.Seconds} s | {caught.Commit} |\n");
+                $"| `{caught.Mutant}`: {caught.Mutant.Planted().What} | {caught.Mutant.Planted().After} | `{caught.Checker}` | "
+                + $"{caught.Seed} ({caught.Members}) | {caught.Seconds} s | {caught.Commit} |\n");
         return text.ToString();
     }
 
@@ -63,7 +67,8 @@ internal static class CatchRecord
     {
         var words = line.Split(' ');
         return new(
-            Enum.Parse<Mutants>(words[0]), words[1], ulong.Parse(words[2], CultureInfo.InvariantCulture), int.Parse(words[3], CultureInfo.InvariantCulture),
+            Enum.Parse<Mutants>(words[0]), words[1], ulong.Parse(words[2], CultureInfo.InvariantCulture),
+            int.Parse(words[3], CultureInfo.InvariantCulture),
             double.Parse(words[4], CultureInfo.InvariantCulture), words[5]);
     }
 

@@ -51,10 +51,12 @@ internal sealed class Hunt(Mutants mutant, int members, bool onlyQueues = false)
     public override string ToString()
     {
         var text = Catch is null
-            ? string.Create(CultureInfo.InvariantCulture, $"{mutant} survived {_tried} seeds with {members} members in {_clock.Elapsed.TotalSeconds:0.0} s")
+            ? string.Create(CultureInfo.InvariantCulture,
+                $"{mutant} survived {_tried} seeds with {members} members in {_clock.Elapsed.TotalSeconds:0.0} s")
             : string.Create(
                 CultureInfo.InvariantCulture,
-                $"{mutant} caught by {_violation!.Checker} at seed {Catch.Seed} with {members} members in {Catch.Seconds:0.0} s, at {_violation.At}: {_violation.Text}");
+                $"{mutant} caught by {_violation!.Checker} at seed {Catch.Seed} with {members} members in {Catch.Seconds:0.0} s, at "
+                + $"{_violation.At}: {_violation.Text}");
         return _broken.Count == 0 ? text : $"{text} (broken without it: {string.Join(", ", _broken)})";
     }
 

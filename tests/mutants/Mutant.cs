@@ -114,7 +114,8 @@ internal enum Mutants
     [Planted("Touches at append", 3, "A write in the log does not keep its session alive.")]
     AppendedUntouched,
 
-    [Planted("Touches at append", 1, "The leader's own entries, such as the end of a session, wait for room in the log like client writes.")]
+    [Planted(
+        "Touches at append", 1, "The leader's own entries, such as the end of a session, wait for room in the log like client writes.")]
     UpkeepWaitsForRoom,
 
     [Planted("Shorter timeouts", 3, "A shorter session timeout applies before the client knows it.")]

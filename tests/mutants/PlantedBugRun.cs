@@ -28,7 +28,8 @@ internal static class PlantedBugRun
         if (arguments.Length > 4)
             System.IO.File.WriteAllText(arguments[4], ScenarioText.Print(shrinker.Scenario));
         if (arguments.Length > 5)
-            System.IO.File.WriteAllText(arguments[5], SpaceTimeDiagram.Draw(shrinker.Scenario, shrinker.Violation, $"quorate-mutants shrink {string.Join(' ', arguments!)}").Page);
+            System.IO.File.WriteAllText(arguments[5], SpaceTimeDiagram.Draw(shrinker.Scenario, shrinker.Violation,
+                $"quorate-mutants shrink {string.Join(' ', arguments!)}").Page);
         return Caught;
     }
 
@@ -42,7 +43,8 @@ internal static class PlantedBugRun
         var scenario = ScenarioText.Parse(System.IO.File.ReadAllText(file));
         var outcome = Outcome.Of(scenario);
         if (page is not null)
-            System.IO.File.WriteAllText(page, SpaceTimeDiagram.Draw(scenario, outcome.Violation, $"quorate-mutants play {name} {file}").Page);
+            System.IO.File.WriteAllText(
+                page, SpaceTimeDiagram.Draw(scenario, outcome.Violation, $"quorate-mutants play {name} {file}").Page);
         foreach (var line in outcome.Log)
             Console.WriteLine(line);
         foreach (var idle in outcome.IneffectiveFaults)

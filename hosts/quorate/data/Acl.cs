@@ -10,7 +10,8 @@ internal static class Acl
         var path = new Argument<string>("PATH") { Description = "The znode." };
         var entries = new Argument<string[]>("ENTRIES")
         {
-            Description = "The new list: scheme:id:permissions, with the letters c (create children), d (delete them), r, w and a (set the ACL).",
+            Description =
+                "The new list: scheme:id:permissions, with the letters c (create children), d (delete them), r, w and a (set the ACL).",
             Arity = ArgumentArity.ZeroOrMore,
         };
         return DataCommand.Create(

@@ -19,7 +19,11 @@ internal static class Create
             HelpName = "[D.]HH:MM:SS",
         };
         var parents = new Option<bool>("--parents", "-p") { Description = "Create missing ancestors; an existing znode is no error." };
-        var acl = new Option<string[]>("--acl") { Description = "Who may do what, as in world:anyone:r.", HelpName = "SCHEME:ID:PERMISSIONS" };
+        var acl = new Option<string[]>("--acl")
+        {
+            Description = "Who may do what, as in world:anyone:r.",
+            HelpName = "SCHEME:ID:PERMISSIONS",
+        };
         return DataCommand.Create(
             "create", "Creates a znode, and prints its path.", [path, .. data.Symbols, sequential, ephemeral, container, ttl, parents, acl],
             async (client, parsed, output, cancel) =>

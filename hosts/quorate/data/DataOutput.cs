@@ -93,7 +93,8 @@ internal sealed class DataOutput(bool isJson) : IDisposable
         Line($"modified   {ReportRows.Time(stat.Mtime)}  zxid {Hex(stat.Mzxid)}");
         Line(string.Create(CultureInfo.InvariantCulture, $"version    {stat.Version}  of the ACL {stat.Aversion}"));
         Line(string.Create(CultureInfo.InvariantCulture, $"data       {stat.DataLength} bytes"));
-        Line(string.Create(CultureInfo.InvariantCulture, $"children   {stat.NumChildren}  version {stat.Cversion}  zxid {Hex(stat.Pzxid)}"));
+        Line(string.Create(
+            CultureInfo.InvariantCulture, $"children   {stat.NumChildren}  version {stat.Cversion}  zxid {Hex(stat.Pzxid)}"));
         if (stat.EphemeralOwner.Value != 0)
             Line($"owner      session {Owner(stat)}");
     }

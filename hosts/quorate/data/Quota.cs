@@ -89,7 +89,8 @@ internal static class Quota
                 if (limits.TryGetValue(key, out var limit))
                     output.Line(string.Create(
                         CultureInfo.InvariantCulture,
-                        $"{name[2..],-11} {usage.GetValueOrDefault(key.StartsWith("count", StringComparison.Ordinal) ? "count" : "bytes")} of {limit}"));
+                        $"{name[2..],-11} "
+                        + $"{usage.GetValueOrDefault(key.StartsWith("count", StringComparison.Ordinal) ? "count" : "bytes")} of {limit}"));
     }
 
     /// <summary>Reads the limits that are set. ZooKeeper writes −1 for the others.</summary>

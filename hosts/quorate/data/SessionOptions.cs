@@ -17,7 +17,8 @@ internal sealed class SessionOptions
     {
         Description = $"The servers, as in host:port,host:port/chroot. Without it, {ServerVariable} counts.",
         HelpName = "SERVERS",
-        DefaultValueFactory = static _ => Environment.GetEnvironmentVariable(ServerVariable) is { Length: > 0 } servers ? servers : LocalServer,
+        DefaultValueFactory =
+            static _ => Environment.GetEnvironmentVariable(ServerVariable) is { Length: > 0 } servers ? servers : LocalServer,
     };
 
     private readonly Option<string?> _folder = new("--dir")

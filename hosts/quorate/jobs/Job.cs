@@ -6,8 +6,8 @@ namespace Quorate.Cli.Jobs;
 
 /// <summary>A program that runs only while this process holds a lease, and everything that the program starts.</summary>
 /// <remarks>
-/// Two processes keep the deadline: this one, and a <see cref="JobGuard"/> that starts the program. If one of them is stopped or killed, the
-/// other ends the program before another client can get the lease.
+/// Two processes keep the deadline: this one, and a <see cref="JobGuard"/> that starts the program. If one of them is stopped or killed,
+/// the other ends the program before another client can get the lease.
 /// </remarks>
 internal sealed class Job : IDisposable
 {
@@ -49,8 +49,8 @@ internal sealed class Job : IDisposable
     }
 
     /// <summary>
-    /// Waits until the program has ended, and everything that it has started. Returns its exit code; 128 plus the number of the signal if it
-    /// was killed.
+    /// Waits until the program has ended, and everything that it has started. Returns its exit code; 128 plus the number of the signal if
+    /// it was killed.
     /// </summary>
     /// <param name="cancel">Stops the program: SIGTERM, and SIGKILL after the grace period.</param>
     public async Task<int> Run(CancellationToken cancel)

@@ -37,7 +37,11 @@ internal static class JobCommands
         string name, string description, Func<ZooClient, string, TimeSpan, CancellationToken, ValueTask<Lease?>> acquire)
     {
         var path = new Argument<string>("PATH") { Description = "The znode below which the programs queue." };
-        var program = new Argument<string[]>("COMMAND") { Description = "The program and its arguments, after --.", Arity = ArgumentArity.OneOrMore };
+        var program = new Argument<string[]>("COMMAND")
+        {
+            Description = "The program and its arguments, after --.",
+            Arity = ArgumentArity.OneOrMore,
+        };
         var timeout = new Option<int?>("--timeout")
         {
             Description = "Give up if it is not this program's turn within this time; 0 does not wait.",

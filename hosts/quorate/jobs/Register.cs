@@ -12,8 +12,15 @@ internal static class Register
     public static Command Command()
     {
         var service = new Argument<string>("SERVICE") { Description = "The name of the service." };
-        var url = new Argument<string>("URL") { Description = "The address at which clients reach the program, as in http://10.0.0.7:8080." };
-        var program = new Argument<string[]>("COMMAND") { Description = "The program and its arguments, after --.", Arity = ArgumentArity.OneOrMore };
+        var url = new Argument<string>("URL")
+        {
+            Description = "The address at which clients reach the program, as in http://10.0.0.7:8080.",
+        };
+        var program = new Argument<string[]>("COMMAND")
+        {
+            Description = "The program and its arguments, after --.",
+            Arity = ArgumentArity.OneOrMore,
+        };
         var command = new Command("register", """
             Runs a program, and registers it as an instance of a service while it runs.
 
@@ -29,7 +36,8 @@ internal static class Register
             try
             {
                 if (!Uri.TryCreate(parsed.GetRequiredValue(url), UriKind.Absolute, out var endpoint))
-                    throw new StartRefusedException($"'{parsed.GetRequiredValue(url)}' is not an absolute URL, such as http://10.0.0.7:8080.");
+                    throw new StartRefusedException(
+                        $"'{parsed.GetRequiredValue(url)}' is not an absolute URL, such as http://10.0.0.7:8080.");
                 await using var connection = new QuorateConnection(session.OptionsOf(parsed));
                 await using var registration = await new ServiceRegistry(connection)
                     .RegisterAsync(new() { Service = parsed.GetRequiredValue(service), Endpoint = endpoint }, interrupt.Token);

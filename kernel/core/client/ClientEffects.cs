@@ -94,7 +94,8 @@ internal sealed class ClientEffects
     internal void HangUp(ulong link) => Add(new() { Kind = ClientEffectKind.HangUp, Subject = link });
 
     internal void Complete(
-        ulong ticket, OpCode op, RequestOutcome outcome, ErrorCode error, Zxid zxid = default, ReadOnlySpan<byte> body = default) => Add(new()
+        ulong ticket, OpCode op, RequestOutcome outcome, ErrorCode error, Zxid zxid = default, ReadOnlySpan<byte> body = default) =>
+        Add(new()
         {
             Kind = ClientEffectKind.Completed,
             Subject = ticket,

@@ -11,7 +11,8 @@ internal static class Invariant
     /// <summary>Throws if <paramref name="condition"/> is false, which stops the server.</summary>
     /// <exception cref="BrokenInvariantException">The condition is false.</exception>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static void Holds([DoesNotReturnIf(false)] bool condition, [CallerArgumentExpression(nameof(condition))] string? expression = null)
+    public static void Holds(
+        [DoesNotReturnIf(false)] bool condition, [CallerArgumentExpression(nameof(condition))] string? expression = null)
     {
         if (!condition)
             Broken(expression);

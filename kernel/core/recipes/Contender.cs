@@ -81,7 +81,9 @@ internal sealed partial class Contender : Recipe
         _ => Instant.Never,
     };
 
-    /// <summary>Whether a server has said which contenders there are. If not, a wait that timed out says nothing about other holders.</summary>
+    /// <summary>
+    /// Whether a server has said which contenders there are. If not, a wait that timed out says nothing about other holders.
+    /// </summary>
     public bool HasSeenQueue { get; private set; }
 
     private Instant GivesUpAt => _isWaitOver ? _settings.TryUntil : _settings.WaitUntil;

@@ -102,7 +102,9 @@ internal sealed class AuditTrail(ITrace trace)
         {
             if (identity.Scheme.SequenceEqual(Schemes.Ip))
                 continue;
-            var id = identity.Scheme.SequenceEqual(Schemes.Digest) ? identity.Id[..Math.Max(0, identity.Id.IndexOf((byte)':'))] : identity.Id;
+            var id = identity.Scheme.SequenceEqual(Schemes.Digest)
+                ? identity.Id[..Math.Max(0, identity.Id.IndexOf((byte)':'))]
+                : identity.Id;
             text.Append(text.Length > 0 ? "," : "").Append(Encoding.UTF8.GetString(identity.Scheme));
             if (!id.IsEmpty)
                 text.Append(':').Append(Encoding.UTF8.GetString(id));

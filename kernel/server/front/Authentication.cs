@@ -7,7 +7,8 @@ namespace Quorate.Kernel.Fronts;
 /// <remarks>
 /// These packets are handled when they are read, outside the order of requests. Their replies may overtake others, and carry zxid 0.
 /// </remarks>
-internal sealed class Authentication(Settings settings, Limits limits, Connections connections, ServerStatistics statistics, AuditTrail audit)
+internal sealed class Authentication(
+    Settings settings, Limits limits, Connections connections, ServerStatistics statistics, AuditTrail audit)
 {
     private readonly AuthenticationProviders _providers = new(settings);
     private readonly byte[][] _required = Encode(settings.RequiredSchemes);

@@ -37,7 +37,8 @@ internal sealed class Handshake(
         {
             context.Proposer.ClientIsAhead(request.LastZxidSeen);
             // No reply: the client tries another server, or this one again.
-            connections.Refuse(connection, $"it has seen zxid {request.LastZxidSeen}, this server has only {context.Machine.Zxid}", effects);
+            connections.Refuse(
+                connection, $"it has seen zxid {request.LastZxidSeen}, this server has only {context.Machine.Zxid}", effects);
             return;
         }
         context.Statistics.ConnectRequests++;

@@ -203,7 +203,8 @@ internal sealed class Pipeline(
             connection.State = ConnectionState.Closing;
         else if (context.Settings.LinearizableReads)
             request.Number = touches.Synced(connection);
-        var isAdmitted = connection.Proposed == last && !IsChangingMembers(connection) && IsConfirmed(request) && _readWindow.MayAdmit(connection);
+        var isAdmitted = connection.Proposed == last && !IsChangingMembers(connection) && IsConfirmed(request)
+            && _readWindow.MayAdmit(connection);
         if (isAdmitted)
         {
             connection.Proposed++;
@@ -355,7 +356,8 @@ internal sealed class Pipeline(
         if (!request.InBatch && request.Position != Request.Nowhere)
             connection.Records.DropTo(request.Position + request.Length);
         connections.CountServed(connection, request.Op, request.Xid, zxid, request.Received);
-        (request.Kind == RequestKind.Write ? context.Statistics.Updates : context.Statistics.Reads).Add(connections.Now.Instant - request.Received);
+        (request.Kind == RequestKind.Write ? context.Statistics.Updates : context.Statistics.Reads)
+            .Add(connections.Now.Instant - request.Received);
         throttle.Answered(connection, RequestHeader.Length + request.Length, effects);
     }
 

@@ -6,9 +6,9 @@ namespace Quorate.Kernel.Fronts;
 
 /// <summary>The handling of clients in read-only mode (readonlymode.enabled): a member without a leader answers their reads.</summary>
 /// <remarks>
-/// Such a client sees the state that this member has applied, and may set watchRequests.Watches. Nothing that it does reaches the log or a leader. When
-/// there is a leader again, its connection is closed, and it connects again. Each request is answered at once, since none has to wait for
-/// another (docs/semantics.md#read-only-mode).
+/// Such a client sees the state that this member has applied, and may set watchRequests.Watches. Nothing that it does reaches the log or a
+/// leader. When there is a leader again, its connection is closed, and it connects again. Each request is answered at once, since none has
+/// to wait for another (docs/semantics.md#read-only-mode).
 /// </remarks>
 internal sealed class ReadOnlyClients(
     Incarnation incarnation, Connections connections, Machine machine, Reads reads, WatchRequests watchRequests)
@@ -93,7 +93,8 @@ internal sealed class ReadOnlyClients(
         if (arming == ReadWatch.None)
             return;
         var reader = new JuteReader(record);
-        watchRequests.Watches.Set(connection, ReadRequest.Read(ref reader).Path, arming == ReadWatch.Data ? WatchKinds.Data : WatchKinds.Child, effects);
+        watchRequests.Watches.Set(
+            connection, ReadRequest.Read(ref reader).Path, arming == ReadWatch.Data ? WatchKinds.Data : WatchKinds.Child, effects);
     }
 
     private void Reply(Connection connection, int xid, ErrorCode error, Effects effects)

@@ -57,6 +57,7 @@ internal sealed class DigestCheck(bool ignore)
     {
         _awaited = null;
         if (awaited.Value != actual)
-            _possibleError = new(_snapshot, null, $"The tree's digest after transaction {awaited.Zxid} is not the one in the snapshot", Remedy);
+            _possibleError =
+                new(_snapshot, null, $"The tree's digest after transaction {awaited.Zxid} is not the one in the snapshot", Remedy);
     }
 }

@@ -33,7 +33,8 @@ internal static class UnusableAcls
         if (identities.Count == 0)
             return null;
         var count = identities.Count.ToString(CultureInfo.InvariantCulture);
-        return $"The ACLs contain {count} identities that need a setting or are not supported. Those of the scheme sasl grant nothing until "
+        return $"The ACLs contain {count} identities that need a setting or are not supported. Those of the scheme sasl grant "
+            + $"nothing until "
             + "clients can authenticate with SASL (java.security.auth.login.config). Those of other schemes grant nothing to any client: "
             + "change the ACLs in ZooKeeper before the import, or afterwards as the superuser.";
     }

@@ -19,7 +19,8 @@ internal static class AclRules
     /// <param name="limits">The limits on the entries and bytes of a list.</param>
     /// <param name="into">Receives the list.</param>
     /// <returns><see cref="ErrorCode.Ok"/> or <see cref="ErrorCode.InvalidAcl"/>.</returns>
-    public static ErrorCode Fix(AclList given, ReadOnlySpan<byte> identities, ReplicatedSettings rules, in ReplicatedLimits limits, JuteWriter into)
+    public static ErrorCode Fix(
+        AclList given, ReadOnlySpan<byte> identities, ReplicatedSettings rules, in ReplicatedLimits limits, JuteWriter into)
     {
         var start = into.Position;
         if (given.Count > 0 && given.Count <= limits.AclEntries && TryStore(given, identities, rules, limits, into))
@@ -28,7 +29,8 @@ internal static class AclRules
         return ErrorCode.InvalidAcl;
     }
 
-    private static bool TryStore(AclList given, ReadOnlySpan<byte> identities, ReplicatedSettings rules, in ReplicatedLimits limits, JuteWriter into)
+    private static bool TryStore(
+        AclList given, ReadOnlySpan<byte> identities, ReplicatedSettings rules, in ReplicatedLimits limits, JuteWriter into)
     {
         var gap = into.Gap();
         var stored = 0;

@@ -64,7 +64,8 @@ internal sealed partial class Machine
     private ErrorCode Perform(
         in RequestContext requester, OpCode op, scoped ref JuteReader reader, Changes changes, JuteWriter reply) => op switch
         {
-            OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl => Create(requester, op, ref reader, changes, reply),
+            OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl =>
+                Create(requester, op, ref reader, changes, reply),
             OpCode.Delete => Delete(requester, ref reader, changes),
             OpCode.SetData => SetData(requester, ref reader, changes, reply),
             OpCode.SetAcl => SetAcl(requester, ref reader, reply),

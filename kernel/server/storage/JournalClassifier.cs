@@ -53,7 +53,8 @@ internal sealed class JournalClassifier(
         return statuses;
     }
 
-    private bool IsBehindTear(ulong segment, long offset, LogIndex index) => tornTail is { } from && (index > last || index == LogIndex.Zero)
+    private bool IsBehindTear(ulong segment, long offset, LogIndex index) =>
+        tornTail is { } from && (index > last || index == LogIndex.Zero)
         && (segment > from.Segment || segment == from.Segment && offset >= from.Offset);
 
     private LogIndex CeilingOf(ulong segment)

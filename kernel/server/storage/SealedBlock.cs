@@ -24,7 +24,9 @@ internal enum BlockCondition : byte
 /// <remarks>The prefix is the same in every format version, so that a newer version can be distinguished from damage.</remarks>
 internal static class SealedBlock
 {
-    /// <summary>The format version of all files in the data folder. Since version 3 the replicated limits include the bytes per ACL.</summary>
+    /// <summary>
+    /// The format version of all files in the data folder. Since version 3 the replicated limits include the bytes per ACL.
+    /// </summary>
     public const uint Version = 3;
 
     /// <summary>The length of the prefix: magic (8 bytes), version (4), payload length (4), checksum (4), zeros (4).</summary>

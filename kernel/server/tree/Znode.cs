@@ -7,8 +7,8 @@ namespace Quorate.Kernel.Trees;
 /// </summary>
 /// <remarks>
 /// All fields are values or numbers. So a million znodes are a thousand arrays without references, which the garbage collector does not
-/// scan. Data that only few znodes need (lists of children and of ephemerals, containers and TTLs, the marks of snapshots) is outside of the
-/// slots.
+/// scan. Data that only few znodes need (lists of children and of ephemerals, containers and TTLs, the marks of snapshots) is outside of
+/// the slots.
 /// </remarks>
 [StructLayout(LayoutKind.Sequential)]
 internal struct Znode : IHashed

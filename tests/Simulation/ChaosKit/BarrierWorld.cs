@@ -42,7 +42,8 @@ internal sealed class BarrierWorld
         await world.CalmAsync(TimeSpan.FromMinutes(1));
         world.Require(
             Requirement.That("ClosedGate", () => gates._problem),
-            Requirement.That("OpenGate", () => gates._passed > before + 2 ? null : "No client passed the gates that were opened in the calm."));
+            Requirement.That(
+                "OpenGate", () => gates._passed > before + 2 ? null : "No client passed the gates that were opened in the calm."));
     }
 
     /// <summary>

@@ -89,10 +89,12 @@ internal sealed class DoubleBarrierWorld
         async Task Leave()
         {
             await client.Remove(own, default);
-            var others = (await RecipeRetries.Retry(() => client.GetChildrenAsync(Path))).Names.Where(static other => other != "ready").ToList();
+            var others =
+                (await RecipeRetries.Retry(() => client.GetChildrenAsync(Path))).Names.Where(static other => other != "ready").ToList();
             if (others.Count == 0)
                 await client.Remove(ready, default);
-            else if (await RecipeRetries.Retry(() => client.WatchExistsAsync(ZnodePath.Child(Path, others[0]))) is { Value: not null } first)
+            else if (await RecipeRetries.Retry(
+                () => client.WatchExistsAsync(ZnodePath.Child(Path, others[0]))) is { Value: not null } first)
                 await Woken(first.Changed);
         }
 
@@ -145,7 +147,8 @@ internal sealed class DoubleBarrierWorld
 
     private void HasLeft(Attendance part)
     {
-        if (_attendances.Find(other => other.Entered > 0 && other.Entered < part.Ended && other.Ended == 0 && other.IsCertainToLive) is { } behind)
+        if (_attendances.Find(
+            other => other.Entered > 0 && other.Entered < part.Ended && other.Ended == 0 && other.IsCertainToLive) is { } behind)
             _problem ??= $"{part.Name} has left, and {behind.Name} is still inside.";
     }
 

@@ -34,10 +34,12 @@ internal sealed class CheckedServer : ITrace
 
     public CheckedServer(ulong seed, Corruption lie = Corruption.None, int after = 0)
     {
-        _expiry = new(_committedHistory, new(() => Now, ReadsAreLinearizable: true, SkipAcl: false, DriftPartsPerMillion: 0, TimeSpan.FromSeconds(5)));
+        _expiry = new(_committedHistory,
+            new(() => Now, ReadsAreLinearizable: true, SkipAcl: false, DriftPartsPerMillion: 0, TimeSpan.FromSeconds(5)));
         _checkers =
         [
-            new Durability(_committedHistory), new ZxidReplay(_committedHistory, readsAreLinearizable: true), new MonotonicReads(), new SessionOrder(_committedHistory),
+            new Durability(_committedHistory), new ZxidReplay(_committedHistory, readsAreLinearizable: true), new MonotonicReads(),
+            new SessionOrder(_committedHistory),
             new WatchOrder(_committedHistory), new EphemeralOwnership(_committedHistory), _expiry, _search, _registry,
         ];
         _corruptor = new(lie, after, [.. _checkers.Where(checker => checker != _registry)]);
@@ -55,12 +57,14 @@ internal sealed class CheckedServer : ITrace
     }
 
     public string? Finding => _checkers.Prepend<Checker>(_committedHistory).Where(checker => checker.Finding is not null)
-        .Select(checker => $"{checker.Name}: {checker.Finding}").Concat(_clients.Select(client => client.Tap.ProtocolError)).FirstOrDefault(f => f is not null);
+        .Select(checker => $"{checker.Name}: {checker.Finding}").Concat(_clients.Select(client => client.Tap.ProtocolError))
+        .FirstOrDefault(f => f is not null);
 
     public IEnumerable<OpCode> Answered => _history.Operations.Where(operation => operation.Answer is { Error: ErrorCode.Ok })
         .Select(operation => operation.Request.Op).Distinct();
 
-    public IEnumerable<(WatchEvent, bool)> ReceivedEvents => _history.Watches.Select(seen => (seen.What, seen.Zxid == ObservedEvent.CaughtUp)).Distinct();
+    public IEnumerable<(WatchEvent, bool)> ReceivedEvents =>
+        _history.Watches.Select(seen => (seen.What, seen.Zxid == ObservedEvent.CaughtUp)).Distinct();
 
     public IEnumerable<SessionChange> SessionChanges => _history.Sessions.Select(seen => seen.What).Distinct();
 

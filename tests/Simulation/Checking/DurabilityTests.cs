@@ -73,7 +73,8 @@ public class DurabilityTests
         Assert.NotNull(history.Finding);
     }
 
-    private static void Apply(CommittedHistory history, byte member, uint term, ulong index = 1) => history.Applied(new(member), new AppliedEntry
+    private static void Apply(CommittedHistory history, byte member, uint term, ulong index = 1) => history.Applied(new(member),
+        new AppliedEntry
     {
         Index = new(index),
         Term = new(term),

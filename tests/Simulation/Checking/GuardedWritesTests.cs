@@ -95,7 +95,8 @@ public class GuardedWritesTests
         _b.Write(Guarded(second));
         Assert.Null(_builder.Close());
         _a.Write(Guarded(first));
-        Assert.Contains($"with token {first.Token} of /q/a, after a write with the newer token {second.Token}", _builder.Finding<GuardedWrites>(), StringComparison.Ordinal);
+        Assert.Contains($"with token {first.Token} of /q/a, after a write with the newer token {second.Token}",
+            _builder.Finding<GuardedWrites>(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -121,7 +122,8 @@ public class GuardedWritesTests
     }
 
     /// <summary>Creates the znode of a lock, which counts as acquired.</summary>
-    private static GuardedWrite AcquireLock(HistoryClient player, string znode, int flags = 0) => new(player.Write(Create(znode, flags: flags)).Zxid, znode);
+    private static GuardedWrite AcquireLock(HistoryClient player, string znode, int flags = 0) =>
+        new(player.Write(Create(znode, flags: flags)).Zxid, znode);
 
     private static Request.Multi Guarded(GuardedWrite write, string path = "/done") =>
         new([new Request.Check(write.Znode, -1), new Request.SetData(path, write.Data)]);

@@ -45,7 +45,9 @@ internal sealed class HistoryBuilder
     public string? Finding<T>() where T : Checker => HistoryCheckers.All.OfType<T>().Single().Finding;
 
     /// <summary>The first finding of any checker.</summary>
-    public string? AnyFinding => HistoryCheckers.All.FirstOrDefault(checker => checker.Finding is not null) is { } checker ? $"{checker.Name}: {checker.Finding}" : null;
+    public string? AnyFinding => HistoryCheckers.All.FirstOrDefault(checker => checker.Finding is not null) is { } checker
+        ? $"{checker.Name}: {checker.Finding}"
+        : null;
 
     public TrueTime Pass(double milliseconds = 1) => Now += TimeSpan.FromMilliseconds(milliseconds);
 
@@ -73,7 +75,8 @@ internal sealed class HistoryBuilder
     public CommittedEntry Expire(HistoryClient player) => Append(CommandKind.ExpireSession, player.Session);
 
     /// <summary>Appends an entry, with the correct result or a given one.</summary>
-    public CommittedEntry Append(CommandKind kind, SessionId session = default, uint attachment = 0, ulong sequence = 0, Request? request = null,
+    public CommittedEntry Append(CommandKind kind, SessionId session = default, uint attachment = 0, ulong sequence = 0,
+        Request? request = null,
         ErrorCode? answered = null, int timeout = TimeoutMilliseconds)
     {
         Pass();
@@ -103,7 +106,9 @@ internal sealed class HistoryBuilder
 
     /// <summary>Returns the correct result of a read at a zxid.</summary>
     public Answer ExpectedAnswer(Request request, Zxid at, SessionId session) =>
-        request is Request.Read or Request.Sync ? _model.Read(request, at, session, AccessRules.NoIdentities, skipAcl: false)! : new(ErrorCode.Ok, at);
+        request is Request.Read or Request.Sync
+            ? _model.Read(request, at, session, AccessRules.NoIdentities, skipAcl: false)!
+            : new(ErrorCode.Ok, at);
 }
 
 /// <summary>A client whose steps the test determines.</summary>
@@ -198,6 +203,7 @@ internal static class Requests
 
     public static Request Sync() => new Request.Sync("/");
 
-    public static Request Replay(Zxid seen, string[]? data = null, string[]? exist = null, string[]? child = null, string[]? persistent = null) =>
+    public static Request Replay(
+        Zxid seen, string[]? data = null, string[]? exist = null, string[]? child = null, string[]? persistent = null) =>
         new Request.SetWatches(OpCode.SetWatches2, seen, data ?? [], exist ?? [], child ?? [], persistent ?? [], []);
 }

@@ -8,7 +8,8 @@ namespace Quorate.Tests.Simulation.Checking;
 /// <summary>Creates random requests of all kinds for a few paths, so that they affect each other.</summary>
 internal sealed class RandomRequests(SeededRandom random)
 {
-    private static readonly string[] SharedPaths = ["/a", "/b", "/a/x", "/a/y", "/b/x", "/a/x/1"], IslandPaths = ["/isle1", "/isle1/p", "/isle1/q"];
+    private static readonly string[] SharedPaths = ["/a", "/b", "/a/x", "/a/y", "/b/x", "/a/x/1"], IslandPaths =
+        ["/isle1", "/isle1/p", "/isle1/q"];
     private int _drawn;
 
     public int Below(int bound) => (int)random.Below((ulong)bound);
@@ -27,7 +28,8 @@ internal sealed class RandomRequests(SeededRandom random)
         14 => new Request.Sync(Path()),
         15 => new Request.AddWatch(Path(), Below(2) == 0),
         16 => new Request.Watches(Below(2) == 0 ? OpCode.RemoveWatches : OpCode.CheckWatches, Path(), Below(5) + 1),
-        _ => new Request.Read((Below(4)) switch { 0 => OpCode.Exists, 1 => OpCode.GetData, 2 => OpCode.GetChildren, _ => OpCode.GetChildren2 },
+        _ => new Request.Read(
+            (Below(4)) switch { 0 => OpCode.Exists, 1 => OpCode.GetData, 2 => OpCode.GetChildren, _ => OpCode.GetChildren2 },
             Path(), Below(2) == 0),
     };
 

@@ -87,5 +87,6 @@ public class RegistrationConsistencyTests
 
     private void AddRegistrant(HistoryClient player) => Checker.AddRegistrant(Path, () => player.Session);
 
-    private void Believe(HistoryClient player, Zxid? seen = null) => Checker.BelievedRegistered(Path, player.Session, seen ?? _builder.Head);
+    private void Believe(HistoryClient player, Zxid? seen = null) =>
+        Checker.BelievedRegistered(Path, player.Session, seen ?? _builder.Head);
 }

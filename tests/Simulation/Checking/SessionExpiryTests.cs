@@ -132,7 +132,8 @@ public class SessionExpiryTests
         _builder.Pass(1000 + milliseconds);
         _builder.Expire(a);
         Assert.Equal(isFound, _builder.Close() is not null);
-        Assert.Equal(isFound, _builder.Finding<SessionExpiry>()?.Contains("a server has not read from its connection", StringComparison.Ordinal) ?? false);
+        Assert.Equal(isFound,
+            _builder.Finding<SessionExpiry>()?.Contains("a server has not read from its connection", StringComparison.Ordinal) ?? false);
     }
 
     [Fact]

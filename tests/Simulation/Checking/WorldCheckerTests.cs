@@ -15,8 +15,14 @@ public class WorldCheckerTests
     private static Scenario Small(int clients = 0) => new()
     {
         Members = 3,
-        Clients = [.. Enumerable.Range(1, clients).Select(n => new ClientPlan { Number = n, Operations = 50, ThinkTime = TimeSpan.FromMilliseconds(20) })],
-        Limits = Scenario.SmallLimits with { SnapshotBytesInFlight = InFlight, RequestBytesPerConnection = RequestBytes, FrameBytes = FrameBytes },
+        Clients = [.. Enumerable.Range(1, clients)
+            .Select(n => new ClientPlan { Number = n, Operations = 50, ThinkTime = TimeSpan.FromMilliseconds(20) })],
+        Limits = Scenario.SmallLimits with
+        {
+            SnapshotBytesInFlight = InFlight,
+            RequestBytesPerConnection = RequestBytes,
+            FrameBytes = FrameBytes,
+        },
     };
 
     private static TrueTime After(TimeSpan span) => TrueTime.Start + span;
@@ -90,15 +96,18 @@ public class WorldCheckerTests
     /// <summary>LeaderProgress: an entry counts as not committed until the checker is told of its commit.</summary>
     [Fact]
     public void A_leader_with_followers_that_commits_nothing_is_found() => Assert.Contains(
-        "has a healthy majority, but since 3.000000s nothing was committed after entry 0", StalledLeaderFinding((_, _) => { }), StringComparison.Ordinal);
+        "has a healthy majority, but since 3.000000s nothing was committed after entry 0", StalledLeaderFinding((_, _) => { }),
+        StringComparison.Ordinal);
 
     [Fact]
     public void A_leader_whose_whole_log_is_committed_may_be_idle() =>
-        Assert.Null(StalledLeaderFinding((world, checker) => checker.Committed(world.Leader!.Id, world.Leader.Server!.LogEnd, world.Leader.Term, 0)));
+        Assert.Null(StalledLeaderFinding(
+            (world, checker) => checker.Committed(world.Leader!.Id, world.Leader.Server!.LogEnd, world.Leader.Term, 0)));
 
     [Fact]
     public void A_leader_that_commits_a_part_of_its_log_makes_progress() =>
-        Assert.Null(StalledLeaderFinding((world, checker) => checker.Committed(world.Leader!.Id, LogIndex.Zero.Next, world.Leader.Term, 0)));
+        Assert.Null(
+            StalledLeaderFinding((world, checker) => checker.Committed(world.Leader!.Id, LogIndex.Zero.Next, world.Leader.Term, 0)));
 
     [Fact]
     public void A_leader_that_is_followed_again_has_its_whole_time_again() =>
