@@ -68,7 +68,10 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         }
         catch (Exception e) when (DiskErrors.IsFileError(e))
         {
-            return Report(file, "read", e);
+            var outcome = Report(file, "read", e);
+            if (file.Kind == DiskFileKind.Journal && e is IOException)
+                HostLog.RemountFirst(log, logFolder);
+            return outcome;
         }
     }
 

@@ -27,6 +27,12 @@ internal static partial class HostLog
     [LoggerMessage(7, LogLevel.Error, "{File} could not be {Verb}: {Problem}")]
     public static partial void DiskTrouble(ILogger log, string file, string verb, string problem);
 
+    [LoggerMessage(
+        90, LogLevel.Warning,
+        "After a failed write, Linux may refuse to read intact files. Before you restore or replace {Folder}, "
+        + "unmount the file system and mount it again.")]
+    public static partial void RemountFirst(ILogger log, string folder);
+
     [LoggerMessage(8, LogLevel.Critical, "The kernel failed. No unfinished write was acknowledged.")]
     public static partial void KernelFailed(ILogger log, Exception exception);
 

@@ -40,7 +40,14 @@ public sealed class DescriptorTests
             for (var i = 0; i < 2 * Descriptors; i++)
             {
                 silent.Add(new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
-                await silent[^1].ConnectAsync(IPAddress.Loopback, i < Descriptors / 2 ? http : server.Port, cancel);
+                try
+                {
+                    await silent[^1].ConnectAsync(IPAddress.Loopback, i < Descriptors / 2 ? http : server.Port, cancel);
+                }
+                catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionReset)
+                {
+                    // The server has refused the connection before the call returned.
+                }
             }
             var refusal = $"the process may open {Descriptors} files and connections, and the last {reserved} are reserved for files "
                 + "(quorate.reservedDescriptors)";

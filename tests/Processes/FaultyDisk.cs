@@ -148,7 +148,10 @@ internal sealed class FaultyDisk : IAsyncDisposable
 
     // The file system writes its own journal only with a flush, and not every five seconds. If such a write failed, the file system would
     // become read-only, and a server could not start on it right after a failed flush.
-    private Task<string?> Mount() => Run("mount", "-o", "loop,commit=600", Path.Combine(Window, "disk"), MountPoint);
+    // The loop device must not use the page cache, which would return the data of failed writes as if the device had stored them.
+    private async Task<string?> Mount() =>
+        await Run("mount", "-o", "loop,commit=600", Path.Combine(Window, "disk"), MountPoint)
+        ?? await Run("losetup", "--direct-io=on", DeviceAt(MountPoint)!);
 
     private static async Task<bool> Comes(string path, Process maker)
     {
@@ -167,13 +170,14 @@ internal sealed class FaultyDisk : IAsyncDisposable
     private static async Task<string?> Unmount(string path)
     {
         // A process that was just killed may still use it.
-        for (var waited = Stopwatch.StartNew(); IsMounted(path); await Task.Delay(50))
+        for (var waited = Stopwatch.StartNew(); DeviceAt(path) is not null; await Task.Delay(50))
             if (await Run("umount", path) is { } problem && waited.Elapsed > TestTimeout)
                 return problem;
         return null;
     }
 
-    private static bool IsMounted(string path) => File.ReadLines("/proc/self/mounts").Any(line => line.Split(' ')[1] == path);
+    private static string? DeviceAt(string path) =>
+        File.ReadLines("/proc/self/mounts").Select(static line => line.Split(' ')).FirstOrDefault(fields => fields[1] == path)?[0];
 
     private async Task Signal(int signal)
     {

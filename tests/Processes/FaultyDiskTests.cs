@@ -1,3 +1,4 @@
+using Quorate.Hosts.Tcp;
 using Quorate.Tests.Foreign;
 
 namespace Quorate.Tests.Processes;
@@ -22,8 +23,11 @@ public sealed class FaultyDiskTests
     /// After a failed write, Linux still shows the lost data to all processes, as if they were on the disk. So the test first starts the
     /// server with the same mount. All writes that it acknowledges then must also survive a power cut.
     /// </summary>
-    [Fact(Timeout = 300_000)]
-    public async Task A_failed_flush_stops_the_server_and_the_next_start_does_not_rely_on_unwritten_data()
+    /// <param name="bytes">The size of the write that fails. A small write replaces zeros, and a large one needs new blocks.</param>
+    [Theory(Timeout = 300_000)]
+    [InlineData(0)]
+    [InlineData(100_000)]
+    public async Task A_failed_flush_stops_the_server_and_the_next_start_does_not_rely_on_unwritten_data(int bytes)
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(Settings);
@@ -32,11 +36,13 @@ public sealed class FaultyDiskTests
         var writer = new Writer("/w", Timeout, new Random(1));
         await writer.Open(server.Port, cancel);
         using var client = await RawClient.Connect(server.Port, Timeout, cancel);
+        for (var i = 0; i < SegmentPadding.SmallWritesMin; i++)
+            Assert.Equal(0, (await client.Create($"/{i}", [], 0, cancel)).Error);
         // The file system is idle, so that the next write fails for its data and not for the file system's journal, which would make it
         // read-only.
         await Task.Delay(AtRest, cancel);
         disk.FailWrites();
-        await Assert.ThrowsAnyAsync<IOException>(() => client.Create("/unflushed", [], 0, cancel));
+        await Assert.ThrowsAnyAsync<IOException>(() => client.Create("/unflushed", new byte[bytes], 0, cancel));
         Assert.Equal(Failed, await server.Ended(cancel));
         Assert.Contains($"could not be flushed: Input/output error : '{server.Data}/", server.Output, StringComparison.Ordinal);
         Assert.Contains("Check the device and the system log, then start the server again.", server.Output, StringComparison.Ordinal);
@@ -50,7 +56,18 @@ public sealed class FaultyDiskTests
         disk.Heal();
         if (disk.IsReadOnly)
             await disk.Reboot();
-        await server.Start(cancel);
+        try
+        {
+            await server.Start(cancel);
+        }
+        catch (InvalidOperationException) when (bytes > 0)
+        {
+            // Some versions of Linux refuse to read new blocks whose first write has failed. The log must say what helps.
+            await server.Ended(cancel);
+            Assert.Contains("unmount the file system and mount it again", server.Output, StringComparison.Ordinal);
+            await disk.Reboot();
+            await server.Start(cancel);
+        }
         await writer.Verify(server.Port, cancel);
         var writing = writer.WriteUntilBroken(cancel);
         await Writer.Progress([writer], [writing], writer.Acknowledged + 20, cancel);
