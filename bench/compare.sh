@@ -3,7 +3,7 @@
 #
 #   ZKLOAD=path ZOOKEEPER=path [QUORATE=path] bench/compare.sh [options]
 #
-#   ZKLOAD      the load generator with the modes run, fill and wait; see bench/README.md
+#   ZKLOAD      the load generator with the modes run, fill and wait; see bench/docs/zookeeper.md
 #   ZOOKEEPER   a script that starts and stops a real ZooKeeper: start DIR 1 PORT, restart DIR, stop DIR, pids DIR
 #   QUORATE     the binary to measure; default: publishes the sources first
 #

@@ -3,7 +3,7 @@
 #
 #   ZKLOAD=path ZOOKEEPER=path [QUORATE=path] bench/ensemble.sh [options]
 #
-#   ZKLOAD      the load generator with the modes run, failover, wait and 4lw; see bench/README.md
+#   ZKLOAD      the load generator with the modes run, failover, wait and 4lw; see bench/docs/zookeeper.md
 #   ZOOKEEPER   a script that starts and stops a real ZooKeeper: start DIR 3 PORT, restart DIR, stop DIR, pids DIR, servers DIR
 #   QUORATE     the binary to measure; default: publishes the sources first
 #

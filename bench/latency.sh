@@ -3,7 +3,7 @@
 #
 #   ZKLOAD=path ZOOKEEPER=path [QUORATE=path] bench/latency.sh [options]
 #
-#   ZKLOAD      the load generator with the modes run, churn, watch, sessions, limits and wait; see bench/README.md
+#   ZKLOAD      the load generator with the modes run, churn, watch, sessions, limits and wait; see bench/docs/zookeeper.md
 #   ZOOKEEPER   a script that starts and stops a real ZooKeeper: start DIR MEMBERS PORT, stop DIR, pids DIR, servers DIR
 #   QUORATE     the binary to measure; default: publishes the sources first
 #   PYTHON      an interpreter that has kazoo (/usr/bin/python3)

@@ -3,7 +3,7 @@
 #
 #   ZKLOAD=path [QUORATE=path] bench/recording.sh [options]
 #
-#   ZKLOAD         the load generator with the modes run and wait; see bench/README.md
+#   ZKLOAD         the load generator with the modes run and wait; see bench/docs/zookeeper.md
 #   QUORATE        the binary of the server; default: publishes the sources first
 #   --shapes LIST  connections x outstanding (50x10)
 #   --mixes LIST   of get,set,get90 (all)

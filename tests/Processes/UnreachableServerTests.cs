@@ -29,7 +29,7 @@ public sealed class UnreachableServerTests(UnreachableServerTests.CutOffMember e
         Assert.InRange(await client.Serve(await ensemble.Endpoints(), LongSession, Cancel), TimeSpan.Zero, Bound);
     }
 
-    /// <summary>Prints the table of bench/README.md. It takes some minutes and checks nothing.</summary>
+    /// <summary>Prints the table of bench/docs/zookeeper.md. It takes some minutes and checks nothing.</summary>
     [Fact(Explicit = true)]
     public async Task Measure()
     {
