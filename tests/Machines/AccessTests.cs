@@ -52,7 +52,7 @@ internal static class AclBytes
 public class AccessTests
 {
     private const string BobHash = "bob:ikIaKsbtGweaHnb/jKn7OHqbunM=";
-    private static readonly byte[] Nobody = [];
+    private static readonly byte[] NoIdentities = [];
     private static readonly byte[] FromLocalhost = AclBytes.Identities(("ip", "127.0.0.1"));
 
     [Fact]
@@ -60,22 +60,22 @@ public class AccessTests
     {
         for (var granted = 0; granted < 32; granted++)
             for (var wanted = 1; wanted < 32; wanted++)
-                Assert.Equal((granted & wanted) != 0, Allows([(granted, "world", "anyone")], (Permissions)wanted, Nobody));
+                Assert.Equal((granted & wanted) != 0, Allows([(granted, "world", "anyone")], (Permissions)wanted, NoIdentities));
     }
 
     [Fact]
     public void One_of_several_permissions_is_sufficient()
     {
-        Assert.True(Allows([(16, "world", "anyone")], Permissions.Read | Permissions.Admin, Nobody));
-        Assert.True(Allows([(1, "world", "anyone")], Permissions.Read | Permissions.Admin, Nobody));
-        Assert.False(Allows([(2, "world", "anyone")], Permissions.Read | Permissions.Admin, Nobody));
+        Assert.True(Allows([(16, "world", "anyone")], Permissions.Read | Permissions.Admin, NoIdentities));
+        Assert.True(Allows([(1, "world", "anyone")], Permissions.Read | Permissions.Admin, NoIdentities));
+        Assert.False(Allows([(2, "world", "anyone")], Permissions.Read | Permissions.Admin, NoIdentities));
     }
 
     [Fact]
     public void A_null_and_an_empty_list_permit_everything()
     {
-        Assert.True(Allows([0xFF, 0xFF, 0xFF, 0xFF], Permissions.Write, Nobody));
-        Assert.True(Allows([], Permissions.Write, Nobody));
+        Assert.True(Allows([0xFF, 0xFF, 0xFF, 0xFF], Permissions.Write, NoIdentities));
+        Assert.True(Allows([], Permissions.Write, NoIdentities));
     }
 
     [Fact]
@@ -204,15 +204,18 @@ public class AccessTests
     {
         (string, string)[] names =
         [
-            ("world", "anyone"), ("digest", "al:x"), ("digest", "bob:x"), ("digest", "eve:x"), ("x509", "al:x"), ("sasl", "al"), ("sasl", "bob"),
+            ("world", "anyone"), ("digest", "al:x"), ("digest", "bob:x"), ("digest", "eve:x"), ("x509", "al:x"), ("sasl", "al"),
+            ("sasl", "bob"),
             ("ip", "10.0.0.0/8"), ("ip", "10.1.2.3"), ("ip", "::/0"), ("ip", "fe80::/10"),
         ];
         (string, string)[] clients =
         [
-            ("digest", "al:x"), ("digest", "bob:x"), ("x509", "al:x"), ("sasl", "al"), ("sasl", "super"), ("ip", "10.1.2.3"), ("ip", "10.9.9.9"),
+            ("digest", "al:x"), ("digest", "bob:x"), ("x509", "al:x"), ("sasl", "al"), ("sasl", "super"), ("ip", "10.1.2.3"),
+            ("ip", "10.9.9.9"),
             ("ip", "fe80::1%eth0"), ("digest", "10.1.2.3"),
         ];
-        var entry = Gen.Select(Gen.Int[0, 31], Gen.OneOf(names), static (permissions, name) => (permissions, (string?)name.Item1, (string?)name.Item2));
+        var entry = Gen.Select(
+            Gen.Int[0, 31], Gen.OneOf(names), static (permissions, name) => (permissions, (string?)name.Item1, (string?)name.Item2));
         Gen.Select(entry.Array[1, 6], Gen.OneOf(clients).Array[0, 4], Gen.Int[1, 31]).Sample((entries, client, any) =>
         {
             var identities = AclBytes.Identities(client);

@@ -16,7 +16,8 @@ public sealed class MonitoringTests
     public async Task Alert_rules_pass_their_tests()
     {
         Tools.NeedPrometheus();
-        var (code, output) = await PrometheusProcess.PromTool("", Cancel, "test", "rules", Path.Combine(Folder, "prometheus-alerts.test.yml"));
+        var (code, output) =
+            await PrometheusProcess.PromTool("", Cancel, "test", "rules", Path.Combine(Folder, "prometheus-alerts.test.yml"));
         Assert.True(code == 0, output);
     }
 
@@ -49,8 +50,8 @@ public sealed class MonitoringTests
         await trio.Until(
             async () => (await prometheus.Query("ALERTS{alertstate=\"firing\"}", Cancel)).Count == 0,
             "no alert fires while all members run", Cancel);
-        Assert.Single(await prometheus.Query("leader_uptime", Cancel));
-        Assert.Equal(3, (await prometheus.Query("quorum_size == 3", Cancel)).Count);
+        await trio.Until(async () => (await prometheus.Query("leader_uptime", Cancel)).Count == 1, "a single member leads", Cancel);
+        await trio.Until(async () => (await prometheus.Query("quorum_size == 3", Cancel)).Count == 3, "all members report", Cancel);
 
         var leader = await trio.Leader(Cancel);
         await leader.Kill();
@@ -58,7 +59,8 @@ public sealed class MonitoringTests
             async () => (await prometheus.Query("ALERTS{alertname=\"QuorateMemberDown\", alertstate=\"firing\"}", Cancel))
                 .Any(alert => alert["instance"] == $"127.0.0.1:{ports[leader]}"),
             "the alert fires", Cancel);
-        await trio.Until(async () => (await prometheus.Query("increase(election_time_count[1m]) > 0", Cancel)).Count > 0, "an election shows", Cancel);
+        await trio.Until(
+            async () => (await prometheus.Query("increase(election_time_count[1m]) > 0", Cancel)).Count > 0, "an election shows", Cancel);
 
         var others = trio.Others(leader);
         await others[0].Kill();

@@ -5,7 +5,8 @@ using Quorate.Tests.Foreign;
 namespace Quorate.Tests.Processes;
 
 /// <summary>Clients whose list of servers begins with an isolated member. They must soon reach another one.</summary>
-public sealed class UnreachableServerTests(UnreachableServerTests.CutOffMember ensemble) : IClassFixture<UnreachableServerTests.CutOffMember>
+public sealed class UnreachableServerTests(UnreachableServerTests.CutOffMember ensemble)
+    : IClassFixture<UnreachableServerTests.CutOffMember>
 {
     /// <summary>
     /// Without help of the server, a client stays with a silent server for at least a third of the session timeout, and the Go client for
@@ -28,7 +29,7 @@ public sealed class UnreachableServerTests(UnreachableServerTests.CutOffMember e
         Assert.InRange(await client.Serve(await ensemble.Endpoints(), LongSession, Cancel), TimeSpan.Zero, Bound);
     }
 
-    /// <summary>Prints the table of bench/README.md. It takes some minutes and checks nothing.</summary>
+    /// <summary>Prints the table of bench/docs/zookeeper.md. It takes some minutes and checks nothing.</summary>
     [Fact(Explicit = true)]
     public async Task Measure()
     {
