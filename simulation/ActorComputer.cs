@@ -41,6 +41,9 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
 
     public override MemberComputer? Server => _link?.Member;
 
+    /// <summary>What the program believes now, or null if it does not run or does not tell.</summary>
+    public ActorStatus? Status => _actor?.StatusAt(Clock.Read(World.Now).Instant);
+
     public override bool IsFinished => _actor is null || _actor.IsFinished;
 
     protected override Instant NextDeadline => Instant.Earlier(_actor!.NextDeadline, _unread.NextAt);

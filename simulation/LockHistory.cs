@@ -19,13 +19,20 @@ internal sealed class LockHistory : IEventTarget
     {
         _world = world;
         Exclusion = new(() => world.Now, world.Scenario.IsWithinBound);
-        foreach (var workload in LockWorkload.All)
+        Unprotected = new(NaiveJob.Path, () => world.Now, static _ => { }) { ComparesTokens = false };
+        foreach (var workload in LockWorkload.All.Concat(LockWorkload.Special))
         {
             if (workload.HasResource)
                 _resources.Add(workload.Queue, new(workload.Queue, () => world.Now, Acted));
             world.HistoryCheckers.Guarded.Watch(workload.GuardedPath, workload.HasOneWriter);
         }
     }
+
+    /// <summary>The resource of naive jobs. It accepts all actions, and is not checked: these jobs are expected to overlap.</summary>
+    public FencedResource Unprotected { get; }
+
+    /// <summary>All resources.</summary>
+    public IEnumerable<FencedResource> Resources => _resources.Values.Append(Unprotected);
 
     /// <summary>The checker for two holders of an exclusive lock.</summary>
     public LockExclusion Exclusion { get; }
@@ -139,5 +146,6 @@ internal sealed class LockHistory : IEventTarget
         _world.Recording?.AddNote(NodeOf(who), text);
     }
 
-    private int NodeOf(string who) => _world.Actors.First(actor => actor.Name == who).Node;
+    /// <summary>Returns the node of the client with a name.</summary>
+    public int NodeOf(string who) => _world.Actors.First(actor => actor.Name == who).Node;
 }

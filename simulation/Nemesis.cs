@@ -41,6 +41,9 @@ internal sealed class Nemesis : IEventTarget
         }
     }
 
+    /// <summary>Schedules the end of a fault for the current time.</summary>
+    public void EndNow(int number) => _world.Events.Add(_world.Now, this, Ends, (ulong)number);
+
     private const int Begins = 0, Ends = 1;
 
     /// <summary>The faults that had no effect, because their targets did not exist or nothing happened that they could change.</summary>

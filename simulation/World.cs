@@ -170,15 +170,28 @@ internal sealed class World : IEventTarget
     /// <summary>Starts all computers, runs the given course of events, and returns the result.</summary>
     public Outcome RunCourse(Action course)
     {
+        Start();
+        return Conclude(course);
+    }
+
+    /// <summary>Schedules the start of all computers.</summary>
+    public void Start()
+    {
+        for (var node = 0; node < Computers.Count; node++)
+            Events.Add(TrueTime.Start + new RandomStream(Seed, $"start {node}").Between(default, TimeSpan.FromMilliseconds(50)), this,
+                (int)EventKind.Start, (ulong)node);
+        Events.Add(TrueTime.Start + InspectionInterval, this, (int)EventKind.Inspect);
+    }
+
+    /// <summary>Ends the storm of a started world now, runs the calm phase, and returns the result.</summary>
+    public Outcome Finish() => Conclude(() => _ = Checkers.Violation is null && EndStorm() && RunCalm());
+
+    /// <summary>Runs a course of events, and reports an exception in it as a violation.</summary>
+    public void RunChecked(Action course)
+    {
         try
         {
-            for (var node = 0; node < Computers.Count; node++)
-                Events.Add(TrueTime.Start + new RandomStream(Seed, $"start {node}").Between(default, TimeSpan.FromMilliseconds(50)), this,
-                    (int)EventKind.Start, (ulong)node);
-            Events.Add(TrueTime.Start + InspectionInterval, this, (int)EventKind.Inspect);
             course();
-            FaultAtlas.ReportLosses();
-            Checkers.EndRun();
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -186,6 +199,16 @@ internal sealed class World : IEventTarget
             Checkers.Write(e.ToString());
             Checkers.Report(e is BrokenInvariantException ? "Invariant" : "Exception", e.Message + StackText(e));
         }
+    }
+
+    private Outcome Conclude(Action course)
+    {
+        RunChecked(() =>
+        {
+            course();
+            FaultAtlas.ReportLosses();
+            Checkers.EndRun();
+        });
         return new(
             Scenario, Checkers.Violation, Digest.ToString(), Now - TrueTime.Start, Events.ProcessedCount, Counts, Checkers.Log,
             _nemesis.IneffectiveFaults)
@@ -267,6 +290,16 @@ internal sealed class World : IEventTarget
     {
         Scenario = Scenario with { Faults = [.. Scenario.Faults, .. faults] };
         _nemesis.Add(faults);
+    }
+
+    /// <summary>Ends an active fault now, and shortens it in the scenario.</summary>
+    /// <param name="number">The position of the fault in the scenario.</param>
+    public void EndFault(int number)
+    {
+        var faults = Scenario.Faults.ToArray();
+        faults[number] = faults[number] with { Duration = Now - (TrueTime.Start + faults[number].At) };
+        Scenario = Scenario with { Faults = faults };
+        _nemesis.EndNow(number);
     }
 
     private bool Enter(Phase phase, TrueTime end)

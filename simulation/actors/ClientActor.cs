@@ -35,6 +35,11 @@ internal abstract class ClientActor : IActor
 
     protected Instant Now => Ports.Now.Instant;
 
+    /// <summary>Whether the session is attached to a member, as far as the client knows.</summary>
+    protected bool IsConnected => Driver.Client is { State: SessionState.Connected };
+
+    public virtual ActorStatus? StatusAt(Instant now) => null;
+
     public abstract void Start();
 
     public void Connected() => Driver.Connected();

@@ -31,11 +31,12 @@ internal sealed class ContenderClient : IActor
     private readonly Func<Instant, TrueTime> _worldTimeOf;
     private Contender? _contender;
     private LockSharing _sharing;
-    private int _places;
+    private int _places, _stepsAsHolder;
     private HeldLock? _lock;
     private ulong _lastTicket;
     private Instant _nextStep;
     private bool _breaks, _actsNextStep, _isFinishing, _hasHadLastLock;
+    private Ending _ending;
 
     /// <param name="plan">The plan of the client.</param>
     /// <param name="workload">The lock workload.</param>
@@ -74,6 +75,19 @@ internal sealed class ContenderClient : IActor
 
     private Instant DueAt => _contender?.DueAt(FenceAt) ?? Instant.Never;
 
+    public ActorStatus StatusAt(Instant now)
+    {
+        var name = _contender is null ? [] : _contender.Name;
+        int? place = _workload.Modes[0].Discipline.TryParsePredecessor(name, out var number) ? number : null;
+        if (_lock is not null && _contender!.MayAct(now, FenceAt))
+            return new(Activity.Holding) { Place = place, Lease = FenceAt - now, Token = _lock.Token };
+        if (_lock is not null || _ending == Ending.Fenced)
+            return new(Activity.Fenced) { Lease = TimeSpan.Zero };
+        if (_driver.Client is not { State: SessionState.Connected })
+            return new(Activity.Connecting);
+        return place is null || _ending != Ending.None ? new(Activity.Joining) : new(Activity.Waiting) { Place = place };
+    }
+
     public void Start()
     {
         _driver.Begin(_settings);
@@ -108,7 +122,7 @@ internal sealed class ContenderClient : IActor
         _guardedWriter?.Tick();
         if (_nextStep <= Now)
         {
-            _nextStep = Now + _ports.Random.Between(TimeSpan.Zero, 2 * _plan.ThinkTime);
+            _nextStep = Now + (_workload.IsSteady ? _plan.ThinkTime : _ports.Random.Between(TimeSpan.Zero, 2 * _plan.ThinkTime));
             Step();
         }
         Continue();
@@ -163,7 +177,7 @@ internal sealed class ContenderClient : IActor
             return;
         var (mode, sharing) = _workload.Modes[(int)_ports.Random.Below((ulong)_workload.Modes.Count)];
         var hasPatience = _isFinishing || (int)_ports.Random.Below(1000) >= _workload.TimesOut;
-        (_sharing, _places) = (sharing, mode.Permits);
+        (_sharing, _places, _stepsAsHolder, _ending) = (sharing, mode.Permits, 0, Ending.None);
         _contender = new(
             new()
             {
@@ -192,7 +206,7 @@ internal sealed class ContenderClient : IActor
         if (_actsNextStep)
             _lockHistory.ActLate(held);
         _actsNextStep = false;
-        if (choice < _workload.Releases)
+        if (choice < _workload.Releases || ++_stepsAsHolder == _workload.StepsPerTurn)
             Leave();
         else if ((choice -= _workload.Releases) < _workload.Disconnects)
             _breaks = !_isFinishing;
@@ -300,7 +314,7 @@ internal sealed class ContenderClient : IActor
                 break;
             case RecipeEffectKind.Ended when _lock is not null:
                 _lockHistory.Ended(_lock, effect.Reason);
-                _lock = null;
+                (_lock, _ending) = (null, effect.Reason);
                 _actsNextStep = false;
                 break;
             case RecipeEffectKind.Finished when contender == _contender:

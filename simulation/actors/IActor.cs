@@ -28,6 +28,9 @@ internal interface IActor
     /// <summary>Whether the program has finished and waits for no reply.</summary>
     bool IsFinished { get; }
 
+    /// <summary>Returns what the program believes at an instant of its own clock, or null if it does not tell. Changes nothing.</summary>
+    ActorStatus? StatusAt(Instant now) => null;
+
     /// <summary>Starts the program. This is the first call.</summary>
     void Start();
 

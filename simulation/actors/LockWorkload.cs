@@ -59,6 +59,34 @@ internal sealed record LockWorkload
     /// <summary>How often the connection breaks after a request that creates or deletes a znode, per thousand such requests.</summary>
     public int Breaks { get; init; } = 80;
 
+    /// <summary>Whether the steps of the client come at equal intervals.</summary>
+    public bool IsSteady { get; init; }
+
+    /// <summary>The step of a holder in which it releases the lock at the latest.</summary>
+    public int StepsPerTurn { get; init; } = int.MaxValue;
+
+    /// <summary>A batch job that acts in each step while it leads, and causes no faults of its own.</summary>
+    public static LockWorkload Job { get; } = new()
+    {
+        Name = "job",
+        Queue = "/billing",
+        Modes = [(LockMode.Election(), LockSharing.Exclusive)],
+        IsSteady = true,
+        Acts = 1000,
+        Releases = 0,
+        Cancels = 0,
+        Writes = 0,
+        Disconnects = 0,
+        Breaks = 0,
+    };
+
+    /// <summary>A machine that uses a printer for a few steps, and then joins the queue again.</summary>
+    public static LockWorkload Turns { get; } =
+        Job with { Name = "turns", Queue = "/printer", Modes = [(LockMode.Lock(), LockSharing.Exclusive)], StepsPerTurn = 5 };
+
+    /// <summary>Workloads that only scenarios use.</summary>
+    public static IReadOnlyList<LockWorkload> Special { get; } = [Job, Turns];
+
     /// <summary>The lock workloads: leader election, a lock, a read-write lock and a semaphore with two permits.</summary>
     public static IReadOnlyList<LockWorkload> All { get; } =
     [
@@ -92,5 +120,5 @@ internal sealed record LockWorkload
     public static IReadOnlyList<string> Names { get; } = [.. All.Select(static workload => workload.Name)];
 
     /// <summary>Returns the lock workload with the given name, or null.</summary>
-    public static LockWorkload? Of(string name) => All.FirstOrDefault(workload => workload.Name == name);
+    public static LockWorkload? Of(string name) => All.Concat(Special).FirstOrDefault(workload => workload.Name == name);
 }

@@ -19,10 +19,13 @@ internal sealed class Registrant : ClientActor
     /// <summary>The path under which instances are registered.</summary>
     public const string Service = "/services/report";
 
+    /// <summary>The name of the workload that registers under <see cref="Caller.Service"/> and never drops its connection.</summary>
+    public const string SteadyName = "instance";
+
     private readonly RegistrationConsistency _registrations;
     private readonly ClientSettings _settings;
     private readonly ClientPlan _plan;
-    private readonly string _path;
+    private readonly string _service, _path;
     private readonly byte[] _data;
     private Registration? _registration;
     private Request? _awaited;
@@ -32,7 +35,8 @@ internal sealed class Registrant : ClientActor
         : base(ports)
     {
         (_plan, _registrations, _settings) = (plan, registrations, settings);
-        _path = string.Create(CultureInfo.InvariantCulture, $"{Service}/{plan.Number}");
+        _service = plan.Workload == SteadyName ? Caller.Service : Service;
+        _path = string.Create(CultureInfo.InvariantCulture, $"{_service}/{plan.Number}");
         _data = Encoding.UTF8.GetBytes(_path);
     }
 
@@ -43,10 +47,13 @@ internal sealed class Registrant : ClientActor
     public override bool IsFinished =>
         IsFinishing && _registration is { State: RegistrationState.Registered, Request: RegistrationRequest.None };
 
+    public override ActorStatus StatusAt(Instant now) =>
+        new(IsConnected && _registration is { State: RegistrationState.Registered } ? Activity.Registered : Activity.Connecting);
+
     public override void Start()
     {
         Driver.Begin(_settings);
-        _nextBreak = Now + Ports.Random.Between(TimeSpan.Zero, 100 * _plan.ThinkTime);
+        _nextBreak = _plan.Workload == SteadyName ? Instant.Never : Now + Ports.Random.Between(TimeSpan.Zero, 100 * _plan.ThinkTime);
         _registrations.AddRegistrant(_path, () => Driver.Client is { State: SessionState.Connected } client ? client.Session : null);
     }
 
@@ -117,7 +124,7 @@ internal sealed class Registrant : ClientActor
                 break;
             case RegistrationRequest.CreateParents:
                 Ask(new Request.Create(OpCode.CreateContainer, "/services", null, Acl.Open, (int)ZnodeKind.Container));
-                Await(new Request.Create(OpCode.CreateContainer, Service, null, Acl.Open, (int)ZnodeKind.Container));
+                Await(new Request.Create(OpCode.CreateContainer, _service, null, Acl.Open, (int)ZnodeKind.Container));
                 break;
             case RegistrationRequest.Replace:
                 Await(new Request.Multi([new Request.Delete(_path, _registration.Version), Instance]));

@@ -11,6 +11,7 @@ internal static class WorkloadFactory
     [
         "probe", Operator.Name, .. Workload.Names, .. Workload.Special, .. LockWorkload.Names,
         Registrant.Name, Evictor.Name, TimeoutNegotiator.Name, SlowReaderClient.Name, ReadOnlyClient.Name,
+        .. LockWorkload.Special.Select(static workload => workload.Name), Registrant.SteadyName, Caller.Name, NaiveJob.Name, Writer.Name,
     ];
 
     /// <summary>Creates the program of a client, with the progress that it had before its computer crashed.</summary>
@@ -23,7 +24,11 @@ internal static class WorkloadFactory
                 instant => world.Actors[plan.Number - 1].Clock.When(instant));
         return plan.Workload switch
         {
-            Registrant.Name => new Registrant(plan, ports, world.HistoryCheckers.Registry, SettingsOf(plan, world)),
+            Registrant.Name or Registrant.SteadyName =>
+                new Registrant(plan, ports, world.HistoryCheckers.Registry, SettingsOf(plan, world)),
+            Caller.Name => new Caller(plan, ports, SettingsOf(plan, world), callee => Answers(world, plan.Number, callee)),
+            NaiveJob.Name => new NaiveJob(plan, ports, SettingsOf(plan, world), world.LockHistory.Unprotected),
+            Writer.Name => new Writer(plan, ports, SettingsOf(plan, world), progress),
             Evictor.Name => new Evictor(plan, ports, world.LockHistory, SettingsOf(plan, world)),
             TimeoutNegotiator.Name => new TimeoutNegotiator(plan, ports),
             SlowReaderClient.Name => new SlowReaderClient(plan, ports, world.Scenario.Limits.RequestsPerConnection),
@@ -42,6 +47,10 @@ internal static class WorkloadFactory
         FrameBytes = world.Scenario.Limits.FrameBytes,
         SetWatchesBytes = 1024,
     };
+
+    private static bool Answers(World world, int caller, int callee) =>
+        world.Actors[callee - 1] is { IsUp: true } called && called.PausedUntil <= world.Now
+            && world.Network.IsClear(world.Actors[caller - 1].Node, called.Node);
 
     private static Instant? ClockOf(ClientPlan plan, World world, TrueTime now) =>
         world.Actors[plan.Number - 1] is { IsUp: true, Clock: var clock } ? clock.Read(now).Instant : null;

@@ -78,9 +78,13 @@ internal sealed class Recording(TrueTime from, bool isNewest) : Checker
     /// <summary>Creates the recorder for a direction of a link.</summary>
     public Route NewRoute(int sender, int receiver, ulong connection = 0) => new(this, sender, receiver, connection);
 
+    /// <summary>Receives each sent message, whether or not it is kept.</summary>
+    public Action<RecordedMessage>? MessageSent { get; init; }
+
     /// <summary>Records a sent message.</summary>
     public void Add(RecordedMessage flight)
     {
+        MessageSent?.Invoke(flight);
         if (Now >= from)
             _messages.Add(Now, flight);
     }

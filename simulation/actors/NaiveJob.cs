@@ -1,0 +1,54 @@
+using Quorate.Kernel.Clients;
+using Quorate.Kernel.Wire;
+using Quorate.Simulation.Histories;
+using Quorate.Simulation.Resources;
+using Fate = Quorate.Kernel.Clients.RequestOutcome;
+using Request = Quorate.Simulation.Histories.Request;
+
+namespace Quorate.Simulation.Actors;
+
+/// <summary>
+/// A batch job with a common mistake (stale-master.md#what-a-naive-client-does). It leads once it owns an ephemeral znode, and stops only
+/// when a member tells it that its session has expired.
+/// </summary>
+internal sealed class NaiveJob(ClientPlan plan, IActorPorts ports, ClientSettings settings, FencedResource ledger)
+    : PeriodicClient(plan, ports, settings)
+{
+    /// <summary>The name of the workload.</summary>
+    public const string Name = "naive";
+
+    /// <summary>The znode of the leader.</summary>
+    public const string Path = "/naive-leader";
+
+    private Stat? _watched;
+
+    private bool Leads => _watched is { } znode && znode.EphemeralOwner == Driver.Client!.Session;
+
+    public override ActorStatus StatusAt(Instant now) =>
+        new(Leads ? Activity.Holding : IsConnected ? Activity.Waiting : Activity.Connecting);
+
+    protected override void Step()
+    {
+        if (Leads)
+            ledger.Act($"client {Plan.Number}", _watched!.Value.Czxid, mayAct: true, "");
+        else if (_watched is null && IsConnected && Unanswered == 0)
+        {
+            Ask(new Request.Create(OpCode.Create, Path, null, Acl.Open, (int)ZnodeKind.Ephemeral));
+            Ask(new Request.Read(OpCode.Exists, Path, Watch: true));
+        }
+    }
+
+    protected override void Notified(ClientNotification notification)
+    {
+        if (notification.Kind == ClientEffectKind.Event || Driver.IsOver)
+            _watched = null;
+    }
+
+    protected override void Answered(Request request, ClientNotification notification)
+    {
+        if (request is not Request.Read || notification is not { Outcome: Fate.Answered, Error: ErrorCode.Ok })
+            return;
+        var reader = new JuteReader(notification.Bytes);
+        _watched = Stat.Read(ref reader);
+    }
+}

@@ -1,0 +1,40 @@
+using Quorate.Kernel.Clients;
+
+namespace Quorate.Simulation.Actors;
+
+/// <summary>A client program that takes a step at equal intervals, in one session after the other.</summary>
+internal abstract class PeriodicClient(ClientPlan plan, IActorPorts ports, ClientSettings settings) : ClientActor(ports)
+{
+    private Instant _nextStep;
+
+    public override Instant NextDeadline => Instant.Earlier(Driver.NextDeadline, IsFinishing ? Instant.Never : _nextStep);
+
+    public override bool IsFinished => IsFinishing && Unanswered == 0;
+
+    protected ClientPlan Plan => plan;
+
+    public override void Start()
+    {
+        Driver.Begin(settings);
+        _nextStep = Now;
+    }
+
+    public override void Tick()
+    {
+        Driver.Tick();
+        Continue();
+        if (IsFinishing || _nextStep > Now)
+            return;
+        _nextStep = Now + plan.ThinkTime;
+        Step();
+    }
+
+    protected override void Continue()
+    {
+        if (Driver.IsOver)
+            Driver.Begin(settings);
+    }
+
+    /// <summary>Does the work of one interval.</summary>
+    protected abstract void Step();
+}

@@ -1,0 +1,39 @@
+using Quorate.Simulation.Resources;
+
+namespace Quorate.Simulation.Live;
+
+/// <summary>
+/// The actions on a resource as numbered items of work, such as invoices. A new holder continues after the last accepted item, and then
+/// counts by itself. So two holders at once do the same items.
+/// </summary>
+internal sealed class Ledger(World world, FencedResource resource)
+{
+    private const int EntriesShown = 4;
+
+    private readonly Dictionary<Zxid, int> _lastItemOf = [];
+    private readonly List<LedgerEntry> _entries = [];
+    private int _lastItem, _duplicates, _refusals;
+
+    public bool IsEmpty => resource.Acts.Count == 0;
+
+    /// <summary>Returns the current state.</summary>
+    public LedgerView Read()
+    {
+        while (_entries.Count < resource.Acts.Count)
+            Add(resource.Acts[_entries.Count]);
+        return new(resource.Name, _duplicates, _refusals, [.. _entries[Math.Max(0, _entries.Count - EntriesShown)..]]);
+    }
+
+    private void Add(Act act)
+    {
+        var item = _lastItemOf[act.Token] = _lastItemOf.GetValueOrDefault(act.Token, _lastItem) + 1;
+        var result = !act.Accepted ? EntryResult.Refused : item <= _lastItem ? EntryResult.Duplicate : EntryResult.Accepted;
+        if (result == EntryResult.Refused)
+            _refusals++;
+        else if (result == EntryResult.Duplicate)
+            _duplicates++;
+        else
+            _lastItem = item;
+        _entries.Add(new(WorldObserver.Milliseconds(act.At.Ticks), world.LockHistory.NodeOf(act.Who), item, act.Token.Value, result));
+    }
+}

@@ -1,0 +1,74 @@
+using Quorate.Simulation.Actors;
+
+namespace Quorate.Simulation.Live;
+
+/// <summary>What is visible of a world at one moment. Times are in milliseconds. A node is an index into the machines.</summary>
+/// <param name="Time">The true time since the start.</param>
+/// <param name="Machines">The members, then the clients.</param>
+/// <param name="Znodes">The committed tree without the root and /zookeeper: parents first, siblings in the order of their creation.</param>
+/// <param name="Sessions">The open sessions, oldest first.</param>
+/// <param name="Messages">The messages sent within <see cref="MessageWindow"/>.</param>
+/// <param name="Ledgers">The resources on which clients have acted.</param>
+/// <param name="Violation">What a checker has found, or null.</param>
+internal sealed record WorldSnapshot(
+    int Time, MachineView[] Machines, ZnodeView[] Znodes, SessionView[] Sessions, MessageView[] Messages, LedgerView[] Ledgers,
+    string? Violation)
+{
+    /// <summary>How far back the messages of a snapshot reach.</summary>
+    public static readonly TimeSpan MessageWindow = TimeSpan.FromMilliseconds(100);
+}
+
+/// <summary>A computer and its process. The properties without a summary are those of <see cref="ActorStatus"/>.</summary>
+/// <param name="Node">The node.</param>
+/// <param name="Kind"><see cref="Member"/>, or the workload of a client.</param>
+/// <param name="Activity">What the process is doing.</param>
+/// <param name="CutFrom">The nodes from which the computer is cut off in at least one direction.</param>
+internal sealed record MachineView(int Node, string Kind, Activity Activity, int[] CutFrom)
+{
+    /// <summary>The kind of members.</summary>
+    public const string Member = "member";
+
+    /// <summary>The node of the member that a client uses or tries to reach.</summary>
+    public int? Server { get; init; }
+
+    /// <summary>The number of log entries that a member has applied.</summary>
+    public int? Applied { get; init; }
+
+    public int? Place { get; init; }
+
+    public int? Lease { get; init; }
+
+    public long? Token { get; init; }
+
+    public int? Confirmed { get; init; }
+
+    /// <summary>The nodes in a caller's list.</summary>
+    public int[]? Instances { get; init; }
+
+    /// <summary>The newest calls of a caller, oldest first.</summary>
+    public CallView[]? Calls { get; init; }
+}
+
+/// <summary>A call of the instance at a node.</summary>
+internal sealed record CallView(int At, int Node, bool IsAnswered);
+
+/// <summary>A znode, with the session that owns it if it is ephemeral.</summary>
+internal sealed record ZnodeView(string Path, int Version, long? Session);
+
+/// <summary>An open session. The remaining time is that of the leader's timer, or null if there is no leader.</summary>
+internal sealed record SessionView(long Id, int Node, int Timeout, int? Remaining);
+
+/// <summary>The purpose of a message.</summary>
+internal enum MessageKind { Heartbeat, Data, Notification, Vote }
+
+/// <summary>A message between two nodes. It has no time of arrival if it is lost, or held up by a cut.</summary>
+internal sealed record MessageView(int From, int To, MessageKind Kind, int Sent, int? Arrives);
+
+/// <summary>A resource as a <see cref="Ledger"/>: its totals, and its newest entries, oldest first.</summary>
+internal sealed record LedgerView(string Name, int Duplicates, int Refusals, LedgerEntry[] Entries);
+
+/// <summary>What became of an item of work.</summary>
+internal enum EntryResult { Accepted, Duplicate, Refused }
+
+/// <summary>An item of work that the client at a node has sent to a resource.</summary>
+internal sealed record LedgerEntry(int At, int Node, int Item, long Token, EntryResult Result);

@@ -1,0 +1,46 @@
+namespace Quorate.Simulation.Stories;
+
+/// <summary>What a player can do.</summary>
+internal enum MoveKind
+{
+    /// <summary>Kills a process.</summary>
+    Kill,
+    /// <summary>Starts a killed process.</summary>
+    Start,
+    /// <summary>Cuts a computer off from all others.</summary>
+    Cut,
+    /// <summary>Ends <see cref="Cut"/>.</summary>
+    Connect,
+    /// <summary>Pauses a process for <see cref="MoveRules.PauseTime"/>.</summary>
+    Pause,
+    /// <summary>Makes the clock of a job run at 40 % of its speed.</summary>
+    Slow,
+    /// <summary>Ends <see cref="Slow"/>.</summary>
+    Correct,
+    /// <summary>Fills the disk of a member.</summary>
+    Fill,
+    /// <summary>Ends <see cref="Fill"/>.</summary>
+    Free,
+    /// <summary>Cuts a group of computers off from the rest.</summary>
+    Split,
+    /// <summary>Ends all faults except pauses. It names no computer.</summary>
+    Repair,
+}
+
+/// <summary>An action of the player on some nodes. Its text is part of links: <c>cut-3-6</c>.</summary>
+internal sealed record Move(MoveKind Kind, params int[] Nodes)
+{
+    /// <summary>Parses a move in a world with the given number of nodes.</summary>
+    /// <exception cref="FormatException">The text is not a move, or names a node that does not exist.</exception>
+    public static Move Parse(string text, int nodeCount)
+    {
+        var words = text.Split('-');
+        int[] nodes = [.. words[1..].Select(ScenarioValueText.ParseInt).Distinct()];
+        return nodes.All(node => node < nodeCount)
+            ? new(ScenarioValueText.ParseName<MoveKind>(words[0], "move"), nodes)
+            : throw new FormatException($"'{text}' names a machine that does not exist. Use 0 to {nodeCount - 1}");
+    }
+
+    /// <summary>Returns the text used in links.</summary>
+    public override string ToString() => ScenarioValueText.Name(Kind) + string.Concat(Nodes.Select(static node => $"-{node}"));
+}

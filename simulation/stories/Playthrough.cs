@@ -1,0 +1,76 @@
+using Quorate.Simulation.Live;
+
+namespace Quorate.Simulation.Stories;
+
+/// <summary>
+/// A story that is played frame by frame. Each frame is a function of the story and of the moves before it, whether or not earlier frames
+/// were read. To go back, play the same moves again.
+/// </summary>
+internal sealed class Playthrough
+{
+    /// <summary>The true time between two frames. Each message is in exactly one frame.</summary>
+    public static readonly TimeSpan FrameTime = WorldSnapshot.MessageWindow;
+
+    /// <summary>The least number of frames for which a story watches, so that the player can read its sentence.</summary>
+    private const int ReadingFrames = 35;
+
+    private readonly Story _story;
+    private readonly LiveWorld _world;
+    private readonly MoveRules _rules;
+    private readonly TimeSpan _start;
+    private GuideState _state;
+    private int _stepsDone, _movedAt;
+    private int[] _subjects = [];
+    private WorldSnapshot? _snapshot;
+
+    public Playthrough(Story story)
+    {
+        var scenario = ScenarioText.Parse(story.Scenario);
+        (_story, _world, _start) = (story, new(scenario), scenario.WarmUp);
+        _rules = new(_world, scenario);
+    }
+
+    /// <summary>The number of the current frame. Frame 0 is the end of the warm-up.</summary>
+    public int Position { get; private set; }
+
+    private WorldSnapshot Snapshot => _snapshot ??= _world.Snapshot();
+
+    private StoryStep? Step => _stepsDone < _story.Steps.Count ? _story.Steps[_stepsDone] : null;
+
+    private string? Proposal => _state == GuideState.Proposing ? Step!.Propose(Snapshot).ToString() : null;
+
+    /// <summary>Returns the current frame.</summary>
+    public Frame Read() => new(
+        Snapshot, new(_state, _stepsDone, Step?.Name, Proposal, _subjects),
+        [.. Enumerable.Range(0, _rules.NodeCount).Select(_rules.MovesOf)], _rules.SplitOff);
+
+    /// <summary>Goes to the next frame.</summary>
+    /// <param name="move">The text of a move to make first, or null.</param>
+    /// <exception cref="FormatException">The text is not a move in this story.</exception>
+    public void Advance(string? move = null)
+    {
+        if (move is not null)
+            Make(Move.Parse(move, _rules.NodeCount));
+        _world.RunUntil(_start + TimeSpan.FromTicks(++Position * FrameTime.Ticks));
+        _snapshot = null;
+        if (_state == GuideState.Watching && Position >= _movedAt + ReadingFrames && Step!.IsDone(Snapshot, _subjects))
+            _state = ++_stepsDone < _story.Steps.Count ? GuideState.Proposing : GuideState.Done;
+    }
+
+    /// <summary>Runs the world to its end, and returns the scenario that repeats it, with the digest. This is the last call.</summary>
+    public string Finish()
+    {
+        var outcome = _world.Finish();
+        return $"# quorate simulate --replay {_story.Name}.scenario\n# digest {outcome.Digest}\n"
+            + (outcome.Violation is { } violation ? $"# violates {violation.Checker}\n" : "") + ScenarioText.Print(outcome.Scenario);
+    }
+
+    private void Make(Move move)
+    {
+        if (move.ToString() == Proposal)
+            (_state, _subjects, _movedAt) = (GuideState.Watching, move.Nodes, Position);
+        else
+            _state = GuideState.Free;
+        _rules.Make(move);
+    }
+}

@@ -1,0 +1,134 @@
+using Quorate.Simulation.Actors;
+using Quorate.Simulation.Live;
+
+namespace Quorate.Simulation.Stories;
+
+/// <summary>The stories of quorate play. A step ends only when the world shows what the page says next.</summary>
+internal static class StoryCatalog
+{
+    /// <summary>A network slow enough to watch, and members that start again however often their disk was full.</summary>
+    private const string Common = """
+        settings heartbeat=400ms electionTimeout=1200ms
+        network floor=60ms tail=3ms
+        process vainStarts=1000000
+        warm-up 10s
+        calm 60s
+
+        """;
+
+    private static readonly Move Repair = new(MoveKind.Repair);
+
+    /// <summary>All stories.</summary>
+    public static IReadOnlyList<Story> All { get; } = [Services(), Leader(), Turns(), Registry("registry", 3), Registry("registry5", 5)];
+
+    /// <summary>Returns the story with a name.</summary>
+    /// <exception cref="FormatException">There is no such story.</exception>
+    public static Story Find(string name) => All.FirstOrDefault(story => story.Name == name)
+        ?? throw new FormatException($"'{name}' is not a story. Known ones: {string.Join(", ", All.Select(static story => story.Name))}");
+
+    private static Story Services()
+    {
+        const int CopyB = 4, CopyC = 5, CopyE = 7;
+        return new("services", Common + """
+            client 1 workload=instance session=5s
+            client 2 workload=instance session=5s
+            client 3 workload=instance session=5s
+            client 4 workload=instance session=5s
+            client 5 workload=instance session=5s
+            client 6 workload=caller session=5s think=400ms
+            at 100ms kill c5 for 3600s
+            """,
+        [
+            new("kill", _ => new(MoveKind.Kill, CopyB), (world, _) => !Listed(world).Contains(CopyB)),
+            new("cut", _ => new(MoveKind.Cut, CopyC), (world, _) => !Listed(world).Contains(CopyC)),
+            new("add", _ => new(MoveKind.Start, CopyE), (world, _) => Listed(world).Contains(CopyE)),
+            new("repair", _ => Repair, (world, _) => Listed(world).Length == 5),
+        ]);
+
+        static int[] Listed(WorldSnapshot world) => world.Machines[^1].Instances!;
+    }
+
+    private static Story Leader()
+    {
+        return new("leader", Common + """
+            client 1 workload=job session=5s think=500ms
+            client 2 workload=job session=5s think=500ms
+            client 3 workload=job session=5s think=500ms
+            client 4 workload=naive session=5s think=500ms
+            client 5 workload=naive session=5s think=500ms
+            client 6 workload=naive session=5s think=500ms
+            """,
+        [
+            new("cut", world => new(MoveKind.Cut, Nodes(world, Activity.Holding)), (world, cut) =>
+                world.Machines[cut[0]].Activity == Activity.Fenced && Nodes(world, Activity.Holding).Length == 3
+                    && world.Ledgers[^1].Duplicates > 1),
+            new("connect", _ => Repair, IsInOrder),
+            new("pause", world => new(MoveKind.Pause, Nodes(world, Activity.Holding)), IsInOrder),
+            new("slow", world => new(MoveKind.Slow, First(world, Activity.Holding)), (_, _) => true),
+            new("overlap", world => new(MoveKind.Cut, First(world, Activity.Holding)), (world, _) => world.Ledgers[0].Refusals > 0),
+            new("repair", _ => Repair, IsInOrder),
+        ]);
+
+        static bool IsInOrder(WorldSnapshot world, int[] _) =>
+            Nodes(world, Activity.Holding).Length == 2 && Nodes(world, Activity.Waiting).Length == 4;
+    }
+
+    private static Story Turns()
+    {
+        return new("turns", Common + """
+            client 1 workload=turns session=5s think=500ms
+            client 2 workload=turns session=5s think=500ms
+            client 3 workload=turns session=5s think=500ms
+            client 4 workload=turns session=5s think=500ms
+            """,
+        [
+            new("kill", world => new(MoveKind.Kill, [.. Queue(world).Take(1)]), MovesOnWithout),
+            new("cut", world => new(MoveKind.Cut, [.. Queue(world).TakeLast(1)]), MovesOnWithout),
+            new("repair", _ => Repair, (world, _) => Queue(world).Count() == 4),
+        ]);
+
+        static IEnumerable<int> Queue(WorldSnapshot world) =>
+            world.Machines.Where(machine => machine.Place is not null).OrderBy(machine => machine.Place).Select(machine => machine.Node);
+
+        static bool MovesOnWithout(WorldSnapshot world, int[] gone) =>
+            world.Sessions.All(session => session.Node != gone[0]) && Nodes(world, Activity.Holding).Length == 1;
+    }
+
+    private static Story Registry(string name, int members)
+    {
+        var (firstWriter, secondWriter) = (members, members + 1);
+        return new(name, Common + $"""
+            members {members}
+            client 1 workload=writer session=6s think=700ms
+            client 2 workload=writer session=6s think=700ms
+            """,
+        [
+            new("kill", world => new(MoveKind.Kill, First(world, Activity.Leading)), WorksWithout),
+            new("start", _ => Repair, IsWhole),
+            new("split", world => new(MoveKind.Split, [.. Minority(world), firstWriter]), (world, minority) =>
+                IsLedWithout(world, minority) && Nodes(world, Activity.Working).SequenceEqual([secondWriter])),
+            new("join", _ => Repair, IsWhole),
+            new("fill", world => new(MoveKind.Fill, First(world, Activity.Leading)), WorksWithout),
+            new("majority", world => new(MoveKind.Kill, [.. Minority(world)]), (world, _) => Nodes(world, Activity.Stalled).Length == 2),
+            new("repair", _ => Repair, IsWhole),
+        ]);
+
+        // The largest minority with the leader. It leaves out a member with a full disk, which has applied the least.
+        IEnumerable<int> Minority(WorldSnapshot world) => world.Machines[..members]
+            .OrderByDescending(member => member.Activity == Activity.Leading ? int.MaxValue : member.Applied)
+            .Take(members / 2).Select(member => member.Node);
+
+        bool IsWhole(WorldSnapshot world, int[] _) => WorksWithout(world, []) && Nodes(world, Activity.Following).Length == members - 1;
+
+        static bool WorksWithout(WorldSnapshot world, int[] gone) =>
+            IsLedWithout(world, gone) && Nodes(world, Activity.Working).Length == 2;
+
+        static bool IsLedWithout(WorldSnapshot world, int[] gone) =>
+            Nodes(world, Activity.Leading) is [var leader] && !gone.Contains(leader);
+    }
+
+    private static int[] Nodes(WorldSnapshot world, Activity activity) =>
+        [.. world.Machines.Where(machine => machine.Activity == activity).Select(static machine => machine.Node)];
+
+    private static int[] First(WorldSnapshot world, Activity activity) => [.. Nodes(world, activity).Take(1)];
+}

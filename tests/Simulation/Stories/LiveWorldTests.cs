@@ -1,0 +1,70 @@
+using Quorate.Simulation;
+using Quorate.Simulation.Actors;
+using Quorate.Simulation.Live;
+
+namespace Quorate.Tests.Simulation.Stories;
+
+/// <summary>A world that gets its faults while it runs.</summary>
+public sealed class LiveWorldTests
+{
+    private const int Client = 3;
+
+    private static LiveWorld Start(string lines) => new(ScenarioText.Parse("warm-up 3s\n" + lines));
+
+    private static Fault Fault(string text) => FaultText.Parse($"at 0s {text}".Split(' '));
+
+    [Fact]
+    public void A_fault_that_would_coincide_with_another_event_is_replayed_in_the_same_order()
+    {
+        // At 4 s a replay would begin the second kill before the first ends, and a live world after it.
+        var world = Start("client 1 workload=writer think=100ms\nat 3.5s kill 1 for 500ms");
+        world.RunUntil(TimeSpan.FromMilliseconds(3999));
+        world.Begin(Fault("kill 1 for 3600s"));
+        world.RunUntil(TimeSpan.FromSeconds(5));
+        world.End(static _ => true);
+        world.RunUntil(TimeSpan.FromSeconds(6));
+        var outcome = world.Finish();
+        Assert.Null(outcome.Violation);
+        Assert.Equal(outcome.Digest, Outcome.Of(outcome.Scenario).Digest);
+        Assert.Equal("at 4.001s kill 1 for 1s", outcome.Scenario.Faults[^1].ToString());
+    }
+
+    [Fact]
+    public void A_snapshot_tells_when_the_lease_and_then_the_session_of_an_isolated_holder_end()
+    {
+        var world = Start("client 1 workload=job session=4s think=100ms");
+        world.Begin(Fault("cut c1 | others for 3600s"));
+        world.RunUntil(TimeSpan.FromSeconds(4));
+        var (now, snapshot) = (world.Now, world.Snapshot());
+        var (holder, session) = (snapshot.Machines[Client], Assert.Single(snapshot.Sessions));
+        Assert.Equal([0, 1, 2], holder.CutFrom);
+        Assert.Equal([null, session.Id], snapshot.Znodes.Select(static znode => znode.Session));
+
+        Assert.Equal(Activity.Holding, After(holder.Lease - 2).Machines[Client].Activity);
+        Assert.Equal(Activity.Fenced, After(holder.Lease + 2).Machines[Client].Activity);
+        Assert.Single(After(session.Remaining - 2).Sessions);
+        Assert.Empty(After(session.Remaining + 50).Sessions);
+        Assert.Equal("/billing", Assert.Single(world.Snapshot().Znodes).Path);
+
+        WorldSnapshot After(int? milliseconds)
+        {
+            world.RunUntil(now + TimeSpan.FromMilliseconds(milliseconds!.Value));
+            return world.Snapshot();
+        }
+    }
+
+    [Fact]
+    public void A_violation_stops_time_and_is_in_the_snapshot_and_in_the_replay()
+    {
+        // Members whose clocks are far too fast end a session early.
+        var world = Start("client 1 workload=job session=4s think=100ms");
+        world.Begin(Fault("rate 1,2,3 for 3600s 900000ppm"));
+        world.Begin(Fault("cut c1 | others for 3600s"));
+        world.RunUntil(TimeSpan.FromSeconds(20));
+        world.End(static _ => true);
+        Assert.InRange(world.Now.TotalSeconds, 3, 7);
+        Assert.StartsWith("SessionExpiry: ", world.Snapshot().Violation, StringComparison.Ordinal);
+        var outcome = world.Finish();
+        Assert.Equal(outcome.Violation, Outcome.Of(ScenarioText.Parse(ScenarioText.Print(outcome.Scenario))).Violation);
+    }
+}

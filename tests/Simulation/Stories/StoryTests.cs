@@ -1,0 +1,145 @@
+using System.Text.Json;
+using Quorate.Simulation;
+using Quorate.Simulation.Actors;
+using Quorate.Simulation.Stories;
+
+namespace Quorate.Tests.Simulation.Stories;
+
+/// <summary>The stories of quorate play, without a browser: what they claim is true whenever the player presses the button.</summary>
+public sealed class StoryTests
+{
+    /// <summary>Numbers of frames for which a player hesitates. They spread over the intervals of pings and turns.</summary>
+    private static readonly int[] Hesitations = [0, 3, 7, 12, 16, 25];
+
+    public static TheoryData<string> Names => [.. StoryCatalog.All.Select(static story => story.Name)];
+
+    /// <summary>Asserts that the text of "copy as scenario" runs without a violation, and with the digest that it states.</summary>
+    internal static void AssertReplays(string text)
+    {
+        var outcome = Outcome.Of(ScenarioText.Parse(text));
+        Assert.True(outcome.Violation is null, $"{outcome.Violation}\n{text}");
+        Assert.Contains($"# digest {outcome.Digest}\nseed ", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void No_copy_is_called_that_has_been_gone_for_longer_than_its_session_and_the_time_to_tell_the_caller()
+    {
+        // The last ping can wait 400 ms for a heartbeat. With it, the commit, the event and the new list take nine messages of 63 ms.
+        const int Session = 5000, Telling = 1000;
+        foreach (var frames in Hesitations.Select(static hesitation => Play("services", hesitation)))
+        {
+            Assert.Equal([3, 4, 5, 6], frames[0].World.Machines[^1].Instances!);
+            var failed = frames.SelectMany(static frame => frame.World.Machines[^1].Calls!).Where(static call => !call.IsAnswered).ToList();
+            Assert.Equal([4, 5], failed.Select(static call => call.Node).Distinct());
+            foreach (var call in failed)
+                Assert.InRange(call.At - frames[frames.FindIndex(frame => frame.Guide.Subjects.Contains(call.Node)) - 1].World.Time,
+                    0, Session + Telling);
+        }
+    }
+
+    [Fact]
+    public void Naive_jobs_bill_twice_and_jobs_with_a_lease_overlap_only_with_a_wrong_clock_and_are_then_refused()
+    {
+        foreach (var frames in Hesitations.Select(static hesitation => Play("leader", hesitation)))
+        {
+            Assert.All(frames.TakeWhile(static frame => frame.Guide.Step != "overlap"), static frame =>
+                Assert.True(Holders(frame, "job") <= 1 && frame.World.Ledgers[0].Refusals == 0));
+            Assert.Equal(0, Before("cut").World.Ledgers[1].Duplicates);
+            Assert.Equal(2, Holders(Before("connect"), "naive"));
+            Assert.True(Before("slow").World.Ledgers[1].Duplicates > Before("pause").World.Ledgers[1].Duplicates);
+            Assert.Contains(frames, static frame => Holders(frame, "job") == 2);
+            Assert.Equal(0, frames[^1].World.Ledgers[0].Duplicates);
+
+            Frame Before(string step) => frames.First(frame => frame.Guide.Step == step);
+        }
+    }
+
+    [Fact]
+    public void Machines_print_alone_in_the_order_of_their_numbers_and_take_new_ones()
+    {
+        foreach (var frames in Hesitations.Select(static hesitation => Play("turns", hesitation)))
+        {
+            Assert.All(frames, static frame => Assert.InRange(Holders(frame, "turns"), 0, 1));
+            var turns = frames.SelectMany(static frame => frame.World.Machines).Where(static machine => machine.Activity == Activity.Holding)
+                .Select(static machine => (machine.Place, machine.Node)).ToList();
+            Assert.Equal(turns.Order(), turns);
+            Assert.Contains(turns, static turn => turn.Place >= 4);
+        }
+    }
+
+    [Theory]
+    [InlineData("registry")]
+    [InlineData("registry5")]
+    public void Writes_are_confirmed_only_by_a_majority_and_none_is_lost(string name)
+    {
+        foreach (var frames in Hesitations.Select(hesitation => Play(name, hesitation)))
+        {
+            // Replies can be on their way during the first frames.
+            Assert.Single(frames.Where(static frame => frame.SplitOff.Length > 0).Skip(5)
+                .DistinctBy(static frame => frame.World.Machines[^2].Confirmed));
+            Assert.Single(frames
+                .Where(static frame => frame.Guide.StepsDone > 4 && frame.Moves.Any(static moves => moves.Contains(MoveKind.Start))).Skip(5)
+                .DistinctBy(static frame => frame.World.Machines.Sum(static machine => machine.Confirmed)));
+            var end = frames[^1].World;
+            Assert.InRange(end.Machines.Sum(static machine => machine.Confirmed ?? 0), 20, end.Znodes.Sum(static znode => znode.Version));
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void Any_moves_give_the_same_frame_again_and_a_scenario_with_the_same_digest(string name)
+    {
+        for (var seed = 0; seed < 4; seed++)
+        {
+            var random = new Random(seed);
+            var (watched, unwatched) = (new Playthrough(StoryCatalog.Find(name)), new Playthrough(StoryCatalog.Find(name)));
+            while (watched.Position < 400)
+            {
+                int[] nodes = [.. Enumerable.Range(0, watched.Read().Moves.Length)];
+                var move = random.Next(12) > 0
+                    ? null
+                    : new Move(random.GetItems(Enum.GetValues<MoveKind>(), 1)[0], random.GetItems(nodes, random.Next(3))).ToString();
+                watched.Advance(move);
+                unwatched.Advance(move);
+            }
+            Assert.Equal(GuideState.Free, watched.Read().Guide.State);
+            Assert.Equal(JsonSerializer.Serialize(watched.Read()), JsonSerializer.Serialize(unwatched.Read()));
+            AssertReplays(watched.Finish());
+        }
+    }
+
+    [Theory]
+    [InlineData("kill-7", "Use 0 to 6")]
+    [InlineData("kill--1", "not a whole number")]
+    [InlineData("burn-1", "'burn' is not a move")]
+    public void An_invalid_move_is_refused(string move, string message) => Assert.Contains(
+        message, Assert.Throws<FormatException>(() => new Playthrough(StoryCatalog.Find("turns")).Advance(move)).Message,
+        StringComparison.Ordinal);
+
+    private static int Holders(Frame frame, string kind) =>
+        frame.World.Machines.Count(machine => machine.Kind == kind && machine.Activity == Activity.Holding);
+
+    /// <summary>Makes all proposed moves, and returns all frames. No step may keep the player waiting for more than 15 s.</summary>
+    private static List<Frame> Play(string name, int hesitation)
+    {
+        var play = new Playthrough(StoryCatalog.Find(name));
+        List<Frame> frames = [play.Read()];
+        while (frames[^1].Guide.State != GuideState.Done)
+        {
+            for (var i = 0; i < hesitation; i++)
+                Advance(null);
+            Advance(Assert.IsType<string>(frames[^1].Guide.Proposal));
+            for (var i = 0; frames[^1].Guide.State == GuideState.Watching; i++, Advance(null))
+                if (i > 150)
+                    Assert.Fail($"After a hesitation of {hesitation}: {JsonSerializer.Serialize(frames[^1])}");
+        }
+        AssertReplays(play.Finish());
+        return frames;
+
+        void Advance(string? move)
+        {
+            play.Advance(move);
+            frames.Add(play.Read());
+        }
+    }
+}
