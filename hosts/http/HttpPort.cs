@@ -98,7 +98,7 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IDisposable
         response.ContentLength = page.Body.Length;
         response.Headers.CacheControl = "no-store";
         response.Headers.XContentTypeOptions = "nosniff";
-        response.Headers.ContentSecurityPolicy = ContentPolicy;
+        response.Headers.ContentSecurityPolicy = page.ContentPolicy ?? ContentPolicy;
         if (!HttpMethods.IsHead(context.Request.Method))
             await response.Body.WriteAsync(page.Body, context.RequestAborted);
     }

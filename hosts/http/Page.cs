@@ -9,6 +9,9 @@ namespace Quorate.Hosts.Http;
 /// <param name="Body">The content.</param>
 internal sealed record Page(int Status, string Type, ReadOnlyMemory<byte> Body)
 {
+    /// <summary>The content security policy, or null for that of the port.</summary>
+    public string? ContentPolicy { get; init; }
+
     /// <summary>Creates a page of plain text with the status 200.</summary>
     public static Page Text(string text) => Text(StatusCodes.Status200OK, text);
 

@@ -29,6 +29,7 @@ root = new("Quorate: coordination for distributed applications. Speaks ZooKeeper
     Snapshot.Command(),
     Restore.Command(),
     Simulate.Command(),
+    Play.Command(),
     List.Command(),
     Get.Command(),
     Quorate.Cli.Data.Set.Command(),

@@ -13,6 +13,7 @@ internal sealed class Ledger(World world, FencedResource resource)
     private readonly Dictionary<Zxid, int> _lastItemOf = [];
     private readonly List<LedgerEntry> _entries = [];
     private int _lastItem, _duplicates, _refusals;
+    private LedgerEntry? _newestIrregular;
 
     public bool IsEmpty => resource.Acts.Count == 0;
 
@@ -21,7 +22,10 @@ internal sealed class Ledger(World world, FencedResource resource)
     {
         while (_entries.Count < resource.Acts.Count)
             Add(resource.Acts[_entries.Count]);
-        return new(resource.Name, _duplicates, _refusals, [.. _entries[Math.Max(0, _entries.Count - EntriesShown)..]]);
+        LedgerEntry[] shown = [.. _entries[Math.Max(0, _entries.Count - EntriesShown)..]];
+        if (_newestIrregular is { } irregular && irregular.At < shown[0].At)
+            shown[0] = irregular;
+        return new(resource.Name, _duplicates, _refusals, shown);
     }
 
     private void Add(Act act)
@@ -35,5 +39,7 @@ internal sealed class Ledger(World world, FencedResource resource)
         else
             _lastItem = item;
         _entries.Add(new(WorldObserver.Milliseconds(act.At.Ticks), world.LockHistory.NodeOf(act.Who), item, act.Token.Value, result));
+        if (result != EntryResult.Accepted)
+            _newestIrregular = _entries[^1];
     }
 }

@@ -64,7 +64,11 @@ internal sealed class WorldObserver
         if (computer is MemberComputer member)
         {
             var role = member.Leads ? Activity.Leading : member.KnownLeader == default ? Activity.Leaderless : Activity.Following;
-            return new(node, MachineView.Member, stopped ?? role, cutFrom) { Applied = (int)member.AppliedIndex.Value };
+            return new(node, MachineView.Member, stopped ?? role, cutFrom)
+            {
+                Applied = (int)member.AppliedIndex.Value,
+                IsDiskFull = member.Disk.IsFull,
+            };
         }
         var client = (ActorComputer)computer;
         var status = client.Status ?? new(Activity.Working);

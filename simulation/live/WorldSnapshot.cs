@@ -34,6 +34,9 @@ internal sealed record MachineView(int Node, string Kind, Activity Activity, int
     /// <summary>The number of log entries that a member has applied.</summary>
     public int? Applied { get; init; }
 
+    /// <summary>Whether the disk of a member is full.</summary>
+    public bool IsDiskFull { get; init; }
+
     public int? Place { get; init; }
 
     public int? Lease { get; init; }
@@ -64,7 +67,7 @@ internal enum MessageKind { Heartbeat, Data, Notification, Vote }
 /// <summary>A message between two nodes. It has no time of arrival if it is lost, or held up by a cut.</summary>
 internal sealed record MessageView(int From, int To, MessageKind Kind, int Sent, int? Arrives);
 
-/// <summary>A resource as a <see cref="Ledger"/>: its totals, and its newest entries, oldest first.</summary>
+/// <summary>The totals of a <see cref="Ledger"/> and its newest entries, oldest first. The last duplicate or refusal stays.</summary>
 internal sealed record LedgerView(string Name, int Duplicates, int Refusals, LedgerEntry[] Entries);
 
 /// <summary>What became of an item of work.</summary>

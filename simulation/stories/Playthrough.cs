@@ -12,7 +12,10 @@ internal sealed class Playthrough
     public static readonly TimeSpan FrameTime = WorldSnapshot.MessageWindow;
 
     /// <summary>The least number of frames for which a story watches, so that the player can read its sentence.</summary>
-    private const int ReadingFrames = 35;
+    private const int ReadingFrames = 50;
+
+    /// <summary>The text for the proposed move. Links with it stay valid when another version elects other leaders.</summary>
+    private const string Proposed = "next";
 
     private readonly Story _story;
     private readonly LiveWorld _world;
@@ -45,10 +48,12 @@ internal sealed class Playthrough
         [.. Enumerable.Range(0, _rules.NodeCount).Select(_rules.MovesOf)], _rules.SplitOff);
 
     /// <summary>Goes to the next frame.</summary>
-    /// <param name="move">The text of a move to make first, or null.</param>
+    /// <param name="move">The text of a move to make first, "next" for the proposed move, or null.</param>
     /// <exception cref="FormatException">The text is not a move in this story.</exception>
     public void Advance(string? move = null)
     {
+        if (move == Proposed)
+            move = Proposal ?? throw new FormatException($"the story proposes no move in frame {Position}");
         if (move is not null)
             Make(Move.Parse(move, _rules.NodeCount));
         _world.RunUntil(_start + TimeSpan.FromTicks(++Position * FrameTime.Ticks));

@@ -4,6 +4,7 @@ using Quorate.Simulation.Live;
 namespace Quorate.Simulation.Stories;
 
 /// <summary>The stories of quorate play. A step ends only when the world shows what the page says next.</summary>
+/// <remarks>The seeds were chosen for the picture: the connections of the clients do not cross at the start.</remarks>
 internal static class StoryCatalog
 {
     /// <summary>A network slow enough to watch, and members that start again however often their disk was full.</summary>
@@ -19,7 +20,8 @@ internal static class StoryCatalog
     private static readonly Move Repair = new(MoveKind.Repair);
 
     /// <summary>All stories.</summary>
-    public static IReadOnlyList<Story> All { get; } = [Services(), Leader(), Turns(), Registry("registry", 3), Registry("registry5", 5)];
+    public static IReadOnlyList<Story> All { get; } =
+        [Services(), Leader(), Turns(), Registry("registry", members: 3, seed: 1), Registry("registry5", members: 5, seed: 26)];
 
     /// <summary>Returns the story with a name.</summary>
     /// <exception cref="FormatException">There is no such story.</exception>
@@ -30,6 +32,7 @@ internal static class StoryCatalog
     {
         const int CopyB = 4, CopyC = 5, CopyE = 7;
         return new("services", Common + """
+            seed 98
             client 1 workload=instance session=5s
             client 2 workload=instance session=5s
             client 3 workload=instance session=5s
@@ -51,6 +54,7 @@ internal static class StoryCatalog
     private static Story Leader()
     {
         return new("leader", Common + """
+            seed 353
             client 1 workload=job session=5s think=500ms
             client 2 workload=job session=5s think=500ms
             client 3 workload=job session=5s think=500ms
@@ -76,6 +80,7 @@ internal static class StoryCatalog
     private static Story Turns()
     {
         return new("turns", Common + """
+            seed 98
             client 1 workload=turns session=5s think=500ms
             client 2 workload=turns session=5s think=500ms
             client 3 workload=turns session=5s think=500ms
@@ -94,10 +99,11 @@ internal static class StoryCatalog
             world.Sessions.All(session => session.Node != gone[0]) && Nodes(world, Activity.Holding).Length == 1;
     }
 
-    private static Story Registry(string name, int members)
+    private static Story Registry(string name, int members, int seed)
     {
         var (firstWriter, secondWriter) = (members, members + 1);
         return new(name, Common + $"""
+            seed {seed}
             members {members}
             client 1 workload=writer session=6s think=700ms
             client 2 workload=writer session=6s think=700ms
@@ -109,14 +115,17 @@ internal static class StoryCatalog
                 IsLedWithout(world, minority) && Nodes(world, Activity.Working).SequenceEqual([secondWriter])),
             new("join", _ => Repair, IsWhole),
             new("fill", world => new(MoveKind.Fill, First(world, Activity.Leading)), WorksWithout),
-            new("majority", world => new(MoveKind.Kill, [.. Minority(world)]), (world, _) => Nodes(world, Activity.Stalled).Length == 2),
+            new("majority", world => new(MoveKind.Kill, [.. Healthy(world)]), (world, _) => Nodes(world, Activity.Stalled).Length == 2),
             new("repair", _ => Repair, IsWhole),
         ]);
 
-        // The largest minority with the leader. It leaves out a member with a full disk, which has applied the least.
-        IEnumerable<int> Minority(WorldSnapshot world) => world.Machines[..members]
-            .OrderByDescending(member => member.Activity == Activity.Leading ? int.MaxValue : member.Applied)
-            .Take(members / 2).Select(member => member.Node);
+        // The largest minority with the leader, from members that are drawn side by side.
+        IEnumerable<int> Minority(WorldSnapshot world) =>
+            First(world, Activity.Leading).SelectMany(leader => Enumerable.Range(leader, members / 2)).Select(node => node % members);
+
+        // As many members, without the member with the full disk.
+        IEnumerable<int> Healthy(WorldSnapshot world) => world.Machines[..members].Where(member => !member.IsDiskFull)
+            .OrderByDescending(member => member.Activity == Activity.Leading).Take(members / 2).Select(member => member.Node);
 
         bool IsWhole(WorldSnapshot world, int[] _) => WorksWithout(world, []) && Nodes(world, Activity.Following).Length == members - 1;
 

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Foreign;
 
-/// <summary>A page in a headless Chromium, which is used through its DevTools protocol: by keys, and by expressions of JavaScript.</summary>
+/// <summary>A page in a headless Chromium, which is used through its DevTools protocol: by keys, by the mouse, and by JavaScript.</summary>
 internal sealed partial class Browser : IAsyncDisposable
 {
     private readonly Process _process;
@@ -44,6 +44,13 @@ internal sealed partial class Browser : IAsyncDisposable
         return answer.GetProperty("result").GetProperty("value").GetString()!;
     }
 
+    /// <summary>Returns the value of a promise as text, or its error.</summary>
+    public async Task<string> Await(string promise, CancellationToken cancel)
+    {
+        var answer = await Send("Runtime.evaluate", new { expression = $"({promise}).then(String, String)", awaitPromise = true }, cancel);
+        return answer.GetProperty("result").GetProperty("value").GetString()!;
+    }
+
     /// <summary>Waits until an expression is true.</summary>
     public async Task Until(string expression, CancellationToken cancel)
     {
@@ -60,6 +67,45 @@ internal sealed partial class Browser : IAsyncDisposable
         await Send("Input.dispatchKeyEvent", new { type = text.Length > 0 ? "keyDown" : "rawKeyDown", key, code = key, windowsVirtualKeyCode = code, text }, cancel);
         await Send("Input.dispatchKeyEvent", new { type = "keyUp", key, code = key, windowsVirtualKeyCode = code }, cancel);
     }
+
+    /// <summary>Scrolls to an element, and clicks on whatever is at its middle.</summary>
+    public async Task Click(string selector, CancellationToken cancel)
+    {
+        var middle = JsonSerializer.Deserialize<double[]>(await Evaluate($$"""
+            (element => {
+                element.scrollIntoView({ block: 'nearest' });
+                const box = element.getBoundingClientRect();
+                return JSON.stringify([box.x + box.width / 2, box.y + box.height / 2]);
+            })(document.querySelector('{{selector}}'))
+            """, cancel))!;
+        foreach (var type in (string[])["mousePressed", "mouseReleased"])
+            await Send("Input.dispatchMouseEvent", new { type, x = middle[0], y = middle[1], button = "left", clickCount = 1 }, cancel);
+    }
+
+    /// <summary>Sets the size of the window in pixels, and the preferences of the user.</summary>
+    public async Task Emulate(int width, int height, bool isDark, bool reducesMotion, CancellationToken cancel)
+    {
+        await Send("Emulation.setScrollbarsHidden", new { hidden = true }, cancel);
+        await Send("Emulation.setDeviceMetricsOverride", new { width, height, deviceScaleFactor = 1, mobile = false }, cancel);
+        object[] features =
+        [
+            new { name = "prefers-color-scheme", value = isDark ? "dark" : "light" },
+            new { name = "prefers-reduced-motion", value = reducesMotion ? "reduce" : "no-preference" },
+        ];
+        await Send("Emulation.setEmulatedMedia", new { features }, cancel);
+    }
+
+    /// <summary>Returns the window as a PNG file.</summary>
+    public async Task<byte[]> Screenshot(CancellationToken cancel) =>
+        (await Send("Page.captureScreenshot", new { }, cancel)).GetProperty("data").GetBytesFromBase64();
+
+    /// <summary>Returns the names that a screen reader has for the elements with the given roles.</summary>
+    public async Task<List<string>> AccessibleNames(string[] roles, CancellationToken cancel) =>
+    [
+        .. (await Send("Accessibility.getFullAXTree", new { }, cancel)).GetProperty("nodes").EnumerateArray()
+            .Where(node => node.TryGetProperty("role", out var role) && roles.Contains(role.GetProperty("value").GetString()))
+            .Select(static node => node.GetProperty("name").GetProperty("value").GetString()!),
+    ];
 
     public async ValueTask DisposeAsync()
     {

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Quorate.Simulation;
 using Quorate.Simulation.Actors;
+using Quorate.Simulation.Live;
 using Quorate.Simulation.Stories;
 
 namespace Quorate.Tests.Simulation.Stories;
@@ -49,6 +50,8 @@ public sealed class StoryTests
             Assert.True(Before("slow").World.Ledgers[1].Duplicates > Before("pause").World.Ledgers[1].Duplicates);
             Assert.Contains(frames, static frame => Holders(frame, "job") == 2);
             Assert.Equal(0, frames[^1].World.Ledgers[0].Duplicates);
+            var entries = frames[^1].World.Ledgers[0].Entries;
+            Assert.Contains(entries, entry => entry.Result == EntryResult.Refused && entry.Token < entries[^1].Token);
 
             Frame Before(string step) => frames.First(frame => frame.Guide.Step == step);
         }
@@ -128,7 +131,7 @@ public sealed class StoryTests
         {
             for (var i = 0; i < hesitation; i++)
                 Advance(null);
-            Advance(Assert.IsType<string>(frames[^1].Guide.Proposal));
+            Advance("next");
             for (var i = 0; frames[^1].Guide.State == GuideState.Watching; i++, Advance(null))
                 if (i > 150)
                     Assert.Fail($"After a hesitation of {hesitation}: {JsonSerializer.Serialize(frames[^1])}");

@@ -1,0 +1,116 @@
+using System.CommandLine;
+using System.ComponentModel;
+using System.Diagnostics;
+using System.IO.Compression;
+using System.Net;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging.Abstractions;
+using Quorate.Hosts.Http;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Cli;
+
+/// <summary>quorate play: serves the page on which the simulator runs in a browser.</summary>
+internal static class Play
+{
+    private const int Refused = 1;
+
+    /// <summary>The port of the links in the documents.</summary>
+    private const int DefaultPort = 2180;
+
+    private const string ContentPolicy = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; base-uri 'none'; frame-ancestors 'none'";
+
+    public static Command Command()
+    {
+        var port = new Option<ushort>("--port")
+        {
+            Description = "Port on 127.0.0.1; 0 chooses a free one.",
+            HelpName = "PORT",
+            DefaultValueFactory = static _ => DefaultPort,
+        };
+        var noBrowser = new Option<bool>("--no-browser") { Description = "Only print the address." };
+        var export = new Option<string?>("--export")
+        {
+            Description = "Write the files of the page into a folder for any static web host, and serve nothing.",
+            HelpName = "DIR",
+        };
+        var command = new Command("play", "Opens a simulated ensemble in your browser, for you to break. Runs until you press Ctrl-C.")
+        {
+            port, noBrowser, export,
+        };
+        command.SetAction((parsed, _) => Run(parsed.GetValue(port), !parsed.GetValue(noBrowser), parsed.GetValue(export)));
+        return command;
+    }
+
+    private static async Task<int> Run(int port, bool opensBrowser, string? folder)
+    {
+        using var interrupt = new InterruptSignal();
+        try
+        {
+            await using var archive = await PlayPage.Open(interrupt.Token);
+            if (folder is null)
+                await ServeFiles(archive, port, opensBrowser, interrupt.Token);
+            else
+            {
+                await archive.ExtractToDirectoryAsync(folder, overwriteFiles: true, interrupt.Token);
+                Console.WriteLine($"The page is in {Path.GetFullPath(folder)}.");
+            }
+            return 0;
+        }
+        catch (OperationCanceledException) when (interrupt.ExitCode is { } code)
+        {
+            return code;
+        }
+        catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException or Win32Exception)
+        {
+            await Console.Error.WriteLineAsync(e is StartRefusedException
+                ? $"Cannot listen on 127.0.0.1:{port}: {e.InnerException?.Message}. Choose another port with --port."
+                : $"Cannot provide the page. {e.Message}");
+            return Refused;
+        }
+    }
+
+    private static async Task ServeFiles(ZipArchive archive, int port, bool opensBrowser, CancellationToken stop)
+    {
+        var files = archive.Entries.ToDictionary(static entry => "/" + entry.FullName, Read);
+        files["/"] = files["/index.html"];
+        var missing = Page.Text(StatusCodes.Status404NotFound, "There is no such file. The page is at /.");
+        using var http = await HttpPort.Open(
+            new(IPAddress.Loopback.ToString(), port, "port"), TimeSpan.FromMinutes(1), new(),
+            path => Task.FromResult(files.GetValueOrDefault(path, missing)), NullLogger.Instance, stop);
+        var address = $"http://{http.Endpoint}/";
+        Console.WriteLine($"Play at {address} until you press Ctrl-C.");
+        if (opensBrowser)
+            OpenBrowser(address);
+        await Task.Delay(Timeout.Infinite, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private static Page Read(ZipArchiveEntry entry)
+    {
+        using var content = entry.Open();
+        var bytes = new byte[entry.Length];
+        content.ReadExactly(bytes);
+        var type = Path.GetExtension(entry.Name) switch
+        {
+            ".html" => "text/html; charset=utf-8",
+            ".css" => "text/css; charset=utf-8",
+            ".js" => "text/javascript; charset=utf-8",
+            ".svg" => "image/svg+xml",
+            ".wasm" => "application/wasm",
+            _ => "application/octet-stream",
+        };
+        return new(StatusCodes.Status200OK, type, bytes) { ContentPolicy = ContentPolicy };
+    }
+
+    private static void OpenBrowser(string address)
+    {
+        try
+        {
+            Process.Start(new ProcessStartInfo(address) { UseShellExecute = true })?.Dispose();
+        }
+        catch (Win32Exception)
+        {
+            Console.Error.WriteLine($"Cannot start a browser. Open {address} yourself.");
+        }
+    }
+}

@@ -1,0 +1,63 @@
+using System.Diagnostics;
+using System.IO.Compression;
+using System.Reflection;
+
+namespace Quorate.Cli;
+
+/// <summary>
+/// The files of the page in hosts/play. A shipped program contains them. A program that runs in its repository publishes them when they
+/// are first needed, so that ordinary builds do not wait for WebAssembly.
+/// </summary>
+internal static class PlayPage
+{
+    private const string Archive = "play.zip";
+
+    /// <summary>Opens the archive with the files.</summary>
+    /// <exception cref="IOException">The page is missing and cannot be built. The message says what to do.</exception>
+    public static async Task<ZipArchive> Open(CancellationToken cancel)
+    {
+        if (typeof(PlayPage).Assembly.GetManifestResourceStream(Archive) is { } embedded)
+            return new(embedded);
+        var project = FindProject();
+        var archive = Path.Combine(project, "bin", Archive);
+        if (Sources(project).Max(File.GetLastWriteTimeUtc) > File.GetLastWriteTimeUtc(archive))
+            await Publish(project, cancel);
+        return await ZipFile.OpenReadAsync(archive, cancel);
+    }
+
+    /// <summary>Finds the project beside that of this program. The current folder does not count: a build runs what it finds.</summary>
+    private static string FindProject()
+    {
+        var hosts = new DirectoryInfo(AppContext.BaseDirectory).Parent?.Parent is { Name: "bin", Parent: { Name: "quorate" } own }
+            ? own.Parent!.FullName
+            : null;
+        return hosts is not null && File.Exists(Path.Combine(hosts, "play", "Quorate.Play.csproj"))
+            ? Path.Combine(hosts, "play")
+            : throw new IOException($"The program in {AppContext.BaseDirectory} was built without the page. Build it with "
+                + "hosts/deploy/build, or run this in the repository: dotnet run --project hosts/quorate -c Release -- play");
+    }
+
+    private static IEnumerable<string> Sources(string project) =>
+    [
+        .. Directory.GetFiles(project), .. Directory.GetFiles(Path.Combine(project, "wwwroot")),
+        .. Directory.GetFiles(AppContext.BaseDirectory, "Quorate.*.dll"),
+    ];
+
+    private static async Task Publish(string project, CancellationToken cancel)
+    {
+        await Console.Error.WriteLineAsync("Building the page. This takes about a minute, and is repeated only after a change.");
+        // A release build of this program has already built the assemblies of the page.
+        var isRelease = typeof(PlayPage).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()?.Configuration == "Release";
+        var start = new ProcessStartInfo(
+            Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet",
+            ["publish", "-c", "Release", "--disable-build-servers", $"-p:BuildProjectReferences={!isRelease}"])
+        { WorkingDirectory = project, RedirectStandardOutput = true };
+        using var build = Process.Start(start)!;
+        await using var interruption = cancel.Register(() => build.Kill(entireProcessTree: true));
+        var output = await build.StandardOutput.ReadToEndAsync(CancellationToken.None);
+        await build.WaitForExitAsync(CancellationToken.None);
+        cancel.ThrowIfCancellationRequested();
+        if (build.ExitCode != 0)
+            throw new IOException($"dotnet publish failed in {project}. Correct these errors and try again:\n{output}");
+    }
+}
