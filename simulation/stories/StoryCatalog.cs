@@ -115,7 +115,7 @@ internal static class StoryCatalog
                 IsLedWithout(world, minority) && Nodes(world, Activity.Working).SequenceEqual([secondWriter])),
             new("join", _ => Repair, IsWhole),
             new("fill", world => new(MoveKind.Fill, First(world, Activity.Leading)), WorksWithout),
-            new("majority", world => new(MoveKind.Kill, [.. Healthy(world)]), (world, _) => Nodes(world, Activity.Stalled).Length == 2),
+            new("majority", world => new(MoveKind.Kill, [.. Majority(world)]), (world, _) => Nodes(world, Activity.Stalled).Length == 2),
             new("repair", _ => Repair, IsWhole),
         ]);
 
@@ -123,9 +123,9 @@ internal static class StoryCatalog
         IEnumerable<int> Minority(WorldSnapshot world) =>
             First(world, Activity.Leading).SelectMany(leader => Enumerable.Range(leader, members / 2)).Select(node => node % members);
 
-        // As many members, without the member with the full disk.
-        IEnumerable<int> Healthy(WorldSnapshot world) => world.Machines[..members].Where(member => !member.IsDiskFull)
-            .OrderByDescending(member => member.Activity == Activity.Leading).Take(members / 2).Select(member => member.Node);
+        // The smallest majority. It includes the member with the full disk, which starts again and again and can still vote.
+        IEnumerable<int> Majority(WorldSnapshot world) =>
+            world.Machines[..members].OrderByDescending(member => member.IsDiskFull).Take(members / 2 + 1).Select(member => member.Node);
 
         bool IsWhole(WorldSnapshot world, int[] _) => WorksWithout(world, []) && Nodes(world, Activity.Following).Length == members - 1;
 

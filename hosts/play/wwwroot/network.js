@@ -45,7 +45,8 @@ export function drawNetwork(frames, position) {
     return;
   for (const frame of frames.slice(Math.max(0, number - 3), number + 1))
     for (const { from, to, kind, sent, arrives } of frame.world.messages)
-      message(route(world, from, to), now - sent, arrives ? arrives - sent : CALL_MS, kind, arrives ? 1 : CUT_AT);
+      message(route(world, drawnEnd(world, to, from), drawnEnd(world, from, to)), now - sent, arrives ? arrives - sent : CALL_MS, kind,
+        arrives ? 1 : CUT_AT);
   for (const { node, calls = [], cutFrom } of world.machines)
     for (const call of calls)
       message(route(world, node, call.node), now - call.at, CALL_MS, call.isAnswered ? 'good' : 'bad',
@@ -60,11 +61,15 @@ function peersOf(world, machine) {
     return [];
   if (machine.kind === 'member')
     return members.filter(member => member > machine.node);
-  // A client that is cut off tries one member after the other. A single line that stays in place is easier to read.
-  const distance = member => Math.abs(boxes[member].x - boxes[machine.node].x);
-  const isCutOff = members.every(member => machine.cutFrom.includes(member));
-  const server = isCutOff ? members.toSorted((a, b) => distance(a) - distance(b))[0] : machine.server;
-  return [server, ...machine.instances ?? []].filter(node => node !== undefined);
+  return [drawnEnd(world, machine.node, machine.server), ...machine.instances ?? []].filter(node => node !== undefined);
+}
+
+/** Returns where the line from a node to a peer ends. A client that is cut off tries all members, but a steady line is easier to read. */
+function drawnEnd(world, node, peer) {
+  const members = ofKind(world, 'member').map(member => member.node);
+  const distance = member => Math.hypot(boxes[member].x - boxes[node].x, boxes[member].y - boxes[node].y);
+  const isCutOff = members.every(member => world.machines[node].cutFrom.includes(member));
+  return isCutOff ? members.sort((a, b) => distance(a) - distance(b))[0] : peer;
 }
 
 // A path is a function from 0..1 to a point.
@@ -85,6 +90,9 @@ function route(world, from, to) {
     return t => back(1 - t);
   }
   const a = boxes[from], b = boxes[to], kinds = `${world.machines[from].kind} ${world.machines[to].kind}`;
+  // To the upper members a line goes through the middle of the ring. Behind a lower member it would seem to end there.
+  if (kinds === 'member writer' && a.bottom < boxes[2].top)
+    return curve([a.x, a.y], [boxes[0].x, a.y], [boxes[0].x, boxes[2].bottom], [b.x, b.y]);
   if (isRing || (kinds === 'member member' && to === from + 1))
     return straight(a, b);
   if (kinds === 'member member')
