@@ -18,7 +18,8 @@ internal static class Play
     /// <summary>The port of the links in the documents.</summary>
     private const int DefaultPort = 2180;
 
-    private const string ContentPolicy = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; base-uri 'none'; frame-ancestors 'none'";
+    private const string ContentPolicy =
+        "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; base-uri 'none'; frame-ancestors 'none'";
 
     public static Command Command()
     {

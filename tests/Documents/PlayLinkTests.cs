@@ -10,7 +10,8 @@ public sealed partial class PlayLinkTests
     [Fact]
     public void Each_link_follows_its_story_and_shows_the_result_of_its_last_move()
     {
-        var links = MarkdownFile.All.SelectMany(static document => Link().Matches(document.Text)).DistinctBy(static link => link.Value).ToList();
+        var links = MarkdownFile.All.SelectMany(static document => Link().Matches(document.Text))
+            .DistinctBy(static link => link.Value).ToList();
         Assert.NotEmpty(links);
         Assert.All(links, static link =>
         {

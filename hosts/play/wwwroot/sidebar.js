@@ -13,7 +13,8 @@ export function showTree(world) {
     const note = session
       ? `${badge(world, session.node)}<span>${session.remaining === undefined ? '–' : seconds(session.remaining)}</span>`
       : znode.version ? `<span>${text('version', znode.version)}</span>` : '';
-    return `<li class="depth${names.length - 2}${session?.remaining < session?.timeout / 2 ? ' low' : ''}"><code>/${name}</code>${note}</li>`;
+    return `<li class="depth${names.length - 2}${session?.remaining < session?.timeout / 2 ? ' low' : ''}">
+      <code>/${name}</code>${note}</li>`;
   }).join(''));
 }
 

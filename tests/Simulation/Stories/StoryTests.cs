@@ -63,7 +63,8 @@ public sealed class StoryTests
         foreach (var frames in Hesitations.Select(static hesitation => Play("turns", hesitation)))
         {
             Assert.All(frames, static frame => Assert.InRange(Holders(frame, "turns"), 0, 1));
-            var turns = frames.SelectMany(static frame => frame.World.Machines).Where(static machine => machine.Activity == Activity.Holding)
+            var turns = frames.SelectMany(static frame => frame.World.Machines)
+                .Where(static machine => machine.Activity == Activity.Holding)
                 .Select(static machine => (machine.Place, machine.Node)).ToList();
             Assert.Equal(turns.Order(), turns);
             Assert.Contains(turns, static turn => turn.Place >= 4);
