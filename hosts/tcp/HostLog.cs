@@ -27,6 +27,12 @@ internal static partial class HostLog
     [LoggerMessage(7, LogLevel.Error, "{File} could not be {Verb}: {Problem}")]
     public static partial void DiskTrouble(ILogger log, string file, string verb, string problem);
 
+    [LoggerMessage(
+        90, LogLevel.Warning,
+        "After a failed write, Linux may refuse to read intact files. Before you restore or replace {Folder}, "
+        + "unmount the file system and mount it again.")]
+    public static partial void RemountFirst(ILogger log, string folder);
+
     [LoggerMessage(8, LogLevel.Critical, "The kernel failed. No unfinished write was acknowledged.")]
     public static partial void KernelFailed(ILogger log, Exception exception);
 
@@ -119,7 +125,8 @@ internal static partial class HostLog
     [LoggerMessage(70, LogLevel.Information, "Recording the inputs of the kernel to {Folder}.")]
     public static partial void RecordingBegins(ILogger log, string folder);
 
-    [LoggerMessage(71, LogLevel.Debug, "A new file of the recording begins, with an image of {Bytes} bytes that took {Milliseconds:F1} ms.")]
+    [LoggerMessage(
+        71, LogLevel.Debug, "A new file of the recording begins, with an image of {Bytes} bytes that took {Milliseconds:F1} ms.")]
     public static partial void RecordingContinues(ILogger log, long bytes, double milliseconds);
 
     [LoggerMessage(72, LogLevel.Warning, "The disk of the recording is too slow. Inputs are missing in it until the disk has caught up.")]
