@@ -20,13 +20,14 @@ const current = () => Math.ceil(position);
 const frame = () => timeline.frames[current()];
 const topic = () => timeline.story.replace(/\d/, '');
 
-function open() {
+function open(address) {
+  clearTimeout(addressTimer);
   isBuilt = false;
   position = 0;
   for (const dialog of document.querySelectorAll('dialog'))
     dialog.close();
   try {
-    timeline = new Timeline(simulator, location.hash);
+    timeline = new Timeline(simulator, new URL(address).hash);
     direction = timeline.linkedFrame === null ? 1 : 0;
     seek(timeline.linkedFrame ?? 0);
   } catch (error) {
@@ -151,9 +152,9 @@ function work() {
 
 /** Puts the current moment into the address. Browsers limit how often that may happen, so it waits until dragging has ended. */
 function updateAddress() {
-  const before = location.hash, link = position > 0 || direction === 0 ? timeline.linkTo(current()) : `#${timeline.story}`;
+  const link = position > 0 || direction === 0 ? timeline.linkTo(current()) : `#${timeline.story}`;
   clearTimeout(addressTimer);
-  addressTimer = setTimeout(() => location.hash === before && history.replaceState(null, '', link), 350);
+  addressTimer = setTimeout(() => history.replaceState(null, '', link), 350);
 }
 
 function pass(elapsed) {
@@ -266,8 +267,8 @@ try {
   const { dotnet } = await import('./_framework/dotnet.js');
   const runtime = await dotnet.create();
   simulator = (await runtime.getAssemblyExports(runtime.getConfig().mainAssemblyName)).Quorate.Play.Simulator;
-  addEventListener('hashchange', open);
-  open();
+  addEventListener('hashchange', event => open(event.newURL));   // a late update may have changed the location again
+  open(location.href);
   requestAnimationFrame(tick);
 } catch (error) {
   fail('notLoaded', error);
