@@ -47,7 +47,12 @@ internal sealed class ClientListener : IListener
         {
             try
             {
-                Admit(await _socket.AcceptAsync());
+                var accepting = _socket.AcceptAsync();
+                // A new connection runs batches inline. So a series of them must not keep the thread that polls all sockets, and the
+                // first must not run under the lock of the caller.
+                if (accepting.IsCompleted)
+                    await Task.Yield();
+                Admit(await accepting);
             }
             catch (SocketException e) when (e.SocketErrorCode is not (SocketError.OperationAborted or SocketError.NotSocket))
             {

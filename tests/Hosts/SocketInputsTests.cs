@@ -1,3 +1,5 @@
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
@@ -31,6 +33,41 @@ public sealed class SocketInputsTests
 
         mailbox.Close();
         Assert.Equal(isInline ? 0 : 1, await taking);
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task A_connection_in_the_backlog_runs_no_batch_under_the_lock_of_the_thread_that_accepts()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var mailbox = new Mailbox<QueuedInput>(16, 1 << 20);
+        var consumer = new LockObserver();
+        var taking = Task.Run(() => mailbox.Take(new QueuedInput[1], TimeSpan.MaxValue, consumer), cancel);
+        while (!mailbox.TryProcessInline([]))
+            await Task.Delay(1, cancel);
+
+        var services = new ClientServices(mailbox, new(1000, 1000, 1000), 1000, NullLogger.Instance);
+        using var listener = new ClientListener(new("127.0.0.1", 0, "clientPort"), -1, new(1, 1), services, tls: null);
+        using var client = new TcpClient();
+        await client.ConnectAsync(listener.Local, cancel);
+        lock (consumer.Gate)
+            _ = listener.Run();
+        Assert.False(await consumer.WasHeld.Task);
+        mailbox.Close();
+        await taking;
+    }
+
+    private sealed class LockObserver : IInlineConsumer<QueuedInput>
+    {
+        public Lock Gate { get; } = new();
+
+        public TaskCompletionSource<bool> WasHeld { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public bool Process(ReadOnlySpan<QueuedInput> items)
+        {
+            if (!items.IsEmpty)
+                WasHeld.TrySetResult(Gate.IsHeldByCurrentThread);
+            return true;
+        }
     }
 
     private sealed class IgnoringConsumer : IInlineConsumer<QueuedInput>
