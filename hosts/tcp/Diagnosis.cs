@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -18,6 +19,22 @@ internal static class Diagnosis
                 yield return other;
         if (status.FreeBytes < Math.Max(FreeBytesMin, status.Self?.DiskBytes ?? 0))
             yield return $"Only {Bytes(status.FreeBytes)} are free for {status.DataDir}. A server that cannot write stops. Make room.";
+    }
+
+    /// <summary>Returns a few sentences for each mistake that keeps a server apart from the members in its server lines.</summary>
+    /// <param name="status">The state of the server.</param>
+    /// <param name="options">Its configuration.</param>
+    /// <param name="list">Its member list; null if it has none yet.</param>
+    /// <param name="listening">The endpoint on which it listens for members; null if there is none.</param>
+    public static IEnumerable<string> SetupProblems(ServerStatus status, ServerOptions options, MemberList? list, IPEndPoint? listening)
+    {
+        if (list is { IsReconfigured: false, Members.Count: 1 } && options.Settings.Ensemble.Count > 1 && status.Self is not null)
+            yield return "This server serves alone in spite of its server lines, because it has the data of a single server. Keep the data "
+                + "of one server only. Start the others with empty data folders, and add them: quorate members add.";
+        if ((status.Members.Count == 0 || status.Missing is not null) && listening is not null && IPAddress.IsLoopback(listening.Address)
+            && options.Peers?.Listen.Host is { } host and not "localhost" && !IPAddress.TryParse(host, out _))
+            yield return $"Members on other machines cannot connect, because {host} is {listening.Address} on this one. "
+                + "Correct /etc/hosts or set quorumListenOnAllIPs=true, and restart the server.";
     }
 
     /// <summary>Returns a size as text.</summary>

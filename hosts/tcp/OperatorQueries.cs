@@ -1,7 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Answers the commands of an operator on this machine.</summary>
-internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput> mailbox, DataFolder folder, FileReloader files)
+internal sealed class OperatorQueries(
+    KernelQueries queries, Mailbox<QueuedInput> mailbox, DataFolder folder, FileReloader files, ServerOptions options,
+    ServerListeners listeners)
 {
     private const string ReadMetric = "readlatency", WriteMetric = "updatelatency";
 
@@ -16,13 +18,14 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
         var begun = SystemClock.Instant();
         while (!await queries.Ask(static server => server.ReportEnsemble().IsComplete) && SystemClock.Instant() - begun < AnswerTimeout)
             await Task.Delay(LookInterval);
-        var status = await queries.Ask(Read);
+        var (status, list) = await queries.Ask(server => (Read(server), server.MemberList));
         status = status with
         {
             DataLogDir = folder.LogPath == folder.Path ? null : folder.LogPath,
             FreeBytes = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace),
         };
-        return status with { Problems = [.. Diagnosis.Problems(status), .. files.Warnings()] };
+        var setup = Diagnosis.SetupProblems(status, options, list, listeners.Peers);
+        return status with { Problems = [.. setup, .. Diagnosis.Problems(status), .. files.Warnings()] };
     }
 
     /// <summary>Requests a transfer of leadership; 0 for the most advanced member.</summary>

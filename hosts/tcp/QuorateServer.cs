@@ -119,7 +119,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         }
         if (_links is not null)
             await BindAsMember();
-        Operators = new(Queries, _mailbox, _folder, _files);
+        Operators = new(Queries, _mailbox, _folder, _files, options, _listeners);
         _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);
         _listeners.AcceptPeers();
         _links?.Start(settings.Ensemble);
