@@ -110,6 +110,8 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IDisposable
                 StatusCodes.Status403Forbidden,
                 $"This port answers only requests for localhost, not for {request.Host.Host}. To open it for other machines, configure an "
                 + "address.");
+        if (request.Headers.Origin is [var origin, ..] && origin != $"http://{request.Host}" && origin != $"https://{request.Host}")
+            return Page.Text(StatusCodes.Status403Forbidden, $"This port answers only its own page, not a page of {origin}.");
         if (!HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method))
             return Page.Text(StatusCodes.Status405MethodNotAllowed, "This port changes nothing: use GET.");
         try

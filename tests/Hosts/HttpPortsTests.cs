@@ -123,6 +123,19 @@ public sealed class HttpPortsTests : IDisposable
         Assert.Equal(status, answer.StatusCode);
     }
 
+    [Theory]
+    [InlineData("http://evil.example", HttpStatusCode.Forbidden)]
+    [InlineData("http://localhost:98", HttpStatusCode.Forbidden)]
+    [InlineData("http://localhost:99", HttpStatusCode.OK)]
+    public async Task Pages_from_elsewhere_get_no_answer(string origin, HttpStatusCode status)
+    {
+        await using var server = await Start();
+        using var request = new HttpRequestMessage(HttpMethod.Get, Url(server, 0, "/api/znode/")) { Headers = { Host = "localhost:99" } };
+        request.Headers.Add("Origin", origin);
+        using var answer = await Client.SendAsync(request, Cancel);
+        Assert.Equal(status, answer.StatusCode);
+    }
+
     [Fact]
     public async Task A_port_in_use_prevents_the_start()
     {

@@ -94,8 +94,8 @@ async function locks() {
     isComplete ? null : element('p', { className: 'problem' }, 'There are more ephemeral znodes than this page reads. Some queues may be missing.'),
     queues.length === 0 ? element('p', { className: 'muted' }, 'No client holds a lock or leads.') : queues.map(queue => [
       element('h2', {}, linkTo(queue.path), ` ${queue.kind}`),
-      table(['place', 'token', 'since', 'session', 'data'], queue.waiting.map((one, at) => [
-        place(queue, at), one.token, dateOf(one.created), one.session, element('code', {}, one.data ?? '')]), ''),
+      table(['place', 'data', 'token', 'since', 'session'], queue.waiting.map((one, at) => [
+        place(queue, at), element('code', {}, one.data ?? ''), one.token, dateOf(one.created), one.session]), ''),
     ]).flat(),
   ];
 }
@@ -144,7 +144,7 @@ async function znode(path) {
   return [
     element('p', { className: 'path' }, element('a', { href: '#/znode/' }, 'root'), above),
     element('h2', {}, 'Children'),
-    table(['name', 'children', 'bytes'], found.children.map(child => [
+    table(['name', 'children', 'bytes'], found.children.sort((a, b) => a.name < b.name ? -1 : 1).map(child => [
       child.isReadable ? element('a', { href: '#/znode' + `${path === '/' ? '' : path}/${child.name}`.split('/').map(encodeURIComponent).join('/') }, child.name)
         : child.name, child.children, child.bytes]), 'None.'),
     found.childCount > found.children.length ? element('p', { className: 'muted' }, `and ${found.childCount - found.children.length} more`) : null,
