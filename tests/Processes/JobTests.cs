@@ -11,6 +11,9 @@ public sealed class JobTests : IAsyncLifetime
     /// <summary>A program that writes its fencing token into a ledger ten times a second.</summary>
     private const string Program = "while :; do echo $QUORATE_FENCING_TOKEN >> \"$0\"; sleep 0.1; done";
 
+    /// <summary>A program without children that writes its process id into the ledger.</summary>
+    private const string Sleeper = "echo $$ >> \"$0\"; exec sleep 600";
+
     private readonly QuorateProcess _server = new(ServerSettings.LongSessions);
     private readonly string _ledger = Path.GetTempFileName();
 
@@ -38,6 +41,44 @@ public sealed class JobTests : IAsyncLifetime
         first.Signal(CommandProcess.Terminate);
         Assert.Equal(128 + CommandProcess.Terminate, await first.Exit(cancel));
         Assert.Equal(0, (await Run(cancel, "lock", "/job", "--", "true")).Code);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_lock_that_is_held_after_a_short_program_keeps_a_late_copy_from_running_and_names_its_holder()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var first = new CommandProcess(
+            "lock", "/job", "--hold", "3600", "--session-timeout", "60", "--server", _server.Endpoint,
+            "--", "sh", "-c", "echo $$ > \"$0\"", _ledger);
+        var program = await Writes(cancel);
+        await Ends(program, cancel);
+        Assert.Equal(124, (await Run(cancel, "lock", "/job", "--timeout", "1", "--", "true")).Code);
+        var (_, holders, _) = await QuorateProcess.Run(cancel, "history", "/job", "--dir", _server.Data, "--json");
+        Assert.Contains($"{Environment.MachineName}, process ", holders, StringComparison.Ordinal);
+        first.Signal(CommandProcess.Terminate);
+        Assert.Equal(7, (await Run(cancel, "lock", "/job", "--hold", "1", "--", "sh", "-c", "exit 7")).Code);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_timeout_also_ends_the_wait_for_a_server()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await _server.Kill();
+        Assert.Equal(125, (await Run(cancel, "lock", "/job", "--timeout", "0", "--wait", "1", "--", "true")).Code);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_registered_program_is_found_and_ends_if_quorate_is_killed()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var command = new CommandProcess(
+            "register", "orders", "http://host:80", "--server", _server.Endpoint, "--", "sh", "-c", Sleeper, _ledger);
+        var program = await Writes(cancel);
+        await using var connection = new QuorateConnection(_server.Endpoint);
+        await using var orders = await new ServiceRegistry(connection).DiscoverAsync("orders", cancel);
+        Assert.Equal(new Uri("http://host:80"), orders.Pick()?.Endpoint);
+        command.Signal(CommandProcess.Kill);
+        await Ends(program, cancel);
     }
 
     [Theory(Timeout = 300_000)]
@@ -93,6 +134,21 @@ public sealed class JobTests : IAsyncLifetime
         await NextWrites(Tokens()[^1], cancel);   // the first one runs again
     }
 
+    /// <summary>SIGTERM comes before the end of the lease. So a program that obeys at once ends while the lease is valid.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task A_program_that_ends_at_once_on_SIGTERM_runs_again()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var network = new CuttableConnection(_server.Port);
+        using var first = Start("elect", $"127.0.0.1:{network.Port}", Sleeper);
+        var program = await Writes(cancel);
+        network.Cut();
+        await Ends(program, cancel);
+        network.Heal();
+        for (var exit = first.Exit(cancel); Tokens().Length < 2; await Task.Delay(20, cancel))
+            Assert.False(exit.IsCompleted, "quorate has ended");
+    }
+
     [Fact(Timeout = 300_000)]
     public async Task The_program_ends_in_time_if_its_member_is_isolated()
     {
@@ -107,8 +163,8 @@ public sealed class JobTests : IAsyncLifetime
         await NextWrites(token, cancel);
     }
 
-    private CommandProcess Start(string command, string? server = null) =>
-        new(command, "/job", "--session-timeout", "4", "--server", server ?? _server.Endpoint, "--", "sh", "-c", Program, _ledger);
+    private CommandProcess Start(string command, string? server = null, string program = Program) =>
+        new(command, "/job", "--session-timeout", "4", "--server", server ?? _server.Endpoint, "--", "sh", "-c", program, _ledger);
 
     private Task<(int Code, string Output, string Errors)> Run(CancellationToken cancel, params string[] arguments) =>
         QuorateProcess.Run(cancel, [arguments[0], "--server", _server.Endpoint, .. arguments[1..]]);
@@ -127,6 +183,12 @@ public sealed class JobTests : IAsyncLifetime
         while (Tokens().Count(token => token > former) < 5)
             await Task.Delay(20, cancel);
         Assert.Equal(Tokens().Order(), Tokens());
+    }
+
+    private static async Task Ends(long process, CancellationToken cancel)
+    {
+        while (Directory.Exists($"/proc/{process}"))
+            await Task.Delay(20, cancel);
     }
 
     private long[] Tokens() =>

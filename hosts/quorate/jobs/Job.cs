@@ -42,6 +42,11 @@ internal sealed class Job : IDisposable
         Send(Deadlines());
     }
 
+    /// <summary>Whether the program was stopped. That begins while the lease is still valid, and goes on if it is extended.</summary>
+    public bool WasStopped { get; private set; }
+
+    private bool IsStopDue => BootClock.Read() >= _sent.TerminateAt;
+
     public void Dispose()
     {
         _guard.Dispose();
@@ -59,7 +64,7 @@ internal sealed class Job : IDisposable
         JobDeadlines? stop = null;
         while (!exited.IsCompleted)
         {
-            var deadlines = Deadlines();
+            var deadlines = IsStopDue ? Deadlines().And(_sent) : Deadlines();
             if (cancel.IsCancellationRequested)
                 deadlines = deadlines.And(stop ??= StopNow());
             Send(deadlines);
@@ -67,6 +72,7 @@ internal sealed class Job : IDisposable
                 UnixProcess.SignalGroup(_guard.Id, UnixProcess.Kill);   // in case that the guard itself is stopped
             await Task.WhenAny(exited, Task.Delay(CheckInterval, CancellationToken.None));
         }
+        WasStopped = IsStopDue;
         await EndRest();
         return _guard.ExitCode;
     }
