@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using Quorate.Cli.Data;
+using Quorate.Cli.Operator;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Kernel.Machines;
@@ -20,11 +21,10 @@ internal static class History
     public static Command Command()
     {
         var path = new Argument<string>("PATH") { Description = "The path of a znode, for example of a lock or an election." };
-        var folder = new Option<string>("--dir")
+        var folder = new Option<string?>("--dir")
         {
-            Description = "The data folder of a member. The member may be running.",
+            Description = $"The data folder of a member, or its zoo.cfg. The member may be running. {MemberFolder.DefaultHelp}",
             HelpName = "DIR",
-            DefaultValueFactory = static _ => "data",
         };
         var logs = new Option<string?>("--dataLogDir")
         {
@@ -46,8 +46,10 @@ internal static class History
         {
             try
             {
-                var (znode, dir) = (parsed.GetRequiredValue(path), Path.GetFullPath(parsed.GetRequiredValue(folder)));
-                var history = Read(znode, dir, Path.GetFullPath(parsed.GetValue(logs) ?? dir));
+                var (znode, place) = (parsed.GetRequiredValue(path), parsed.GetValue(folder));
+                // A folder may be a copy, whose zoo.cfg names the original.
+                var (dir, journal) = Directory.Exists(place) ? (place, null) : MemberFolder.Find(place);
+                var history = Read(znode, Path.GetFullPath(dir), Path.GetFullPath(parsed.GetValue(logs) ?? journal ?? dir));
                 using var output = new DataOutput(parsed.GetValue(json));
                 var holders = parsed.GetValue(events) ? [] : LockHolders.Of(znode, history.Events);
                 if (holders.Count > 0)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.Globalization;
 using Quorate.Cli;
@@ -44,6 +45,9 @@ root = new("Quorate: coordination for distributed applications. Speaks ZooKeeper
     Register.Command(),
     JobGuard.Command(),
 };
+// These are paths of znodes here.
+foreach (var alias in (string[])["/h", "/?"])
+    root.Options.OfType<HelpOption>().Single().Aliases.Remove(alias);
 var parsed = root.Parse(args);
 // In the list of all commands, each has one line. The full description is in the command's own help.
 if (parsed.CommandResult.Command == root)

@@ -5,14 +5,17 @@ namespace Quorate.Cli.Operator;
 /// <summary>Finds the data folder of the server that an operator means.</summary>
 internal static class MemberFolder
 {
-    private const string ConfigName = "zoo.cfg";
+    /// <summary>What the help says about a command without --dir.</summary>
+    public const string DefaultHelp = $"Default: the folder that quorate serve has made here, or else that of {Installed}/{ConfigName}.";
+
+    private const string ConfigName = "zoo.cfg", Installed = "/etc/quorate";
 
     /// <summary>Returns the data folder of a running server.</summary>
-    /// <param name="place">The folder, a zoo.cfg, or a folder with a zoo.cfg; null for the folder that quorate serve uses here.</param>
+    /// <param name="place">The folder, a zoo.cfg, or a folder with a zoo.cfg; null for the default.</param>
     /// <exception cref="StartRefusedException">No server runs there, or it belongs to another user.</exception>
     public static string OfRunning(string? place)
     {
-        var folder = Path.GetFullPath(Find(place));
+        var folder = Path.GetFullPath(Find(place).DataDir);
         try
         {
             // A folder of another user would look as if no server ran there.
@@ -30,14 +33,20 @@ internal static class MemberFolder
             $"No server runs on {folder}. Start it, or name the data folder or the zoo.cfg of a running one: --dir PATH.");
     }
 
-    private static string Find(string? place)
+    /// <summary>Returns the data folder of a server, and the folder of its journal if a zoo.cfg names it.</summary>
+    /// <exception cref="StartRefusedException">The zoo.cfg cannot be read, or names no data folder.</exception>
+    public static (string DataDir, string? DataLogDir) Find(string? place)
     {
         if (place is null)
-            return Serve.DataDir();
+        {
+            var here = Serve.DataDir();
+            return Directory.Exists(here) || !Directory.Exists(Installed) ? (here, null) : Read(Path.Combine(Installed, ConfigName));
+        }
         var config = File.Exists(place) ? place : Path.Combine(place, ConfigName);
-        if (!File.Exists(config))
-            return place;
-        return ZooKeeperFiles.Folders(config).DataDir
-            ?? throw new StartRefusedException($"{config} does not set dataDir. Name the data folder: --dir PATH.");
+        return File.Exists(config) ? Read(config) : (place, null);
     }
+
+    private static (string DataDir, string? DataLogDir) Read(string config) => ZooKeeperFiles.Folders(config) is ({ } data, var journal)
+        ? (data, journal)
+        : throw new StartRefusedException($"{config} does not set dataDir. Name the data folder: --dir PATH.");
 }

@@ -27,7 +27,7 @@ internal static class OperatorCommand
         var command = new Command(name, description);
         var folder = new Option<string?>("--dir")
         {
-            Description = "The data folder of the server, or its zoo.cfg. Default: the folder that quorate serve uses here.",
+            Description = $"The data folder of the server, or its zoo.cfg. {MemberFolder.DefaultHelp}",
             HelpName = "PATH",
         };
         var config = new Argument<string?>("PATH") { Description = "The same as --dir.", Arity = ArgumentArity.ZeroOrOne };

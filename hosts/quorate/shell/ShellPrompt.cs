@@ -6,7 +6,7 @@ using PrettyPrompt.Documents;
 
 namespace Quorate.Cli.Shell;
 
-/// <summary>Reads the lines of quorate shell from the terminal. Tab opens the list of completions.</summary>
+/// <summary>Reads the lines of quorate shell from the terminal. Tab completes a word, or opens the list of completions.</summary>
 internal sealed class ShellPrompt(RootCommand root) : PromptCallbacks
 {
     /// <summary>The part of the window that stays free below the prompt for completions.</summary>
@@ -30,9 +30,16 @@ internal sealed class ShellPrompt(RootCommand root) : PromptCallbacks
             Task.FromResult(text.Length > 0 ? null : new KeyPressCallbackResult(ShellCommand.Quit, null)))];
 
     protected override Task<KeyPress> TransformKeyPressAsync(
-        string text, int caret, KeyPress keyPress, CancellationToken cancellationToken) =>
-        Task.FromResult(!_isListOpen && keyPress.ConsoleKeyInfo.Key == ConsoleKey.Tab
-            ? new KeyPress(new('\0', ConsoleKey.Spacebar, shift: false, alt: false, control: true)) : keyPress);
+        string text, int caret, KeyPress keyPress, CancellationToken cancellationToken)
+    {
+        if (_isListOpen || keyPress.ConsoleKeyInfo.Key != ConsoleKey.Tab)
+            return Task.FromResult(keyPress);
+        // For the prompt, Shift-Insert pastes a text, and Ctrl-Space opens the list.
+        var word = text[WordStart(text, caret)..caret];
+        return Task.FromResult(Completions(text, caret).FindAll(it => it.StartsWith(word, StringComparison.Ordinal)) is [var only]
+            ? new KeyPress(new('\0', ConsoleKey.Insert, shift: true, alt: false, control: false), only[word.Length..])
+            : new KeyPress(new('\0', ConsoleKey.Spacebar, shift: false, alt: false, control: true)));
+    }
 
     /// <summary>The list opens only by Tab, so that Enter always runs the line.</summary>
     protected override Task<bool> ShouldOpenCompletionWindowAsync(
@@ -50,14 +57,15 @@ internal sealed class ShellPrompt(RootCommand root) : PromptCallbacks
         return Task.CompletedTask;
     }
 
-    protected override Task<TextSpan> GetSpanToReplaceByCompletionAsync(string text, int caret, CancellationToken cancellationToken)
-    {
-        var start = text[..caret].LastIndexOf(' ') + 1;
-        return Task.FromResult(TextSpan.FromBounds(start, caret));
-    }
+    protected override Task<TextSpan> GetSpanToReplaceByCompletionAsync(string text, int caret, CancellationToken cancellationToken) =>
+        Task.FromResult(TextSpan.FromBounds(WordStart(text, caret), caret));
 
     protected override Task<IReadOnlyList<CompletionItem>> GetCompletionItemsAsync(
         string text, int caret, TextSpan spanToBeReplaced, CancellationToken cancellationToken) =>
-        Task.FromResult<IReadOnlyList<CompletionItem>>(
-            [.. root.Parse(text).GetCompletions(caret).Select(static item => new CompletionItem(item.InsertText ?? item.Label))]);
+        Task.FromResult<IReadOnlyList<CompletionItem>>(Completions(text, caret).ConvertAll(static word => new CompletionItem(word)));
+
+    private static int WordStart(string text, int caret) => text[..caret].LastIndexOf(' ') + 1;
+
+    private List<string> Completions(string text, int caret) =>
+        [.. root.Parse(text).GetCompletions(caret).Select(static item => item.InsertText ?? item.Label)];
 }
