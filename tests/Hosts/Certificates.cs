@@ -21,13 +21,15 @@ internal sealed class Certificates : IDisposable
 
     public X509Certificate2 Authority { get; }
 
-    public X509Certificate2 Issue(string name, string host = "localhost")
+    public X509Certificate2 Issue(string name, string host = "localhost", params string[] otherHosts)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(name, key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, false));
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName(host);
+        foreach (var other in otherHosts)
+            names.AddDnsName(other);
         if (host == "localhost")
             names.AddIpAddress(IPAddress.Loopback);
         request.CertificateExtensions.Add(names.Build());

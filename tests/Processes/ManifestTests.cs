@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using Quorate.Tests.Foreign;
+using Quorate.Tests.Hosts;
 using Quorate.Tests.Packages;
 
 namespace Quorate.Tests.Processes;
@@ -24,7 +25,11 @@ public sealed class ManifestTests
         Assert.Equal("true", names.Text("spec", "publishNotReadyAddresses"));   // no member is ready before it has found the others
         var container = Assert.Single(set.Nodes("spec", "template", "spec", "containers"));
         using var hosts = new ContainerHosts();
-        hosts.Write("/secrets/peer-secret", "9Qx0sQK1l2c0Zk2mV7t6y5r4e3w2q1a0");
+        using var certificates = new Certificates();
+        using var certificate = certificates.Issue(
+            "CN=quorate", "quorate-0.quorate-members", "quorate-1.quorate-members", "quorate-2.quorate-members");
+        hosts.Write("/secrets/member.pem", Certificates.Pem(certificate));
+        hosts.Write("/secrets/ca.pem", certificates.Authority.ExportCertificatePem());
         for (var member = 0; member < 3; member++)
         {
             var name = $"{set.Text("metadata", "name")}-{member}";

@@ -1,8 +1,10 @@
-# Three members in a Kubernetes cluster. Create the secret that they share first, then apply this file:
+# Three members in a Kubernetes cluster. They talk to each other over TLS, with a certificate for the three names
+# quorate-0.quorate-members to quorate-2.quorate-members (../../docs/operating.md#certificates-for-members). Create its secret first:
 #
-#   kubectl create secret generic quorate-peers --from-literal=peer-secret="$(openssl rand -base64 32)"
+#   kubectl create secret generic quorate-peers --from-file=member.pem --from-file=ca.pem
 #   kubectl apply -f quorate.yaml
 #
+# To renew the certificate, update the secret. No pod needs a restart.
 # Clients connect to quorate:2181. A pod knows by its host name which server line is its own.
 apiVersion: v1
 kind: Service
@@ -55,6 +57,8 @@ spec:
       labels: { app: quorate }
       annotations: { prometheus.io/scrape: "true", prometheus.io/port: "8080" }
     spec:
+      # Kubernetes would describe the service in variables such as QUORATE_PORT, which the server takes for settings.
+      enableServiceLinks: false
       terminationGracePeriodSeconds: 30
       securityContext: { runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532 }
       affinity:
@@ -74,7 +78,9 @@ spec:
             - { name: QUORATE_SERVER_1, value: "quorate-0.quorate-members:2888:3888;2181" }
             - { name: QUORATE_SERVER_2, value: "quorate-1.quorate-members:2888:3888;2181" }
             - { name: QUORATE_SERVER_3, value: "quorate-2.quorate-members:2888:3888;2181" }
-            - { name: QUORATE_PEER_SECRET_FILE, value: /secrets/peer-secret }
+            - { name: QUORATE_SSL_QUORUM, value: "true" }
+            - { name: QUORATE_SSL_QUORUM_KEY_STORE_LOCATION, value: /secrets/member.pem }
+            - { name: QUORATE_SSL_QUORUM_TRUST_STORE_LOCATION, value: /secrets/ca.pem }
             - { name: QUORATE_ADMIN_SERVER_PORT, value: "8080" }
             - { name: QUORATE_ADMIN_SERVER_ADDRESS, value: 0.0.0.0 }
             - { name: QUORATE_LOG_FORMAT, value: json }
