@@ -197,7 +197,7 @@ internal sealed class ClientSocket
                 if (_hungUp)
                     continue;
                 held += received;
-                Adapt(received, buffer.Length);
+                Adapt(held, buffer.Length);
 
                 var kind = Split(buffer.AsSpan(0, held), out var whole);
                 if (whole > 0)
@@ -315,11 +315,11 @@ internal sealed class ClientSocket
     /// <summary>
     /// Chooses the size of the next buffer: larger after a full one, so that a burst needs fewer receives, and smaller for a quiet client.
     /// </summary>
-    private void Adapt(int received, int room)
+    private void Adapt(int filled, int room)
     {
-        if (received == room)
+        if (filled == room)
             _receiveBytes = Math.Clamp(_receiveBytes * 2, ReceiveBuffers.UsualBytes, ReceiveBytesMax);
-        else if (received < _receiveBytes / 4)
+        else if (filled < _receiveBytes / 4)
             _receiveBytes = Math.Max(_receiveBytes / 2, ReceiveBytesMin);
     }
 

@@ -153,7 +153,7 @@ internal sealed class PeerSocket
                     return ("it closed the connection", false);
                 HostMeters.BytesReceived.Add(received);
                 held += received;
-                Adapt(received, buffer.Length);
+                Adapt(held, buffer.Length);
 
                 var whole = PeerFrames.Whole(buffer.AsSpan(0, held), _services.FrameBytesMax, out var empty, out var tooLong);
                 for (; empty > 0; empty--)
@@ -202,11 +202,11 @@ internal sealed class PeerSocket
     }
 
     /// <summary>Chooses a larger size for the next buffer after a full one, so that bulk transfers need fewer receives.</summary>
-    private void Adapt(int received, int room)
+    private void Adapt(int filled, int room)
     {
-        if (received == room)
+        if (filled == room)
             _receiveBytes = Math.Min(_receiveBytes * 2, ReceiveBytesMax);
-        else if (received < _receiveBytes / 4)
+        else if (filled < _receiveBytes / 4)
             _receiveBytes = Math.Max(_receiveBytes / 2, ReceiveBytesMin);
     }
 
