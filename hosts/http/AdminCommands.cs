@@ -149,7 +149,7 @@ internal sealed class AdminCommands
     private void Connections(Server server, Utf8JsonWriter json, bool isShort)
     {
         json.WriteStartArray("connections");
-        server.Admin.ListConnections(new ListingJson(json, _options.Limits, isShort));
+        server.Admin.ListConnections(new ListingJson(json, _options, server, isShort));
         json.WriteEndArray();
         json.WriteStartArray("secure_connections");
         json.WriteEndArray();
@@ -163,10 +163,10 @@ internal sealed class AdminCommands
 
     private void Dump(Server server, Utf8JsonWriter json)
     {
-        var sessions = new ListingJson(json, _options.Limits);
+        var sessions = new ListingJson(json, _options, server);
         server.Admin.ListSessions(sessions);
         sessions.WriteSessionsByDeadline("expiry_time_to_session_ids");
-        var ephemerals = new ListingJson(json, _options.Limits);
+        var ephemerals = new ListingJson(json, _options, server);
         server.Admin.ListEphemerals(ephemerals);
         ephemerals.WritePathsBySession("session_id_to_ephemeral_paths");
     }
@@ -256,7 +256,7 @@ internal sealed class AdminCommands
 
     private ListingJson Watches(Server server, Utf8JsonWriter json)
     {
-        var listing = new ListingJson(json, _options.Limits);
+        var listing = new ListingJson(json, _options, server);
         server.Admin.ListDataWatches(listing);
         return listing;
     }

@@ -27,12 +27,12 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IDisposable
     private const string ContentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
         + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-    private readonly Func<string, Task<Page>> _find;
+    private readonly Func<HttpRequest, Task<Page>> _find;
     private readonly ILogger _log;
     private readonly KestrelServer _kestrel;
     private readonly bool _isLocal;
 
-    private HttpPort(Socket socket, TimeSpan idleTimeout, Limits limits, Func<string, Task<Page>> find, ILogger log)
+    private HttpPort(Socket socket, TimeSpan idleTimeout, Limits limits, Func<HttpRequest, Task<Page>> find, ILogger log)
     {
         (_find, _log) = (find, log);
         Endpoint = (IPEndPoint)socket.LocalEndPoint!;
@@ -63,12 +63,12 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IDisposable
     /// <param name="address">The address.</param>
     /// <param name="idleTimeout">How long a connection may be idle.</param>
     /// <param name="limits">The limits of the server.</param>
-    /// <param name="find">Returns the page with a path.</param>
+    /// <param name="find">Returns the page for a request.</param>
     /// <param name="log">The log for errors.</param>
     /// <param name="cancel">Ends the start.</param>
     /// <exception cref="StartRefusedException">The port cannot be opened. The message says what to change.</exception>
     public static async Task<HttpPort> Open(
-        ListenAddress address, TimeSpan idleTimeout, Limits limits, Func<string, Task<Page>> find, ILogger log,
+        ListenAddress address, TimeSpan idleTimeout, Limits limits, Func<HttpRequest, Task<Page>> find, ILogger log,
         CancellationToken cancel)
     {
         var port = new HttpPort(address.Bind(limits.HttpConnections), idleTimeout, limits, find, log);
@@ -116,7 +116,7 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IDisposable
             return Page.Text(StatusCodes.Status405MethodNotAllowed, "This port changes nothing: use GET.");
         try
         {
-            return await _find(request.Path.Value ?? "");
+            return await _find(request);
         }
         catch (Exception e)
         {

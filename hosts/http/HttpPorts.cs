@@ -24,7 +24,7 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
         {
             var hasCommands = address == http.Admin;
             _open.Add(await HttpPort.Open(
-                address, http.IdleTimeout, options.Limits, path => _pages.Find(path, hasCommands), log, cancellationToken));
+                address, http.IdleTimeout, options.Limits, request => _pages.Find(request, hasCommands), log, cancellationToken));
             HttpLog.Open(log, _open[^1].Endpoint.ToString());
         }
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Wire;
@@ -8,16 +9,18 @@ namespace Quorate.Hosts.Http;
 
 /// <summary>What a command lists, as JSON. Beyond the limits for four-letter words, the rest is left out.</summary>
 /// <param name="json">Receives connections.</param>
-/// <param name="limits">The limits of the server.</param>
+/// <param name="options">The options of the server.</param>
+/// <param name="server">The server. Only paths that all its clients may read are listed.</param>
 /// <param name="isShort">Whether only the address and the counters of a connection are wanted.</param>
-internal sealed class ListingJson(Utf8JsonWriter json, Limits limits, bool isShort = false) : IAdminListing
+internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Server server, bool isShort = false) : IAdminListing
 {
     private readonly List<(long Session, string Text)> _paths = [];
     private readonly List<(Instant Deadline, long Session)> _sessions = [];
+    private readonly AnonymousAccess _access = new(options.Settings);
     private long _lines, _bytes;
 
     /// <inheritdoc/>
-    public bool IsFull => _lines >= limits.ListingLines || _bytes > limits.ListingBytes;
+    public bool IsFull => _lines >= options.Limits.ListingLines || _bytes > options.Limits.ListingBytes;
 
     /// <summary>Writes a connection at once.</summary>
     public void Connection(in ConnectionView connection)
@@ -60,7 +63,7 @@ internal sealed class ListingJson(Utf8JsonWriter json, Limits limits, bool isSho
     /// <inheritdoc/>
     public void Path(SessionId session, ReadOnlySpan<byte> path)
     {
-        if (HasRoom(path.Length))
+        if (HasRoom(path.Length) && _access.MaySee(server.Machine.Tree, path))
             _paths.Add((session.Value, Encoding.UTF8.GetString(path)));
     }
 
@@ -99,6 +102,6 @@ internal sealed class ListingJson(Utf8JsonWriter json, Limits limits, bool isSho
     private bool HasRoom(int bytes)
     {
         _bytes += bytes;
-        return ++_lines <= limits.ListingLines && _bytes <= limits.ListingBytes;
+        return ++_lines <= options.Limits.ListingLines && _bytes <= options.Limits.ListingBytes;
     }
 }

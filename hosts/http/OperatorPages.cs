@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.AspNetCore.Http;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
@@ -13,11 +14,12 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
     private readonly AdminCommands _commands = new(options);
     private readonly ZnodePages _znodes = new(options);
 
-    /// <summary>Returns the page with a path.</summary>
-    /// <param name="path">The path of the URL.</param>
+    /// <summary>Returns the page for a request.</summary>
+    /// <param name="request">The request.</param>
     /// <param name="hasCommands">Whether the port has the commands, and not only metrics and health.</param>
-    public async Task<Page> Find(string path, bool hasCommands)
+    public async Task<Page> Find(HttpRequest request, bool hasCommands)
     {
+        var path = request.Path.Value ?? "";
         switch (path)
         {
             case "/metrics":
@@ -27,6 +29,10 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             case "/readyz":
                 return await Ask(Readiness, ended => ended ? Ended() : Unavailable("The server is starting."));
         }
+        if (hasCommands && !IsOwnName(request.Host.Host))
+            return Page.Text(
+                StatusCodes.Status403Forbidden,
+                $"{request.Host.Host} is not a known name of this server. Use its IP address, or add the name to quorate.httpHostNames.");
         if (hasCommands && (BrowserPage.Find(path) ?? await FindData(path)) is { } page)
             return page;
         if (hasCommands && path.StartsWith(_commandPath, StringComparison.Ordinal))
@@ -44,6 +50,12 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             StatusCodes.Status404NotFound,
             $"There is no page {path}. This port has /metrics, /livez{(hasCommands ? $", /readyz and {_commandPath}" : " and /readyz")}.");
     }
+
+    /// <summary>Returns whether a name cannot be that of another web site, which lets it point to this machine (DNS rebinding).</summary>
+    private bool IsOwnName(string host) =>
+        !host.Contains('.', StringComparison.Ordinal) || IPAddress.TryParse(host, out _)
+        || options.Http!.HostNames.Append(options.Http.Admin?.Host).Append(options.Peers?.Listen.Host)
+            .Contains(host, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Returns the data for the page in the browser; null if the path is another.</summary>
     private async Task<Page?> FindData(string path)

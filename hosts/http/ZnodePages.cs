@@ -27,7 +27,7 @@ internal sealed class ZnodePages(ServerOptions options)
     /// <summary>The bytes of the names or paths in a list. A single name can have a megabyte.</summary>
     private const int NameBytesMax = 1 << 20;
 
-    private readonly Access _access = new();
+    private readonly AnonymousAccess _access = new(options.Settings);
 
     /// <summary>Returns a znode: its data, Stat, access control list and children.</summary>
     public Page Znode(Server server, string path)
@@ -38,7 +38,7 @@ internal sealed class ZnodePages(ServerOptions options)
         var slot = tree.Find(Encoding.UTF8.GetBytes(path));
         if (slot == Tree.None)
             return Page.Text(StatusCodes.Status404NotFound, $"There is no znode {path}.");
-        if (!IsReadable(tree, slot))
+        if (!_access.MayRead(tree, slot))
             return Page.Text(
                 StatusCodes.Status403Forbidden, $"Only clients that authenticate may read {path}. Use the command quorate get.");
         return Json(json =>
@@ -61,7 +61,7 @@ internal sealed class ZnodePages(ServerOptions options)
                     break;
                 json.WriteStartObject();
                 json.WriteString("name", tree.NameOf(child));
-                var isReadable = IsReadable(tree, child);
+                var isReadable = _access.MayRead(tree, child);
                 json.WriteBoolean("isReadable", isReadable);
                 if (isReadable)
                 {
@@ -84,7 +84,7 @@ internal sealed class ZnodePages(ServerOptions options)
             for (var slot = tree.FirstEphemeral(session); slot != Tree.None && left > 0; slot = tree.NextEphemeral(slot), left--)
                 if ((bytes -= tree.PathOf(slot).Length) < 0)
                     left = 1;
-                else if (IsReadable(tree, slot) && IsReadable(tree, tree.ParentOf(slot)))
+                else if (_access.MaySee(tree, tree.PathOf(slot)))
                     WriteEphemeral(json, tree, slot);
         json.WriteEndArray();
         json.WriteBoolean("isComplete", left > 0);
@@ -118,11 +118,8 @@ internal sealed class ZnodePages(ServerOptions options)
     });
 
     /// <summary>Returns the answer of a server on which clients must authenticate before they may read anything; null on others.</summary>
-    private Page? Refusal() => options.Settings.RequiredSchemes.Count == 0 ? null : Page.Text(
+    private Page? Refusal() => !_access.IsRefused ? null : Page.Text(
         StatusCodes.Status403Forbidden, "Clients of this server must authenticate, and this page cannot. Use the command quorate.");
-
-    private bool IsReadable(Tree tree, int slot) =>
-        _access.Allows(tree.Acls, tree.AclOf(slot), Permissions.Read, [], options.Settings.SkipAcl);
 
     private static void WriteEphemeral(Utf8JsonWriter json, Tree tree, int slot)
     {

@@ -154,6 +154,8 @@ internal static class ConfigKeys
             static (d, v) => d.Http.ServerPort = Port(v)),
         new("admin.serverAddress", "address or name of this machine for that port (127.0.0.1); 0.0.0.0 for every address",
             static (d, v) => d.Http.ServerAddress = v.Text("an address or a name of this machine")),
+        new("quorate.httpHostNames", "further DNS names under which that port shows the page and the commands, separated by commas",
+            static (d, v) => d.Http.HostNames = v.Text("DNS names")),
         new("admin.commandURL", "path of the commands on that port (/commands)", static (d, v) => d.Http.CommandUrl = CommandUrl(v)),
         new("admin.idleTimeout", "milliseconds after which an idle HTTP connection is closed (30000)",
             static (d, v) => d.Http.IdleTimeout = v.Number(1, Day, "milliseconds")),

@@ -12,6 +12,9 @@ internal sealed record HttpOptions
     /// <summary>The path of the commands.</summary>
     public string CommandPath { get; init; } = "/commands";
 
+    /// <summary>Further DNS names under which the page and the commands may be requested.</summary>
+    public IReadOnlyList<string> HostNames { get; init; } = [];
+
     /// <summary>How long a connection may be idle.</summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(30);
 

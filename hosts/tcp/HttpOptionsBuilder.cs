@@ -14,6 +14,7 @@ internal sealed class HttpOptionsBuilder
     public int? ServerPort { get; set; }
     public string? ServerAddress { get; set; }
     public string? CommandUrl { get; set; }
+    public string HostNames { get; set; } = "";
     public int? IdleTimeout { get; set; }
     public ConfigValue? ForceHttps { get; set; }
     public ConfigValue? Provider { get; set; }
@@ -44,6 +45,7 @@ internal sealed class HttpOptionsBuilder
             Metrics = metrics,
             CommandPath = CommandUrl ?? defaults.CommandPath,
             IdleTimeout = IdleTimeout is { } milliseconds ? TimeSpan.FromMilliseconds(milliseconds) : defaults.IdleTimeout,
+            HostNames = HostNames.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries),
             Otlp = Otlp,
         };
     }

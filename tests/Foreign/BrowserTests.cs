@@ -50,6 +50,18 @@ public sealed partial class BrowserTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task The_page_reads_the_layouts_of_kazoo_and_Curator()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await _client!.CreateAsync("/kazoo", cancellationToken: cancel);
+        await _client.CreateAsync("/latch", cancellationToken: cancel);
+        var tokens = new List<long>();
+        foreach (var name in (string[])["/kazoo/ff__lock__", "/kazoo/00__lock__", "/latch/_c_ff-latch-", "/latch/_c_00-latch-"])
+            tokens.Add((await _client.CreateAsync(name, kind: ZnodeKind.EphemeralSequential, cancellationToken: cancel)).Stat.Czxid.Value);
+        Assert.Matches($"/kazoo lock .*holds {tokens[0]} .*waits, 1 .*/latch election .*leads {tokens[2]} ", await Text("#/locks"));
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task Names_and_data_are_shown_as_text_and_unreadable_data_is_hidden()
     {
         var cancel = TestContext.Current.CancellationToken;

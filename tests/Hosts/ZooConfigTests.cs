@@ -235,7 +235,7 @@ public class ZooConfigTests
         string[] elsewhere = ["enforce.auth.enabled", "enforce.auth.schemes", "sessionRequireClientSASLAuth", "sasl.serverconfig",
             "kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal", "ssl.keyStore.passwordPath",
             "ssl.trustStore.passwordPath"];
-        elsewhere = [.. elsewhere, "client.certReload", "sslQuorumReloadCertFiles", "quorate.recordingDir"];
+        elsewhere = [.. elsewhere, "client.certReload", "sslQuorumReloadCertFiles", "quorate.recordingDir", "quorate.httpHostNames"];
         elsewhere = [.. elsewhere, .. EnsembleConfigTests.Keys];
         var tested =
             Honoured.Select(row => row.Data.Item1.Replace("zookeeper.", "", StringComparison.Ordinal)).Concat(elsewhere).ToHashSet();
