@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Reflection;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Quorate.Tests.Foreign;
@@ -18,15 +17,6 @@ internal static class Snippet
         global using System.Net.Http;
         global using System.Threading;
         global using System.Threading.Tasks;
-        """;
-
-    /// <summary>Replaces System.Console, which other tests use at the same time.</summary>
-    private const string Output = """
-        internal static class Console
-        {
-            public static readonly List<string> Lines = [];
-            public static void WriteLine(object? value) => Lines.Add(FormattableString.Invariant($"{value}"));
-        }
         """;
 
     /// <summary>The declarations that examples in the documents assume.</summary>
@@ -55,27 +45,38 @@ internal static class Snippet
         static Task RunBatchesWhileLeading(Leadership leadership, ChaosResource ledger, TimeProvider time) => Task.CompletedTask;
         """;
 
+    /// <summary>The folder with the packages that only the tests of the integrations use.</summary>
+    public static readonly string Integrations =
+        Path.GetDirectoryName(QuorateProcess.FileOf("tests/integrations", "Quorate.Tests.Integrations"))!;
+
     private static readonly ImmutableArray<MetadataReference> References =
     [
         .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-            .Concat(Directory.GetFiles(
-                Path.GetDirectoryName(QuorateProcess.FileOf("tests/integrations", "Quorate.Tests.Integrations"))!, "*.dll"))
+            .Concat(Directory.GetFiles(Integrations, "*.dll"))
             .DistinctBy(Path.GetFileName)
             .Select(static path => MetadataReference.CreateFromFile(path)),
     ];
 
     /// <summary>Compiles a complete program.</summary>
     /// <exception cref="InvalidDataException">The program does not compile. The message contains the errors.</exception>
-    public static byte[] Program(string code) => Emit(code, OutputKind.ConsoleApplication, out var errors) ?? throw new InvalidDataException(errors);
+    public static byte[] Program(string code) =>
+        Emit(code, OutputKind.ConsoleApplication, out var errors) ?? throw new InvalidDataException(errors);
 
-    /// <summary>Runs a complete program. Returns the lines that it prints.</summary>
-    public static async Task<IReadOnlyList<string>> Run(string code, CancellationToken cancel)
+    /// <summary>Makes a program of statements: adds the usual usings, and the client and the builder that they assume.</summary>
+    public static string Complete(string code)
     {
-        var assembly = Assembly.Load(Program(code));
-        var main = assembly.GetType("Program")!.GetMethod("<Main>$", BindingFlags.Static | BindingFlags.NonPublic)!;
-        if (main.Invoke(null, [Array.Empty<string>()]) is Task running)
-            await running.WaitAsync(cancel);
-        return (List<string>)assembly.GetType("Console")!.GetField("Lines")!.GetValue(null)!;
+        var lines = code.Split('\n').ToLookup(IsUsing);
+        return string.Join('\n', (string[])
+        [
+            Surroundings,
+            .. lines[true],
+            Assumes("client") ? """await using var client = await ZooClient.ConnectAsync("127.0.0.1:2181");""" : "",
+            Assumes("builder") ? "var builder = Host.CreateApplicationBuilder();" : "",
+            .. lines[false],
+        ]);
+
+        bool Assumes(string name) =>
+            code.Contains($"{name}.", StringComparison.Ordinal) && !code.Contains($"var {name} ", StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -105,7 +106,7 @@ internal static class Snippet
 
     private static byte[]? Emit(string code, OutputKind kind, out string errors)
     {
-        SyntaxTree[] trees = [.. new[] { Usings, Output, code }.Select(static text => CSharpSyntaxTree.ParseText(text))];
+        SyntaxTree[] trees = [.. new[] { Usings, code }.Select(static text => CSharpSyntaxTree.ParseText(text))];
         var compilation = CSharpCompilation.Create(
             $"snippet-{Guid.NewGuid():n}", trees, References, new(kind, nullableContextOptions: NullableContextOptions.Enable));
         using var assembly = new MemoryStream();

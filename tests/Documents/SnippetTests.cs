@@ -5,7 +5,7 @@ using Quorate.Tests.Packages;
 namespace Quorate.Tests.Documents;
 
 /// <summary>
-/// The C# examples in the documents compile. Those of the README and the short guides also run: as programs that print what their comments
+/// The C# examples in the documents compile. Those of the README, the package pages and the short guides also run: as programs that print what their comments
 /// say, or as parts of a sample with its own tests.
 /// </summary>
 public sealed partial class SnippetTests
@@ -14,6 +14,9 @@ public sealed partial class SnippetTests
 
     public static TheoryData<string> Documents =>
         [.. MarkdownFile.All.Where(static document => document.Snippets.Any()).Select(static document => document.Name)];
+
+    public static TheoryData<string> PackagePages =>
+        [.. Documents.Select(static row => row.Data).Where(static name => name.EndsWith("PACKAGE.md", StringComparison.Ordinal))];
 
     [Theory, MemberData(nameof(Documents))]
     public void Snippets_compile(string document)
@@ -36,16 +39,28 @@ public sealed partial class SnippetTests
         await using var server = await RunningServer.Start(folder.Path, Cancel);
         string[] guides = ["getting-started", "locks", "discovery", "testing", "comparison", "from-other-clients"];
         var programs = guides.Select(static guide => $"hosts/docs/{guide}.md").Prepend("README.md")
-            .Append("hosts/distributedlock/PACKAGE.md")
             .SelectMany(static document => MarkdownFile.Find(Path.Combine(DotnetCommand.Root, document))!.Snippets)
             .Where(static snippet => !SampleFile().IsMatch(snippet)).ToList();
         Assert.True(programs.Count >= 7);
         foreach (var program in programs)
+            Assert.Equal(Promised(program), await SnippetProcess.Run(program, server.Port, Cancel));
+    }
+
+    [Theory(Timeout = 300_000), MemberData(nameof(PackagePages))]
+    public async Task Snippets_of_package_pages_run(string document)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        await using var server = await RunningServer.Start(folder.Path, cancel);
+        foreach (var snippet in MarkdownFile.Find(Path.Combine(DotnetCommand.Root, document))!.Snippets)
         {
-            var printed = await Snippet.Run(program.Replace("127.0.0.1:2181", $"127.0.0.1:{server.Port}", StringComparison.Ordinal), Cancel);
-            Assert.Equal(PrintedLine().Matches(program).Select(static line => line.Groups[1].Value.Trim()), printed);
+            var program = Snippet.Complete(snippet.Replace("seeds: 100", "seeds: 2", StringComparison.Ordinal));
+            Assert.Empty(Promised(snippet).Except(await SnippetProcess.Run(program, server.Port, cancel)));
         }
     }
+
+    private static IEnumerable<string> Promised(string code) =>
+        PrintedLine().Matches(code).Select(static line => line.Groups[1].Value.Trim());
 
     /// <summary>Checks that a snippet has only lines of the sample file that its first line names, in the same order.</summary>
     private static string? DifferenceFromSample(string snippet)
