@@ -10,7 +10,7 @@ namespace Quorate.Simulation.Checking;
 /// A small tree as an immutable value, used as the sequential specification for <see cref="WingGong"/>. It has neither zxids nor times. It
 /// only defines the result and the next state of an operation.
 /// </summary>
-internal sealed class IslandModel
+internal sealed class IslandModel : ISequentialModel<IslandModel, Operation>
 {
     private sealed record Node(byte[]? Data, int Version, int Creates, int Children, ulong Fingerprint);
 
@@ -22,6 +22,9 @@ internal sealed class IslandModel
 
     /// <summary>The hash of the state. Different states practically never have the same one.</summary>
     public ulong Fingerprint { get; }
+
+    /// <inheritdoc/>
+    public bool TryStep(Operation operation, out IslandModel next) => TryStep(operation.Request, operation.Answer, out next);
 
     /// <summary>
     /// Returns whether the operation can have this answer in this state, and the next state. If the answer is null, any answer is possible.

@@ -1,4 +1,3 @@
-using Quorate.Kernel.Ground;
 using Quorate.Simulation.Histories;
 using Quorate.Simulation.Times;
 
@@ -6,7 +5,7 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// An independent checker of linearizability. It ignores zxids and uses only calls, returns and values. It searches for an order of the
-/// operations that explains all replies and respects real time, with the algorithm of Wing and Gong and the cache of Lowe, as in Porcupine.
+/// operations that explains all replies and respects real time, with <see cref="LinearizationSearch{TModel, TOperation}"/>.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -32,7 +31,7 @@ internal sealed class WingGong(string prefix = "/isle", bool readsAreLinearizabl
 
     private sealed class Island
     {
-        public List<Candidate> Tries { get; } = [];
+        public List<Candidate<Operation>> Tries { get; } = [];
         public bool IsLeftOut { get; set; }
     }
 
@@ -79,8 +78,8 @@ internal sealed class WingGong(string prefix = "/isle", bool readsAreLinearizabl
 
     private void Check(string name, Island island)
     {
-        var search = new Search(island.Tries, stepsMost);
-        var verdict = search.Run();
+        var search = new LinearizationSearch<IslandModel, Operation>(island.Tries, stepsMost);
+        var verdict = search.Run(IslandModel.Empty);
         Count = (Count.Judged + (verdict is null ? 0 : 1), Count.Undecided + (verdict is null ? 1 : 0));
         if (verdict == false)
             Report($"No order explains the {island.Tries.Count} operations on {name}; the longest valid order has {search.Longest}, "
@@ -124,119 +123,5 @@ internal sealed class WingGong(string prefix = "/isle", bool readsAreLinearizabl
         };
         IslandNamed(name).IsLeftOut |= isKnown == false;
         return isKnown == true ? name : null;
-    }
-
-    /// <summary>An operation on a subtree, with the ticks of the history between which it may have taken effect.</summary>
-    internal readonly record struct Candidate(Operation Operation, int Call, int Return);
-
-    /// <summary>The search of a subtree.</summary>
-    private sealed class Search
-    {
-        private sealed class Entry
-        {
-            public required int Position { get; init; }
-            public Entry? Return { get; init; }   // null in a return
-            public Entry? Next { get; set; }
-            public Entry Previous { get; set; } = null!;
-        }
-
-        private readonly List<Candidate> _candidates;
-        private readonly int _stepsMost;
-        private readonly Entry _head = new() { Position = -1 };
-        private readonly HashSet<(UInt128 Taken, ulong State)> _visited = [];
-
-        public Search(List<Candidate> tries, int stepsMost)
-        {
-            (_candidates, _stepsMost) = (tries, stepsMost);
-            var events = new List<(int At, bool IsCall, Entry Entry)>();
-            for (var i = 0; i < tries.Count; i++)
-            {
-                var end = new Entry { Position = i };
-                events.Add((tries[i].Call, true, new() { Position = i, Return = end }));
-                events.Add((tries[i].Return, false, end));
-            }
-            var last = _head;
-            foreach (var (_, _, entry) in events.OrderBy(e => e.At).ThenBy(e => !e.IsCall).ThenBy(e => e.Entry.Position))
-            {
-                entry.Previous = last;
-                last = last.Next = entry;
-            }
-        }
-
-        /// <summary>The number of operations in the longest valid order.</summary>
-        public int Longest { get; private set; }
-
-        /// <summary>The operation that could not follow in that order.</summary>
-        public Operation? Stuck { get; private set; }
-
-        /// <summary>Returns whether there is a valid order, or null if the search gave up.</summary>
-        public bool? Run()
-        {
-            var state = IslandModel.Empty;
-            var path = new Stack<(Entry Entry, IslandModel Before)>();
-            var taken = UInt128.Zero;
-            var steps = 0;
-            for (var entry = _head.Next; _head.Next is not null;)
-            {
-                if (entry!.Return is null)
-                {
-                    // This return has no call in the current order, so the last choice was wrong.
-                    if (path.Count >= Longest)
-                        (Longest, Stuck) = (path.Count, _candidates[entry.Position].Operation);
-                    if (path.Count == 0)
-                        return false;
-                    var undone = path.Pop();
-                    state = undone.Before;
-                    taken -= Mark(undone.Entry.Position);
-                    PutBack(undone.Entry);
-                    entry = undone.Entry.Next;
-                    continue;
-                }
-                if (++steps > _stepsMost)
-                    return null;
-                var tried = _candidates[entry.Position].Operation;
-                if (state.TryStep(tried.Request, tried.Answer, out var next)
-                    && _visited.Add((taken + Mark(entry.Position), next.Fingerprint)))
-                {
-                    path.Push((entry, state));
-                    state = next;
-                    taken += Mark(entry.Position);
-                    Lift(entry);
-                    entry = _head.Next;
-                }
-                else
-                    entry = entry.Next;
-            }
-            return true;
-        }
-
-        /// <summary>Returns a random 128-bit mark of an operation. The sum of the marks identifies a set of operations.</summary>
-        private static UInt128 Mark(int place) => new(Hash64.Bits((ulong)place * 2 + 1), Hash64.Bits((ulong)place * 2 + 2));
-
-        private static void Lift(Entry call)
-        {
-            Unlink(call);
-            Unlink(call.Return!);
-        }
-
-        private static void PutBack(Entry call)
-        {
-            Link(call.Return!);
-            Link(call);
-        }
-
-        private static void Unlink(Entry entry)
-        {
-            entry.Previous.Next = entry.Next;
-            if (entry.Next is not null)
-                entry.Next.Previous = entry.Previous;
-        }
-
-        private static void Link(Entry entry)
-        {
-            entry.Previous.Next = entry;
-            if (entry.Next is not null)
-                entry.Next.Previous = entry;
-        }
     }
 }
