@@ -7,12 +7,17 @@ namespace Quorate.Tests.Foreign;
 internal sealed class QuorateProcess(IReadOnlyDictionary<string, string> settings, IPAddress? address = null, string? space = null)
     : ServerProcess(settings, address)
 {
-    /// <summary>The program: the command of this repository, or that of another version.</summary>
-    public string Program { get; set; } = CommandFile();
+    /// <summary>The program: the command of this repository, or that of another version. It is a .dll or a native program.</summary>
+    public string Program { get => field ??= CommandFile(); set; }
 
-    protected override ProcessStartInfo Command => space is null
-        ? new(Tools.Dotnet, [Program, "serve", Config])
-        : new("ip", ["netns", "exec", space, Tools.Dotnet, Program, "serve", Config]);
+    protected override ProcessStartInfo Command
+    {
+        get
+        {
+            string[] serve = Path.GetExtension(Program) == ".dll" ? [Tools.Dotnet, Program, "serve", Config] : [Program, "serve", Config];
+            return space is null ? new(serve[0], serve[1..]) : new("ip", ["netns", "exec", space, .. serve]);
+        }
+    }
 
     /// <summary>Runs another command to its end. Returns its exit code and its output.</summary>
     public static async Task<(int Code, string Output, string Errors)> Run(CancellationToken cancel, params string[] arguments)

@@ -50,7 +50,7 @@ internal abstract class ServerProcess : IAsyncDisposable
 
     public string Folder { get; }
 
-    protected string Config { get; }
+    public string Config { get; }
 
     /// <summary>Changes a setting, which applies from the next start on.</summary>
     public void Configure(string key, string value) => File.WriteAllLines(

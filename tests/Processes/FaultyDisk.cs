@@ -37,14 +37,22 @@ internal sealed class FaultyDisk : IAsyncDisposable
     /// <param name="delay">The duration of each write, in nbdkit's notation.</param>
     public static async Task<FaultyDisk> Below(ServerProcess server, string delay = "0")
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.UserName == "root", "only root may mount a device, on Linux");
+        var (disk, problem) = await TryBelow(server, delay);
+        Assert.SkipWhen(disk is null, $"devices cannot be mounted here: {problem}");
+        return disk!;
+    }
+
+    /// <summary>Mounts a device like <see cref="Below"/>, or returns why that is not permitted.</summary>
+    public static async Task<(FaultyDisk? Disk, string? Problem)> TryBelow(ServerProcess server, string delay = "0")
+    {
+        if (!OperatingSystem.IsLinux() || Environment.UserName != "root")
+            return (null, "only root may mount a device, on Linux");
         Tools.NeedBlockDevices();
         var disk = new FaultyDisk(server);
         if (await disk.MountDevice(delay) is not { } problem)
-            return disk;
+            return (disk, null);
         await disk.DisposeAsync();
-        Assert.Skip($"devices cannot be mounted here: {problem}");
-        return disk;
+        return (null, problem);
     }
 
     /// <summary>Makes all writes to the device fail, and so all flushes of the file system.</summary>
@@ -92,7 +100,9 @@ internal sealed class FaultyDisk : IAsyncDisposable
     {
         // Leaves less than a segment of the journal, plus space for metadata of the file system.
         var room = new DriveInfo(_server.Data).AvailableFreeSpace - (1 << 20);
-        Assert.Null(await Run("fallocate", "-l", room.ToString(CultureInfo.InvariantCulture), Ballast));
+        // A server that is writing may take a part of the room first.
+        if (await Run("fallocate", "-l", room.ToString(CultureInfo.InvariantCulture), Ballast) is { } problem)
+            Assert.Contains("No space left", problem, StringComparison.Ordinal);
     }
 
     /// <summary>Frees the space again.</summary>

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Quorate.Tests.Processes;
 
-/// <summary>The links between three members, numbered from 0. Each of them can be cut.</summary>
+/// <summary>The links between members, usually three, numbered from 0. Each of them can be cut.</summary>
 internal abstract class MemberLinks : IDisposable
 {
     public const int Members = 3;

@@ -39,6 +39,13 @@ internal sealed class RawClient : IDisposable
     public static Task<RawClient> Connect(ServerProcess server, int timeout, CancellationToken cancel) =>
         Connect(new IPEndPoint(server.Address, server.Port), timeout, session: 0, password: null, cancel);
 
+    /// <summary>Closes this connection, and resumes its session at a server.</summary>
+    public Task<RawClient> MoveTo(ServerProcess server, CancellationToken cancel)
+    {
+        Dispose();
+        return Connect(new IPEndPoint(server.Address, server.Port), Timeout, Session, Password, cancel);
+    }
+
     private static async Task<RawClient> Connect(IPEndPoint server, int timeout, long session, byte[]? password, CancellationToken cancel)
     {
         var client = new RawClient();
@@ -157,6 +164,7 @@ internal sealed class RawReply(byte[] frame)
     private const int Body = 20;
     private const int StatLength = 68;
     private const int CreatedInStat = 16;
+    private const int VersionInStat = 32;
     private const int OwnerInStat = 44;
 
     public byte[] Frame => frame;
@@ -167,6 +175,9 @@ internal sealed class RawReply(byte[] frame)
 
     /// <summary>The buffer or path at the beginning of the body.</summary>
     public byte[] Data => frame[(Body + 4)..(Body + 4 + Math.Max(0, BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(Body))))];
+
+    /// <summary>The version in the Stat at the end of the body.</summary>
+    public int Version => BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(frame.Length - StatLength + VersionInStat));
 
     /// <summary>The owner in the Stat at the end of the body.</summary>
     public long EphemeralOwner => BinaryPrimitives.ReadInt64BigEndian(frame.AsSpan(frame.Length - StatLength + OwnerInStat));
