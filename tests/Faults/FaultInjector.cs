@@ -64,7 +64,7 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
                 FaultKind.FailingDisk => FailDisk(member, duration),
                 FaultKind.HangingDisk => HangDisk(member, duration),
                 FaultKind.SlowDisk => SlowDisk(member, duration),
-                FaultKind.PowerLoss => LosePower(member),
+                FaultKind.PowerLoss => LosePower(member, stall: duration / 4),
                 FaultKind.Reconfig => Replace(member, duration),
                 _ => Task.WhenAll(Enumerable.Range(0, 8).Select(_ => Flood(member, writes: 1000, bytes: 100))),
             })),
@@ -156,10 +156,20 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
             await HangDisk(member, TimeSpan.FromMilliseconds(150));
     }
 
-    private async Task LosePower(FaultyMember member)
+    /// <summary>
+    /// Loses the page cache and the writes on their way to the device. The device stalls first. Otherwise a server that replies just before
+    /// its flush would almost never lose a write.
+    /// </summary>
+    private async Task LosePower(FaultyMember member, TimeSpan stall)
     {
-        await End(member);
-        await member.Disk!.LosePower();
+        await member.Disk!.Hang();
+        await Task.Delay(stall, cancel);
+        var ending = End(member);   // a killed process ends only when the device has answered
+        member.Disk.FailWrites();
+        await member.Disk.EndHang();
+        await ending;
+        await member.Disk.LosePower();
+        member.Disk.Heal();
         await member.Disk.Reboot();
     }
 

@@ -20,6 +20,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("quorate-disk-");
     private readonly ServerProcess _server;
+    private readonly TaskCompletionSource _removed = new();
     private Process? _device, _file;
 
     private FaultyDisk(ServerProcess server) => _server = server;
@@ -125,6 +126,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
             await process.WaitForExitAsync();
             process.Dispose();
         }
+        _removed.TrySetResult();
         await UnmountAnyway(_folder.FullName);
         _folder.Delete(recursive: true);
     }
@@ -140,11 +142,11 @@ internal sealed class FaultyDisk : IAsyncDisposable
             ?? await Run("mount", "--bind", _folder.FullName, _folder.FullName)
             ?? await Run("mount", "--make-shared", _folder.FullName)) is { } problem)
             return problem;
-        _device = Begin("nbdkit", "--exit-with-parent", "-f", "-U", socket, "--filter=error", "--filter=delay", "file", image,
+        _device = await Begin("nbdkit", "--exit-with-parent", "-f", "-U", socket, "--filter=error", "--filter=delay", "file", image,
             "error=EIO", "error-pwrite-rate=1", $"error-file={Switch}", $"delay-write={delay}");
         if (!await Comes(socket, _device))
             return "nbdkit has ended";
-        _file = Begin("nbdfuse", Path.Combine(Window, "disk"), "--unix", socket);
+        _file = await Begin("nbdfuse", Path.Combine(Window, "disk"), "--unix", socket);
         if (!await Comes(Path.Combine(Window, "disk"), _file))
             return "nbdfuse has ended";
         if (await Mount() is { } refusal)
@@ -195,9 +197,20 @@ internal sealed class FaultyDisk : IAsyncDisposable
             await Run("kill", $"-{signal}", _device.Id.ToString(CultureInfo.InvariantCulture));
     }
 
-    private static Process Begin(string tool, params string[] arguments)
+    private async Task<Process> Begin(string tool, params string[] arguments)
     {
-        var process = Process.Start(new ProcessStartInfo(tool, arguments) { RedirectStandardError = true })!;
+        // For --exit-with-parent, the parent is the thread that starts the tool. A thread of the pool ends when it is idle.
+        var starting = new Task<Process>(
+            () => Process.Start(new ProcessStartInfo(tool, arguments) { RedirectStandardError = true })!,
+            TaskCreationOptions.RunContinuationsAsynchronously);
+        var parent = new Thread(() =>
+        {
+            starting.RunSynchronously();
+            _removed.Task.Wait();
+        });
+        parent.IsBackground = true;
+        parent.Start();
+        var process = await starting;
         process.ErrorDataReceived += static (_, _) => { };
         process.BeginErrorReadLine();
         return process;
