@@ -9,13 +9,13 @@ internal sealed class FaultyEnsemble(FaultOptions options, RecordedHistory histo
     public const int LongSession = 30_000;
 
     /// <summary>Small limits, so that snapshots, new segments and throttling happen within a minute.</summary>
-    private static readonly Dictionary<string, string> Settings = new(ServerSettings.LongSessions)
+    private readonly Dictionary<string, string> _settings = new(ServerSettings.LongSessions)
     {
-        ["preAllocSize"] = "4096",
+        // ZooKeeper counts preallocated space as log. With 4096, it would begin a snapshot after each write.
+        ["preAllocSize"] = options.IsZooKeeper ? "1024" : "4096",
         ["snapCount"] = "2000",
         ["snapSizeLimitInKb"] = "4096",
         ["globalOutstandingLimit"] = "1000",
-        ["autopurge.purgeInterval"] = "1",
         ["initLimit"] = "20",
         ["syncLimit"] = "4",
         ["skipACL"] = "yes",
@@ -47,7 +47,8 @@ internal sealed class FaultyEnsemble(FaultOptions options, RecordedHistory histo
         }
         foreach (var member in Members)
         {
-            (member.Disk, var refusal) = await FaultyDisk.TryBelow(member.Server);
+            // ZooKeeper keeps its old logs and snapshots.
+            (member.Disk, var refusal) = await FaultyDisk.TryBelow(member.Server, mebibytes: options.IsZooKeeper ? 1024 : 64);
             if (member.Disk is null)
                 history.Note($"no block device for {member}: {refusal}");
             await member.Reset();
@@ -94,8 +95,8 @@ internal sealed class FaultyEnsemble(FaultOptions options, RecordedHistory histo
     }
 
     private ServerProcess CreateServer(int i) => options.IsZooKeeper
-        ? new ZooKeeperProcess(Settings, Links?.AddressOf(i), Links?.NamespaceOf(i))
-        : new QuorateProcess(Settings, Links?.AddressOf(i), Links?.NamespaceOf(i))
+        ? new ZooKeeperProcess(_settings, Links?.AddressOf(i), Links?.NamespaceOf(i))
+        : new QuorateProcess(_settings, Links?.AddressOf(i), Links?.NamespaceOf(i))
         {
             Program = options.Server ?? QuorateProcess.CommandFile(),
         };

@@ -44,13 +44,13 @@ internal sealed class FaultyDisk : IAsyncDisposable
     }
 
     /// <summary>Mounts a device like <see cref="Below"/>, or returns why that is not permitted.</summary>
-    public static async Task<(FaultyDisk? Disk, string? Problem)> TryBelow(ServerProcess server, string delay = "0")
+    public static async Task<(FaultyDisk? Disk, string? Problem)> TryBelow(ServerProcess server, string delay = "0", int mebibytes = 64)
     {
         if (!OperatingSystem.IsLinux() || Environment.UserName != "root")
             return (null, "only root may mount a device, on Linux");
         Tools.NeedBlockDevices();
         var disk = new FaultyDisk(server);
-        if (await disk.MountDevice(delay) is not { } problem)
+        if (await disk.MountDevice(delay, mebibytes) is not { } problem)
             return (disk, null);
         await disk.DisposeAsync();
         return (null, problem);
@@ -131,13 +131,13 @@ internal sealed class FaultyDisk : IAsyncDisposable
         _folder.Delete(recursive: true);
     }
 
-    private async Task<string?> MountDevice(string delay)
+    private async Task<string?> MountDevice(string delay, long mebibytes)
     {
         var (image, socket) = (Path.Combine(_folder.FullName, "image"), Path.Combine(_folder.FullName, "socket"));
         Directory.CreateDirectory(Window);
         Directory.CreateDirectory(MountPoint);
         using (var file = File.Create(image))
-            file.SetLength(64 << 20);
+            file.SetLength(mebibytes << 20);
         if ((await Run("mkfs.ext4", "-q", "-m", "0", "-F", image)
             ?? await Run("mount", "--bind", _folder.FullName, _folder.FullName)
             ?? await Run("mount", "--make-shared", _folder.FullName)) is { } problem)
