@@ -93,6 +93,10 @@ internal sealed class FaultyDisk : IAsyncDisposable
     public async Task Reboot()
     {
         Assert.Null(await Unmount(MountPoint));
+        // A container may have a private copy of the mount. The next mount would then continue the old file system, with its cache and its
+        // errors. Deleting the mount point removes such copies.
+        Directory.Delete(MountPoint);
+        Directory.CreateDirectory(MountPoint);
         Assert.Null(await Mount());
     }
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Quorate.Hosts.Tcp;
 using Quorate.Tests.Foreign;
 
@@ -78,6 +79,21 @@ public sealed class FaultyDiskTests
         await disk.Reboot();
         await server.Start(cancel);
         await writer.Verify(server.Port, cancel);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_disk_works_again_after_a_reboot_although_a_container_has_copied_the_mount()
+    {
+        await using var server = new QuorateProcess(Settings);
+        await using var disk = await FaultyDisk.Below(server);
+        var start = new ProcessStartInfo("unshare", ["--mount", "sh", "-c", "echo ready; read line"]);
+        (start.RedirectStandardInput, start.RedirectStandardOutput) = (true, true);
+        using var container = Process.Start(start)!;
+        await using var input = container.StandardInput;   // the container ends with its input
+        Assert.Equal("ready", await container.StandardOutput.ReadLineAsync(TestContext.Current.CancellationToken));
+        await disk.LosePower();
+        await disk.Reboot();
+        Assert.False(disk.IsReadOnly);
     }
 
     [Fact(Timeout = 300_000)]
