@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>Clients that compete for a lock or a leadership, with the recipes of the .NET client.</summary>
 internal sealed class LeaseWorkload(RecordedHistory history)

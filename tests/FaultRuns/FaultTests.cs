@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>Real processes under faults. No rule depends on the speed of the machine.</summary>
 public sealed class FaultTests
@@ -12,7 +12,7 @@ public sealed class FaultTests
         Directory.Delete(options.Output, recursive: true);
     }
 
-    /// <summary>Runs the command tests/Faults/run, which passes its working directory and its arguments, a line each.</summary>
+    /// <summary>Runs the command tests/FaultRuns/run, which passes its working directory and its arguments, a line each.</summary>
     [Fact(Explicit = true)]
     public Task Command()
     {

@@ -1,7 +1,7 @@
 using Quorate.Tests.Processes;
 using Quorate.Tests.Transcripts;
 
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>The source of faults. After each fault, the ensemble must recover before the next fault begins.</summary>
 internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions options, RecordedHistory history, CancellationToken cancel)

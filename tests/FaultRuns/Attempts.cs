@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Quorate.Tests.Processes;
 
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>Work with servers that may be unavailable.</summary>
 internal static class Attempts

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>The observations of all clients. The clients run in this process, so they share a monotonic clock.</summary>
 /// <param name="print">Receives the notes as they are made.</param>

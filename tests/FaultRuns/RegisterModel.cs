@@ -1,6 +1,6 @@
 using Quorate.Simulation.Checking;
 
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>The sequential specification of a register.</summary>
 /// <param name="IsExcerpt">

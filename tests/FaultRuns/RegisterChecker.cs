@@ -1,6 +1,6 @@
 using Quorate.Simulation.Checking;
 
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>The checker of linearizability. Registers are independent of each other, so each has its own search.</summary>
 internal static class RegisterChecker

@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>A line of the history: what a client asked and saw.</summary>
 internal abstract record Observation

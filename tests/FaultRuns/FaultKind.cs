@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>The faults of a run. README.md in this folder describes them.</summary>
 internal enum FaultKind

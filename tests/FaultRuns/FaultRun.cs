@@ -1,7 +1,7 @@
 using Quorate.Tests.Foreign;
 using Xunit.Sdk;
 
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>A run: clients use an ensemble under faults, and then the checkers judge their history.</summary>
 internal static class FaultRun

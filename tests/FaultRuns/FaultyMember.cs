@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Quorate.Tests.Foreign;
 using Quorate.Tests.Processes;
 
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>A member of a <see cref="FaultyEnsemble"/>: its process, its disk and its log.</summary>
 internal sealed class FaultyMember(int index, ServerProcess server, string address, string output) : IAsyncDisposable

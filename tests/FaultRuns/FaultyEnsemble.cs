@@ -1,7 +1,7 @@
 using Quorate.Tests.Foreign;
 using Quorate.Tests.Processes;
 
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>An ensemble of processes. Where the machine permits it, each member has its own network namespace and block device.</summary>
 internal sealed class FaultyEnsemble(FaultOptions options, RecordedHistory history) : IAsyncDisposable

@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>Clients that read and write the same register.</summary>
 internal sealed class RegisterWorkload(RecordedHistory history, bool syncs)

@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>The checker of locks and elections. Both grant leases, so the same rules hold for them.</summary>
 internal static class LeaseChecker

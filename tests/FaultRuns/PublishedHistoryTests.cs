@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 using Quorate.Kernel.Ground;
 using Quorate.Simulation.Checking;
 
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>The search for a linearization on histories that were recorded and judged elsewhere: the test data of Porcupine.</summary>
 public sealed class PublishedHistoryTests
@@ -58,7 +58,7 @@ public sealed class PublishedHistoryTests
 
     private static Dictionary<string, string[]> Unpack()
     {
-        var path = Path.Combine(AppContext.BaseDirectory, "Faults", "vectors", "histories.tar.gz");
+        var path = Path.Combine(AppContext.BaseDirectory, "FaultRuns", "vectors", "histories.tar.gz");
         using var archive = new TarReader(new GZipStream(File.OpenRead(path), CompressionMode.Decompress));
         var files = new Dictionary<string, string[]>();
         while (archive.GetNextEntry() is { } entry)

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>The options of a run. README.md in this folder describes them.</summary>
 internal sealed record FaultOptions
@@ -43,6 +43,6 @@ internal sealed record FaultOptions
                 options with { Settings = [.. options.Settings, (key, value)] },
             ["--sync", "yes" or "no"] => options with { Syncs = pair[1] == "yes" },
             ["--output", var path] => options with { Output = Path.GetFullPath(path, folder) },
-            _ => throw new ArgumentException($"'{string.Join(' ', pair)}' is not a valid option. See tests/Faults/run --help."),
+            _ => throw new ArgumentException($"'{string.Join(' ', pair)}' is not a valid option. See tests/FaultRuns/run --help."),
         });
 }

@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>The checker of sessions: what they read, and how long their ephemeral znodes exist.</summary>
 internal static class SessionChecker

@@ -1,7 +1,7 @@
 using CsCheck;
-using static Quorate.Tests.Faults.AccessKind;
+using static Quorate.Tests.FaultRuns.AccessKind;
 
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>Each rule of the checkers accepts a correct history, and rejects the same history with a wrong last observation.</summary>
 public sealed class AnomalyTests

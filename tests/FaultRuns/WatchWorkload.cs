@@ -1,7 +1,7 @@
 using Quorate.Tests.Processes;
 using Quorate.Tests.Transcripts;
 
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>Clients that watch and read a znode while it changes. They see events and replies in the order of the wire.</summary>
 internal sealed class WatchWorkload(FaultyEnsemble ensemble, RecordedHistory history)

@@ -1,6 +1,6 @@
 using Quorate.Tests.Processes;
 
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>Sessions with an ephemeral znode that are closed or abandoned, and clients that list these znodes.</summary>
 internal sealed class SessionWorkload(FaultyEnsemble ensemble, RecordedHistory history, bool arePongsConfirmed)

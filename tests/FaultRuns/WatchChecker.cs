@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>
 /// The checker of watches. An event arrives before any reply that shows its change, and after all replies that do not. So the version in a

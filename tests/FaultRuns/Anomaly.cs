@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>A broken rule, with the shortest history that shows it.</summary>
 internal sealed record Anomaly(string Rule, params IReadOnlyList<Observation> History)

@@ -1,4 +1,4 @@
-namespace Quorate.Tests.Faults;
+namespace Quorate.Tests.FaultRuns;
 
 /// <summary>All clients of a run.</summary>
 internal sealed class Workloads(FaultyEnsemble ensemble, FaultOptions options, RecordedHistory history)
