@@ -20,6 +20,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("quorate-disk-");
     private readonly ServerProcess _server;
+    private readonly TaskCompletionSource _removed = new();
     private Process? _device, _file;
 
     private FaultyDisk(ServerProcess server) => _server = server;
@@ -37,14 +38,22 @@ internal sealed class FaultyDisk : IAsyncDisposable
     /// <param name="delay">The duration of each write, in nbdkit's notation.</param>
     public static async Task<FaultyDisk> Below(ServerProcess server, string delay = "0")
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.UserName == "root", "only root may mount a device, on Linux");
+        var (disk, problem) = await TryBelow(server, delay);
+        Assert.SkipWhen(disk is null, $"devices cannot be mounted here: {problem}");
+        return disk!;
+    }
+
+    /// <summary>Mounts a device like <see cref="Below"/>, or returns why that is not permitted.</summary>
+    public static async Task<(FaultyDisk? Disk, string? Problem)> TryBelow(ServerProcess server, string delay = "0", int mebibytes = 64)
+    {
+        if (!OperatingSystem.IsLinux() || Environment.UserName != "root")
+            return (null, "only root may mount a device, on Linux");
         Tools.NeedBlockDevices();
         var disk = new FaultyDisk(server);
-        if (await disk.MountDevice(delay) is not { } problem)
-            return disk;
+        if (await disk.MountDevice(delay, mebibytes) is not { } problem)
+            return (disk, null);
         await disk.DisposeAsync();
-        Assert.Skip($"devices cannot be mounted here: {problem}");
-        return disk;
+        return (null, problem);
     }
 
     /// <summary>Makes all writes to the device fail, and so all flushes of the file system.</summary>
@@ -84,6 +93,10 @@ internal sealed class FaultyDisk : IAsyncDisposable
     public async Task Reboot()
     {
         Assert.Null(await Unmount(MountPoint));
+        // A container may have a private copy of the mount. The next mount would then continue the old file system, with its cache and its
+        // errors. Deleting the mount point removes such copies.
+        Directory.Delete(MountPoint);
+        Directory.CreateDirectory(MountPoint);
         Assert.Null(await Mount());
     }
 
@@ -92,7 +105,9 @@ internal sealed class FaultyDisk : IAsyncDisposable
     {
         // Leaves less than a segment of the journal, plus space for metadata of the file system.
         var room = new DriveInfo(_server.Data).AvailableFreeSpace - (1 << 20);
-        Assert.Null(await Run("fallocate", "-l", room.ToString(CultureInfo.InvariantCulture), Ballast));
+        // A server that is writing may take a part of the room first.
+        if (await Run("fallocate", "-l", room.ToString(CultureInfo.InvariantCulture), Ballast) is { } problem)
+            Assert.Contains("No space left", problem, StringComparison.Ordinal);
     }
 
     /// <summary>Frees the space again.</summary>
@@ -115,26 +130,27 @@ internal sealed class FaultyDisk : IAsyncDisposable
             await process.WaitForExitAsync();
             process.Dispose();
         }
+        _removed.TrySetResult();
         await UnmountAnyway(_folder.FullName);
         _folder.Delete(recursive: true);
     }
 
-    private async Task<string?> MountDevice(string delay)
+    private async Task<string?> MountDevice(string delay, long mebibytes)
     {
         var (image, socket) = (Path.Combine(_folder.FullName, "image"), Path.Combine(_folder.FullName, "socket"));
         Directory.CreateDirectory(Window);
         Directory.CreateDirectory(MountPoint);
         using (var file = File.Create(image))
-            file.SetLength(64 << 20);
+            file.SetLength(mebibytes << 20);
         if ((await Run("mkfs.ext4", "-q", "-m", "0", "-F", image)
             ?? await Run("mount", "--bind", _folder.FullName, _folder.FullName)
             ?? await Run("mount", "--make-shared", _folder.FullName)) is { } problem)
             return problem;
-        _device = Begin("nbdkit", "--exit-with-parent", "-f", "-U", socket, "--filter=error", "--filter=delay", "file", image,
+        _device = await Begin("nbdkit", "--exit-with-parent", "-f", "-U", socket, "--filter=error", "--filter=delay", "file", image,
             "error=EIO", "error-pwrite-rate=1", $"error-file={Switch}", $"delay-write={delay}");
         if (!await Comes(socket, _device))
             return "nbdkit has ended";
-        _file = Begin("nbdfuse", Path.Combine(Window, "disk"), "--unix", socket);
+        _file = await Begin("nbdfuse", Path.Combine(Window, "disk"), "--unix", socket);
         if (!await Comes(Path.Combine(Window, "disk"), _file))
             return "nbdfuse has ended";
         if (await Mount() is { } refusal)
@@ -185,9 +201,20 @@ internal sealed class FaultyDisk : IAsyncDisposable
             await Run("kill", $"-{signal}", _device.Id.ToString(CultureInfo.InvariantCulture));
     }
 
-    private static Process Begin(string tool, params string[] arguments)
+    private async Task<Process> Begin(string tool, params string[] arguments)
     {
-        var process = Process.Start(new ProcessStartInfo(tool, arguments) { RedirectStandardError = true })!;
+        // For --exit-with-parent, the parent is the thread that starts the tool. A thread of the pool ends when it is idle.
+        var starting = new Task<Process>(
+            () => Process.Start(new ProcessStartInfo(tool, arguments) { RedirectStandardError = true })!,
+            TaskCreationOptions.RunContinuationsAsynchronously);
+        var parent = new Thread(() =>
+        {
+            starting.RunSynchronously();
+            _removed.Task.Wait();
+        });
+        parent.IsBackground = true;
+        parent.Start();
+        var process = await starting;
         process.ErrorDataReceived += static (_, _) => { };
         process.BeginErrorReadLine();
         return process;
