@@ -26,11 +26,11 @@ public sealed class PythonExampleTests
         {
             await PythonPrints("['http://10.0.0.8:8080']");
             // The program would end at once. These lines keep its instance registered until Python has read it.
-            var csharp = Snippet.Run(Local(Document("README.md").Snippets.First()) + $"""
+            var csharp = SnippetProcess.Run(Document("README.md").Snippets.First() + $"""
                 Console.WriteLine(orders.Pick()?.Endpoint);
                 while (File.Exists(@"{folder.Write("running", "")}"))
                     await Task.Delay(20);
-                """, Cancel);
+                """, server.Port, Cancel);
             await PythonPrints("['http://10.0.0.7:8080', 'http://10.0.0.8:8080']");
             File.Delete(folder["running"]);
             Assert.Equal(["http://10.0.0.7:8080/", "http://10.0.0.8:8080/"], (await csharp).Order(StringComparer.Ordinal));
