@@ -80,6 +80,8 @@ internal static class Tools
 
     public static void NeedGit() => Need(Candidates("git").Any(), "git");
 
+    public static void NeedRumur() => Need(Candidates("rumur").Any() && CCompiler is not null, "rumur and gcc");
+
     public static void NeedJava() => Need(Java is not null && JavaCompiler is not null, "a JDK");
 
     public static void NeedKeytool() => Need(Keytool is not null, "a JRE (keytool)");

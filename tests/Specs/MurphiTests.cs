@@ -1,0 +1,32 @@
+namespace Quorate.Tests.Specs;
+
+/// <summary>Searches of small worlds. simulation/docs/specification.md has the commands for larger worlds.</summary>
+public class MurphiTests
+{
+    private const string TwoLeaders = "election safety", LostEntry = "leader completeness", EarlyClose = "no close before the fence";
+
+    [Theory]
+    [InlineData("consensus", "Kept=1")]
+    [InlineData("consensus", "Wipes=1")]
+    [InlineData("consensus", "Entries=2 Writes=1 Damages=1")]
+    [InlineData("consensus", "Entries=2 Writes=1 LostTargets=1")]
+    [InlineData("fence", "Timeout=6")]
+    public Task The_properties_hold(string model, string world) => Murphi.AssertHolds(model, world);
+
+    [Theory]
+    [InlineData("consensus", "Kept=1", "JointElection", TwoLeaders)]
+    [InlineData("consensus", "Kept=1", "JointCommit", LostEntry)]
+    [InlineData("consensus", "Kept=1", "OneChangeAtATime", LostEntry)]
+    [InlineData("consensus", "Wipes=1", "CheckBirths", LostEntry)]
+    [InlineData("consensus", "Wipes=1", "BirthInTwoSteps", LostEntry)]
+    [InlineData("consensus", "Entries=2 Writes=1 Damages=1", "VoteByTarget", LostEntry)]
+    [InlineData("consensus", "Entries=2 Writes=1 Damages=1", "IntactCandidates", LostEntry)]
+    [InlineData("consensus", "Entries=2 Writes=1 LostTargets=1", "LostAbstains", LostEntry)]
+    [InlineData("fence", "Timeout=6", "FromSending", EarlyClose)]
+    [InlineData("fence", "Timeout=6", "AllowForDrift", EarlyClose)]
+    [InlineData("fence", "Timeout=6", "ConfirmedOnly", EarlyClose)]
+    [InlineData("fence", "Timeout=6", "RefuseWhenClosing", EarlyClose)]
+    [InlineData("fence", "Timeout=6", "WaitForEntry", EarlyClose)]
+    public Task A_wrong_switch_gives_a_counterexample(string model, string world, string name, string error) =>
+        Murphi.AssertFails(error, model, $"{world} {name}=false");
+}
