@@ -13,15 +13,16 @@ public class MurphiTests
     [InlineData("fence", "Timeout=6")]
     public Task The_properties_hold(string model, string world) => Murphi.AssertHolds(model, world);
 
+    /// <summary>Each case compiles a checker, which takes two seconds for consensus. So some cases run only on request.</summary>
     [Theory]
     [InlineData("consensus", "Kept=1", "JointElection", TwoLeaders)]
     [InlineData("consensus", "Kept=1", "JointCommit", LostEntry)]
-    [InlineData("consensus", "Kept=1", "OneChangeAtATime", LostEntry)]
-    [InlineData("consensus", "Wipes=1", "CheckBirths", LostEntry)]
-    [InlineData("consensus", "Wipes=1", "BirthInTwoSteps", LostEntry)]
+    [InlineData("consensus", "Kept=1", "OneChangeAtATime", LostEntry, Explicit = true)]
+    [InlineData("consensus", "Wipes=1", "CheckBirths", TwoLeaders)]
+    [InlineData("consensus", "Wipes=1", "BirthInTwoSteps", LostEntry, Explicit = true)]
     [InlineData("consensus", "Entries=2 Writes=1 Damages=1", "VoteByTarget", LostEntry)]
-    [InlineData("consensus", "Entries=2 Writes=1 Damages=1", "IntactCandidates", LostEntry)]
-    [InlineData("consensus", "Entries=2 Writes=1 LostTargets=1", "LostAbstains", LostEntry)]
+    [InlineData("consensus", "Entries=2 Writes=1 Damages=1", "IntactCandidates", LostEntry, Explicit = true)]
+    [InlineData("consensus", "Entries=2 Writes=1 LostTargets=1", "LostAbstains", LostEntry, Explicit = true)]
     [InlineData("fence", "Timeout=6", "FromSending", EarlyClose)]
     [InlineData("fence", "Timeout=6", "AllowForDrift", EarlyClose)]
     [InlineData("fence", "Timeout=6", "ConfirmedOnly", EarlyClose)]

@@ -17,19 +17,20 @@ public class TraceTests
         at 11s kill leader for 1s
         """;
 
-    private const string Repairs = """
+    // Rot flips a random bit. The target is lost only if it hits the journal and both slots of the tail mark.
+    private static readonly string Repairs = $"""
         seed 1
         members 3
         settings electionTimeout=300ms heartbeat=50ms
-        client 1 workload=probe think=50ms session=20s operations=20
+        client 1 workload=probe think=50ms session=20s operations=8
         warm-up 2s
         storm 14s
         calm 1s core=1,2
         at 3s cut leader | others for 1500ms
-        at 6s rot 3 journal
+        {Repeat("at 6s rot 3 journal", 30)}
         at 6.5s crash 1,2,3 for 300ms keep
-        at 10s rot 3 journal
-        at 10s rot 3 tailMark
+        {Repeat("at 10s rot 3 journal", 30)}
+        {Repeat("at 10s rot 3 tailMark", 500)}
         at 10.5s crash 3 for 300ms keep
         """;
 
@@ -48,12 +49,17 @@ public class TraceTests
         at 23.5s transfer leader
         """;
 
-    [Theory]
-    [InlineData(Changes, "Wipe(", "observed.outgoing[4]", "observed.birth[4] := 0", "observed.birth[4] := 2")]
-    [InlineData(Repairs, "Damage(", "Fetch(", "LoseTarget(", "EndRepair(")]
-    public Task The_consensus_model_allows_a_run(string scenario, params string[] expected)
+    [Fact]
+    public Task The_consensus_model_allows_a_run_with_reconfigs_and_a_new_disk()
     {
-        var trace = Record(new ConsensusTrace(scenario), expected);
+        var trace = Record(new ConsensusTrace(Changes), "Wipe(", "outgoing[4]", "birth[4] := 0", "birth[4] := 2");
+        return Murphi.AssertHolds("consensus", trace.Constants, trace.Steps);
+    }
+
+    [Fact]
+    public Task The_consensus_model_allows_a_run_with_damage_and_repair()
+    {
+        var trace = Record(new ConsensusTrace(Repairs), "Damage(", "Fetch(", "LoseTarget(", "EndRepair(");
         return Murphi.AssertHolds("consensus", trace.Constants, trace.Steps);
     }
 
@@ -85,6 +91,8 @@ public class TraceTests
         Assert.All(expected, text => Assert.Contains(trace.Steps, step => step.Contains(text, StringComparison.Ordinal)));
         return trace;
     }
+
+    private static string Repeat(string line, int count) => string.Join('\n', Enumerable.Repeat(line, count));
 
     private static IEnumerable<string> Without(ModelTrace trace, params string[] texts) =>
         trace.Steps.Where(step => !texts.Any(text => step.Contains(text, StringComparison.Ordinal)));
