@@ -347,7 +347,8 @@ internal sealed class ContenderClient : IActor
     private void Ask(ulong ticket, OpCode op, byte[] record)
     {
         _driver.Ask(ticket, op, _sequenceOffset.ToService(op, record));
-        _breaks |= !_isFinishing && op is OpCode.Create or OpCode.Delete or OpCode.Multi && (int)_ports.Random.Below(1000) < _workload.Breaks;
+        _breaks |= !_isFinishing && op is OpCode.Create or OpCode.Delete or OpCode.Multi
+            && (int)_ports.Random.Below(1000) < _workload.Breaks;
     }
 
     private void Ask(Request request)

@@ -105,9 +105,12 @@ public class ChaosResource
         return SendAsync(lease.FencingToken, lease.MayAct, what, delay);
     }
 
-    /// <summary>Sends an action as <see cref="SendAsync(long, bool, string, TimeSpan?)"/> does, and does not wait for its arrival.</summary>
+    /// <summary>
+    /// Sends an action as <see cref="SendAsync(long, bool, string, TimeSpan?)"/> does, and does not wait for its arrival.
+    /// </summary>
     /// <inheritdoc cref="SendAsync(long, bool, string, TimeSpan?)"/>
-    public void Send(long token, bool mayAct = true, string what = "", TimeSpan? delay = null) => _ = SendAsync(token, mayAct, what, delay).AsTask();
+    public void Send(long token, bool mayAct = true, string what = "", TimeSpan? delay = null) =>
+        _ = SendAsync(token, mayAct, what, delay).AsTask();
 
     /// <summary>Sends an action as <see cref="SendAsync(Lease, string, TimeSpan?)"/> does, and does not wait for its arrival.</summary>
     /// <inheritdoc cref="SendAsync(Lease, string, TimeSpan?)"/>

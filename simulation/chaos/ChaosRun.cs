@@ -252,7 +252,8 @@ internal sealed class ChaosRun : IEventTarget
             else if (_period is null)
             {
                 world.Checkers.Report(
-                    "WaitsOutsideTime", "The code that describes the world must wait only for a Storm or a Calm, because time passes only in them.");
+                    "WaitsOutsideTime",
+                    "The code that describes the world must wait only for a Storm or a Calm, because time passes only in them.");
                 return;
             }
             if (!RunUntil(world.Now + IdleLimit, () => _period is not { HasBegun: true }))

@@ -90,7 +90,8 @@ internal static class Snippet
         string? fewest = null;
         foreach (var (text, kind) in ((string, OutputKind)[])[
             (code, OutputKind.ConsoleApplication),
-            ($"{Surroundings}\n{usings}\nstatic class Around {{ {Variables}\nstatic async Task Run() {{\n{rest}\n}} }}", OutputKind.DynamicallyLinkedLibrary),
+            ($"{Surroundings}\n{usings}\nstatic class Around {{ {Variables}\nstatic async Task Run() {{\n{rest}\n}} }}",
+                OutputKind.DynamicallyLinkedLibrary),
             ($"{Surroundings}\n{usings}\nclass Around {{ {Variables}\n{rest}\n}}", OutputKind.DynamicallyLinkedLibrary)])
         {
             if (Emit(text, kind, out var errors) is not null)
@@ -102,7 +103,8 @@ internal static class Snippet
     }
 
     private static bool IsUsing(string line) =>
-        line.StartsWith("using ", StringComparison.Ordinal) && !line.Contains('(', StringComparison.Ordinal) && !line.Contains('=', StringComparison.Ordinal);
+        line.StartsWith("using ", StringComparison.Ordinal) && !line.Contains('(', StringComparison.Ordinal)
+            && !line.Contains('=', StringComparison.Ordinal);
 
     private static byte[]? Emit(string code, OutputKind kind, out string errors)
     {

@@ -5,8 +5,8 @@ using Quorate.Tests.Packages;
 namespace Quorate.Tests.Documents;
 
 /// <summary>
-/// The C# examples in the documents compile. Those of the README, the package pages and the short guides also run: as programs that print what their comments
-/// say, or as parts of a sample with its own tests.
+/// The C# examples in the documents compile. Those of the README, the package pages and the short guides also run: as programs that print
+/// what their comments say, or as parts of a sample with its own tests.
 /// </summary>
 public sealed partial class SnippetTests
 {

@@ -190,7 +190,8 @@ public class ClientExtensionsTests
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client = await ZooClient.ConnectAsync(
             new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
-        foreach (var (path, value) in ((string, string)[])[("/app", ""), ("/app/Orders", ""), ("/app/Orders/Limit", "10"), ("/app/Name", "one"), ("/app/Empty", "")])
+        foreach (var (path, value) in ((string, string)[])[("/app", ""), ("/app/Orders", ""), ("/app/Orders/Limit", "10"),
+            ("/app/Name", "one"), ("/app/Empty", "")])
             await client.CreateAsync(path, Encoding.UTF8.GetBytes(value), cancellationToken: Cancel);
         using var settings = new ConfigurationManager();
         settings.AddInMemoryCollection([new("QuorateClient:ConnectionString", "member-2"), new("Name", "before")]);
@@ -353,7 +354,8 @@ public class ClientExtensionsTests
         await client.AddAuthAsync("digest", "me:secret"u8.ToArray(), Cancel);
         using var host = Application(ensemble).Build();
         var registry = host.Services.GetRequiredService<ServiceRegistry>();
-        await using var own = await registry.RegisterAsync(new() { Service = "orderService", Endpoint = new("http://10.0.0.7:8080") }, Cancel);
+        await using var own =
+            await registry.RegisterAsync(new() { Service = "orderService", Endpoint = new("http://10.0.0.7:8080") }, Cancel);
         Assert.True(ServiceEndpointQuery.TryParse("http://orderService", out var query));
         Assert.True(new RegistryEndpoints(registry).TryCreateProvider(query, out var provider));
         await using var service = provider;

@@ -160,7 +160,8 @@ public sealed class InstanceTests : IDisposable
         var host = builder.Build();
         await host.StartAsync(Cancel);
         var registry = host.Services.GetRequiredService<ServiceRegistry>();
-        await registry.RegisterAsync(new() { Service = "orderService", Endpoint = new($"http://127.0.0.1:{ServerProcess.FreePort()}") }, Cancel);
+        await registry.RegisterAsync(
+            new() { Service = "orderService", Endpoint = new($"http://127.0.0.1:{ServerProcess.FreePort()}") }, Cancel);
         using (var orders = host.Services.GetRequiredService<IHttpClientFactory>().CreateClient("orders"))
             await Assert.ThrowsAsync<HttpRequestException>(() => orders.GetAsync(new Uri("/", UriKind.Relative), Cancel));
         await host.StopAsync(Cancel);
@@ -284,7 +285,8 @@ public sealed class InstanceTests : IDisposable
     {
         public ConcurrentQueue<(LogLevel Level, string Text)> Lines { get; } = new();
 
-        public IEnumerable<string> Complaints => Lines.Where(static line => line.Level >= LogLevel.Warning).Select(static line => line.Text);
+        public IEnumerable<string> Complaints =>
+            Lines.Where(static line => line.Level >= LogLevel.Warning).Select(static line => line.Text);
 
         public ILogger CreateLogger(string categoryName) => this;
 

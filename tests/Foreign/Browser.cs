@@ -21,7 +21,8 @@ internal sealed partial class Browser : IAsyncDisposable
     public static async Task<Browser> Open(string address, string profile, CancellationToken cancel)
     {
         var start = new ProcessStartInfo(
-            Tools.Chromium!, ["--headless", "--no-sandbox", "--disable-gpu", $"--user-data-dir={profile}", "--remote-debugging-port=0", address])
+            Tools.Chromium!,
+            ["--headless", "--no-sandbox", "--disable-gpu", $"--user-data-dir={profile}", "--remote-debugging-port=0", address])
         { RedirectStandardError = true };
         var browser = new Browser(Process.Start(start)!);
         string? line;
@@ -31,7 +32,8 @@ internal sealed partial class Browser : IAsyncDisposable
         Assert.NotNull(line);
         _ = browser._process.StandardError.ReadToEndAsync(cancel);   // so that the browser never waits for a reader
         using var client = new HttpClient();
-        using var pages = JsonDocument.Parse(await client.GetStringAsync($"http://127.0.0.1:{Port().Match(line).Groups[1]}/json/list", cancel));
+        using var pages =
+            JsonDocument.Parse(await client.GetStringAsync($"http://127.0.0.1:{Port().Match(line).Groups[1]}/json/list", cancel));
         var page = pages.RootElement.EnumerateArray().First(static page => page.GetProperty("type").GetString() == "page");
         await browser._socket.ConnectAsync(new(page.GetProperty("webSocketDebuggerUrl").GetString()!), cancel);
         return browser;
@@ -55,7 +57,8 @@ internal sealed partial class Browser : IAsyncDisposable
     public async Task Until(string expression, CancellationToken cancel)
     {
         for (var since = Stopwatch.GetTimestamp(); await Evaluate(expression, cancel) != "true"; await Task.Delay(50, cancel))
-            Assert.True(Stopwatch.GetElapsedTime(since) < TimeSpan.FromSeconds(60), $"{expression}: {await Evaluate("document.body?.innerText", cancel)}");
+            Assert.True(Stopwatch.GetElapsedTime(since) < TimeSpan.FromSeconds(60),
+                $"{expression}: {await Evaluate("document.body?.innerText", cancel)}");
     }
 
     /// <summary>Presses a key.</summary>
@@ -64,7 +67,8 @@ internal sealed partial class Browser : IAsyncDisposable
     public async Task Press(string key, CancellationToken cancel)
     {
         var (code, text) = key == "Enter" ? (13, "\r") : (9, "");
-        await Send("Input.dispatchKeyEvent", new { type = text.Length > 0 ? "keyDown" : "rawKeyDown", key, code = key, windowsVirtualKeyCode = code, text }, cancel);
+        await Send("Input.dispatchKeyEvent",
+            new { type = text.Length > 0 ? "keyDown" : "rawKeyDown", key, code = key, windowsVirtualKeyCode = code, text }, cancel);
         await Send("Input.dispatchKeyEvent", new { type = "keyUp", key, code = key, windowsVirtualKeyCode = code }, cancel);
     }
 
@@ -118,7 +122,8 @@ internal sealed partial class Browser : IAsyncDisposable
     private async Task<JsonElement> Send(string method, object parameters, CancellationToken cancel)
     {
         var id = ++_lastId;
-        await _socket.SendAsync(JsonSerializer.SerializeToUtf8Bytes(new { id, method, @params = parameters }), WebSocketMessageType.Text, true, cancel);
+        await _socket.SendAsync(
+            JsonSerializer.SerializeToUtf8Bytes(new { id, method, @params = parameters }), WebSocketMessageType.Text, true, cancel);
         while (true)
         {
             var message = new MemoryStream();

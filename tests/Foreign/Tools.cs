@@ -141,7 +141,11 @@ internal static class Tools
 
     private static bool CanImport(string python, string modules)
     {
-        var probe = new ProcessStartInfo(python, ["-c", $"import {modules}"]) { RedirectStandardError = true, RedirectStandardOutput = true };
+        var probe = new ProcessStartInfo(python, ["-c", $"import {modules}"])
+        {
+            RedirectStandardError = true,
+            RedirectStandardOutput = true,
+        };
         using var process = Process.Start(probe)!;
         return process.WaitForExit(TimeSpan.FromSeconds(60)) && process.ExitCode == 0;
     }

@@ -182,14 +182,14 @@ public sealed class MisbehavingPeerTests : IAsyncDisposable
     private async Task Launch(int id, string data, int[] known) =>
         _running[id] = await RunningServer.Start(Directory.CreateDirectory(_folder[$"{data}-{id}"]).FullName, Cancel,
             options => options with
-        {
-            Peers = new() { Listen = TestPeer.Loopback(_ports[id]) },
-            Settings = options.Settings with
             {
-                Id = new((byte)id),
-                Ensemble = [.. known.Select(member => new EnsembleMember(new((byte)member), $"127.0.0.1:{_ports[member]}:1"))],
-            },
-        }, _logs[id]);
+                Peers = new() { Listen = TestPeer.Loopback(_ports[id]) },
+                Settings = options.Settings with
+                {
+                    Id = new((byte)id),
+                    Ensemble = [.. known.Select(member => new EnsembleMember(new((byte)member), $"127.0.0.1:{_ports[member]}:1"))],
+                },
+            }, _logs[id]);
 
     private async Task Stop(params int[] ids)
     {

@@ -12,13 +12,13 @@ public class FaultTests
 
     private static Task<ZooClient> Connect(ClientTransport server,
         Action<Exception>? failed = null) => ZooClient.ConnectAsync(new ZooClientOptions
-    {
-        ConnectionString = "member-1",
-        Transport = server,
-        ConnectTimeout = TestTimeout,
-        CloseTimeout = TimeSpan.FromMilliseconds(10),
-        CallbackFailed = failed,
-    }, Cancel).AsTask();
+        {
+            ConnectionString = "member-1",
+            Transport = server,
+            ConnectTimeout = TestTimeout,
+            CloseTimeout = TimeSpan.FromMilliseconds(10),
+            CallbackFailed = failed,
+        }, Cancel).AsTask();
 
     [Fact]
     public async Task A_transport_that_throws_costs_only_its_connection()

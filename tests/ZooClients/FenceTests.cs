@@ -14,12 +14,12 @@ public sealed class FenceTests
 
     private static Task<ZooClient> Connect(MemoryEnsemble ensemble, string servers,
         double seconds) => ZooClient.ConnectAsync(new ZooClientOptions
-    {
-        ConnectionString = servers,
-        Transport = new MemoryTransport(ensemble),
-        SessionTimeout = TimeSpan.FromSeconds(seconds),
-        ConnectTimeout = TimeSpan.FromSeconds(60),
-    }, Cancel).AsTask();
+        {
+            ConnectionString = servers,
+            Transport = new MemoryTransport(ensemble),
+            SessionTimeout = TimeSpan.FromSeconds(seconds),
+            ConnectTimeout = TimeSpan.FromSeconds(60),
+        }, Cancel).AsTask();
 
     [Fact]
     public async Task An_isolated_leader_ends_at_its_deadline_before_another_follows()

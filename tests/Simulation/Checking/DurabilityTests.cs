@@ -75,13 +75,13 @@ public class DurabilityTests
 
     private static void Apply(CommittedHistory history, byte member, uint term, ulong index = 1) => history.Applied(new(member),
         new AppliedEntry
-    {
-        Index = new(index),
-        Term = new(term),
-        Time = default,
-        Command = new() { Kind = CommandKind.Open },
-        Answer = ErrorCode.Ok,
-        Zxid = new(new Term(term), 0),
-        Digest = default,
-    });
+        {
+            Index = new(index),
+            Term = new(term),
+            Time = default,
+            Command = new() { Kind = CommandKind.Open },
+            Answer = ErrorCode.Ok,
+            Zxid = new(new Term(term), 0),
+            Digest = default,
+        });
 }
