@@ -78,7 +78,7 @@ internal static class Play
         var missing = Page.Text(StatusCodes.Status404NotFound, "There is no such file. The page is at /.");
         using var http = await HttpPort.Open(
             new(IPAddress.Loopback.ToString(), port, "port"), TimeSpan.FromMinutes(1), new(),
-            path => Task.FromResult(files.GetValueOrDefault(path, missing)), NullLogger.Instance, stop);
+            request => Task.FromResult(files.GetValueOrDefault(request.Path.Value ?? "", missing)), NullLogger.Instance, stop);
         var address = $"http://{http.Endpoint}/";
         Console.WriteLine($"Play at {address} until you press Ctrl-C.");
         if (opensBrowser)

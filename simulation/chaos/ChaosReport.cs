@@ -3,7 +3,7 @@ using System.Text;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Shrinking;
-using Quorate.Simulation.Stories;
+using Quorate.Simulation.Timelines;
 
 namespace Quorate.Simulation;
 

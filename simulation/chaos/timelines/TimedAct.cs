@@ -1,6 +1,6 @@
 using Quorate.Simulation.Times;
 
-namespace Quorate.Simulation.Stories;
+namespace Quorate.Simulation.Timelines;
 
 /// <summary>An action from the decision of its program to its arrival at the resource.</summary>
 internal sealed record TimedAct(string Resource, string Who, long Token, bool MayAct, string What, TrueTime Sent, bool IsDelayed)

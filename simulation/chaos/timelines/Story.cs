@@ -1,7 +1,7 @@
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Times;
 
-namespace Quorate.Simulation.Stories;
+namespace Quorate.Simulation.Timelines;
 
 /// <summary>The few events of a run that explain its failure.</summary>
 internal sealed class Story

@@ -4,7 +4,7 @@ using Quorate.Simulation.Programs;
 using Quorate.Simulation.Times;
 using static System.Net.WebUtility;
 
-namespace Quorate.Simulation.Stories;
+namespace Quorate.Simulation.Timelines;
 
 /// <summary>The SVG picture of a story. Time runs to the right. Leases are bars, actions are marks, and faults are shaded.</summary>
 internal sealed class StoryPicture

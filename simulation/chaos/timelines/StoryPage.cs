@@ -2,7 +2,7 @@ using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Times;
 using static System.Net.WebUtility;
 
-namespace Quorate.Simulation.Stories;
+namespace Quorate.Simulation.Timelines;
 
 /// <summary>The HTML page of a failed chaos test: its story and a picture of it. All other details are folded away.</summary>
 internal static class StoryPage

@@ -3,7 +3,7 @@ using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Programs;
 using Quorate.Simulation.Times;
 
-namespace Quorate.Simulation.Stories;
+namespace Quorate.Simulation.Timelines;
 
 /// <summary>An event in the words of the application.</summary>
 /// <param name="At">The time of the event.</param>
