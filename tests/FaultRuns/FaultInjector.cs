@@ -211,7 +211,10 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
         using var client = await RawClient.Connect(member.Server, FaultyEnsemble.LongSession, token);
         await client.Create("/flood", [], 0, token);
         var write = new JuteBytes().Text("/flood").Buffer(new byte[bytes]).Int(-1);
-        await Task.WhenAll(Repeat(() => client.Post((int)OpCode.SetData, write, token)), Repeat(() => client.Reply(token)));
+        var sending = Repeat(() => client.Post((int)OpCode.SetData, write, token));
+        // The replies are awaited first: when the member ends, a send can stay blocked until this side closes the connection.
+        await Repeat(() => client.Reply(token));
+        await sending;
         await client.Close(token);
 
         async Task Repeat(Func<Task> step)
