@@ -5,9 +5,9 @@ namespace Quorate.Kernel.Storage;
 /// until then its votes and acknowledgements count only with restrictions (docs/design.md#damaged-members).
 /// </summary>
 /// <remarks>
-/// With a known repair target, the member votes as if the target were its last entry, acknowledges entries only when it holds everything up
-/// to the target, and starts no election. It is repaired when its flushed log reaches the target, or an entry of a later term: the leader
-/// of that term had all entries that were committed before, so an entry in place of the target proves that the target was never committed.
+/// With a known repair target, the member votes as if the target were its last entry, and starts no election. It is repaired when its
+/// flushed log reaches the target, or an entry of a later term: the leader of that term had all entries that were committed before, so an
+/// entry in place of the target proves that the target was never committed.
 /// If the target is unknown, the member neither votes nor counts until a leader that other members have confirmed has sent it everything
 /// (docs/design.md#lost-targets).
 /// </remarks>
