@@ -76,6 +76,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         }
     }
 
+    /// <summary>The end of the last stall of the disk that is long enough to cost a leader its majority.</summary>
+    public TrueTime DiskStalledUntil { get; private set; }
+
     /// <summary>Whether the server still reads its disk.</summary>
     public bool IsReading => IsUp && !_hasRecovered;
 
@@ -226,6 +229,14 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Wake();
     }
 
+    void IDiskOwner.DiskStalls(TimeSpan duration)
+    {
+        if (duration < _settings.ElectionTimeout)
+            return;
+        World.Checkers.Write($"the disk of member {Id} stalls for {(int)duration.TotalMilliseconds} ms.");
+        DiskStalledUntil = TrueTime.Later(DiskStalledUntil, World.Now + duration);
+    }
+
     /// <summary>Handles a new client connection.</summary>
     public void Opened(ClientLink link)
     {
@@ -268,7 +279,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         }
         var work = new StepWork(server, inputBytes: 0);
         _driver.EndBatch();
-        Check(work, "The end of a batch");
+        Check(work, input: null);
         CheckIdling(server, now, inputs);
         if (server.State is ServerState.Failed or ServerState.Stopped)
             ServerEnded(server);
@@ -294,13 +305,14 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             Outcome = message.Outcome,
             Bytes = message.Bytes.Span,
         });
-        Check(work, $"A step ({(InputKind)message.Kind})");
+        Check(work, (InputKind)message.Kind);
     }
 
-    private void Check(in StepWork work, string what)
+    private void Check(in StepWork work, InputKind? input)
     {
         if (work.Check() is { } finding)
-            World.Checkers.Report(nameof(StepWork), $"{what} of member {Id} {finding}");
+            World.Checkers.Report(
+                nameof(StepWork), $"{(input is null ? "The end of a batch" : $"A step ({input})")} of member {Id} {finding}");
     }
 
     /// <summary>Detects a server that keeps a core busy, since it asks repeatedly to be called at once.</summary>

@@ -40,6 +40,9 @@ internal sealed class LeaderlessClients(World world) : Checker
             if (member.IsHealthy && member.Server!.Leads && !world.QuorumHealth.IsInMajority(member))
                 _ledElsewhere = now;
         var majoritySince = TrueTime.Later(world.QuorumHealth.Since, _ledElsewhere);
+        foreach (var member in world.Members)
+            if (world.QuorumHealth.IsInMajority(member))
+                majoritySince = TrueTime.Later(majoritySince, member.DiskStalledUntil);
         var timeout = WaitLimit(world) + 4 * world.Scenario.Settings.ElectionTimeoutMax;   // slow machines may need several elections
         foreach (var member in world.Members)
             if (member.IsHealthy && member.Server!.RefusesClients && world.QuorumHealth.IsInMajority(member)

@@ -9,6 +9,9 @@ internal interface IDiskOwner
 {
     /// <summary>Handles the end of a request of the current server. The receiver must return the bytes to the pool.</summary>
     void DiskDone(DiskTicket ticket, DiskOutcome outcome, PooledBytes found);
+
+    /// <summary>Handles the beginning of a random stall.</summary>
+    void DiskStalls(TimeSpan duration);
 }
 
 /// <summary>
@@ -224,7 +227,9 @@ internal sealed class SimDisk(
             // A stall affects the whole device and does not depend on its slowness. Otherwise a stall that begins in the storm could last
             // longer than the calm phase.
             counts.Fired(FaultClass.DiskStall);
-            span += _timing.Exponential(plan.Stall);
+            var stall = _timing.Exponential(plan.Stall);
+            span += stall;
+            owner.DiskStalls(stall);
         }
         return span;
     }

@@ -210,6 +210,8 @@ public class SimDiskTests
 
         public List<(DiskTicket Ticket, DiskOutcome Outcome)> Done { get; } = [];
 
+        public void DiskStalls(TimeSpan duration) { }
+
         public void DiskDone(DiskTicket ticket, DiskOutcome outcome, PooledBytes found)
         {
             Done.Add((ticket, outcome));
