@@ -40,7 +40,7 @@ internal sealed partial class HostedLeader(
         }
     }
 
-    private async Task Lead(Leadership leadership, CancellationToken ending, CancellationToken stopping)
+    private async ValueTask Lead(Leadership leadership, CancellationToken ending, CancellationToken stopping)
     {
         Leads(service.Name, election.Path, leadership.FencingToken);
         try

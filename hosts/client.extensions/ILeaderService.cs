@@ -11,5 +11,5 @@ public interface ILeaderService
     /// <param name="cancellationToken">
     /// Cancelled a tenth of the session timeout before the deadline of the lease, when the lease ends early, and when the host stops.
     /// </param>
-    Task LeadAsync(Leadership leadership, CancellationToken cancellationToken);
+    ValueTask LeadAsync(Leadership leadership, CancellationToken cancellationToken);
 }

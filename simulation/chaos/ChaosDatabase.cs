@@ -17,19 +17,19 @@ public sealed class ChaosDatabase : ChaosResource
     /// <param name="transaction">Reads and changes the data in one step, if the token is accepted. Its exceptions go to the sender.</param>
     /// <param name="cancellationToken">Cancels the wait for the answer.</param>
     /// <exception cref="StaleFencingTokenException">The database has seen a higher token. The transaction has not run.</exception>
-    public Task<T> TransactAsync<T>(long token, string what, Func<T> transaction, CancellationToken cancellationToken = default)
+    public ValueTask<T> TransactAsync<T>(long token, string what, Func<T> transaction, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        return Call(
+        return new(Call(
             token, what, accepted => accepted ? transaction() : throw new StaleFencingTokenException(Name, token, Fenced.Highest.Value),
-            cancellationToken);
+            cancellationToken));
     }
 
     /// <inheritdoc cref="TransactAsync{T}"/>
-    public Task TransactAsync(long token, string what, Action transaction, CancellationToken cancellationToken = default)
+    public ValueTask TransactAsync(long token, string what, Action transaction, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        return TransactAsync(token, what, Run, cancellationToken);
+        return new(TransactAsync(token, what, Run, cancellationToken).AsTask());
 
         bool Run()
         {

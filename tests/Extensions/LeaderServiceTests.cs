@@ -108,11 +108,11 @@ public sealed class LeaderServiceTests : IDisposable
     {
         public bool IsDisposed { get; private set; }
 
-        public Task LeadAsync(Leadership leadership, CancellationToken cancellationToken)
+        public ValueTask LeadAsync(Leadership leadership, CancellationToken cancellationToken)
         {
             var call = new Call(this, leadership, new(), cancellationToken);
             calls.Writer.TryWrite(call);
-            return call.End.Task;
+            return new(call.End.Task);
         }
 
         public void Dispose() => IsDisposed = true;

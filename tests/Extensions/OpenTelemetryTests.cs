@@ -69,7 +69,7 @@ public sealed class OpenTelemetryTests
             await stop.CancelAsync();
             await connection.DisposeAsync();
             await releasing;
-        }, stop.Token));
+        }, stop.Token).AsTask());
         host.Services.GetRequiredService<MeterProvider>().ForceFlush();
         return ([.. spans.Lines], [.. points.Lines]);
     }

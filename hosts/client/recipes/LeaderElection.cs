@@ -47,7 +47,7 @@ public sealed class LeaderElection : IAsyncDisposable
     /// </param>
     /// <param name="cancellationToken">Stops the work and withdraws the candidate.</param>
     /// <inheritdoc cref="AcquireLeadershipAsync"/>
-    public async Task RunAsync(Func<Leadership, CancellationToken, Task> lead, CancellationToken cancellationToken = default)
+    public async ValueTask RunAsync(Func<Leadership, CancellationToken, ValueTask> lead, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(lead);
         if (Interlocked.Exchange(ref _isRunning, true))
@@ -121,7 +121,7 @@ public sealed class LeaderElection : IAsyncDisposable
             _contender = _isDisposed ? throw new OperationCanceledException($"The election for {Path} was disposed.") : contender;
     }
 
-    private async Task LeadOnce(Func<Leadership, CancellationToken, Task> lead, CancellationToken stopping)
+    private async Task LeadOnce(Func<Leadership, CancellationToken, ValueTask> lead, CancellationToken stopping)
     {
         var leadership = await AcquireLeadershipAsync(stopping).ConfigureAwait(IsSimulated);
         await using var releasing = leadership.ConfigureAwait(IsSimulated);

@@ -44,11 +44,11 @@ public sealed class InvoiceRunTests
     {
         private readonly List<long> _numbers = [];
 
-        public Task<long> LastAsync(long fencingToken, CancellationToken cancellationToken) =>
-            database.TransactAsync(fencingToken, "read the last number", () => _numbers.DefaultIfEmpty().Max(), cancellationToken);
+        public async Task<long> LastAsync(long fencingToken, CancellationToken cancellationToken) =>
+            await database.TransactAsync(fencingToken, "read the last number", () => _numbers.DefaultIfEmpty().Max(), cancellationToken);
 
-        public Task AddAsync(long number, long fencingToken, CancellationToken cancellationToken) =>
-            database.TransactAsync(fencingToken, $"add invoice {number}", () => _numbers.Add(number), cancellationToken);
+        public async Task AddAsync(long number, long fencingToken, CancellationToken cancellationToken) =>
+            await database.TransactAsync(fencingToken, $"add invoice {number}", () => _numbers.Add(number), cancellationToken);
 
         public string? Duplicate() => _numbers.CountBy(number => number).Where(used => used.Value > 1)
             .Select(used => $"Invoice {used.Key} exists twice.").FirstOrDefault();

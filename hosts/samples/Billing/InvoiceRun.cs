@@ -4,7 +4,7 @@ namespace Billing;
 
 public sealed class InvoiceRun(IInvoices invoices, TimeProvider time) : ILeaderService
 {
-    public async Task LeadAsync(Leadership leadership, CancellationToken cancellationToken)
+    public async ValueTask LeadAsync(Leadership leadership, CancellationToken cancellationToken)
     {
         var number = await invoices.LastAsync(leadership.FencingToken, cancellationToken);
         while (true)

@@ -56,7 +56,7 @@ public class ConnectionRecipeTests
         Run("at 10s kill 1 for 2s", static async connection =>
         {
             var leaderships = new List<Leadership>();
-            _ = connection.Election("/leader").RunAsync(async (leadership, _) => leaderships.Add(leadership));
+            _ = connection.Election("/leader").RunAsync(async (leadership, _) => leaderships.Add(leadership)).AsTask();
             await Task.Delay(TimeSpan.FromSeconds(40), connection.Time);
             Assert.True(Assert.Single(leaderships).MayAct);
         });

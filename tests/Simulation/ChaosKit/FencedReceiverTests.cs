@@ -70,7 +70,7 @@ public class FencedReceiverTests
             return new() { Content = JsonContent.Create(numbers.Count) };
         }
 
-        async Task OverHttp(long token, TimeProvider time, CancellationToken cancel)
+        async ValueTask OverHttp(long token, TimeProvider time, CancellationToken cancel)
         {
             using var http = world.WebService("receiver").CreateClient();
             Assert.Equal(HttpStatusCode.PreconditionRequired, (await http.GetAsync("/count", cancel)).StatusCode);
@@ -79,7 +79,7 @@ public class FencedReceiverTests
                 (await http.PostAsJsonAsync("/invoices", next++, cancel)).EnsureSuccessStatusCode();
         }
 
-        async Task InDatabase(long token, TimeProvider time, CancellationToken cancel)
+        async ValueTask InDatabase(long token, TimeProvider time, CancellationToken cancel)
         {
             var database = world.Database("receiver");
             for (var next = await database.TransactAsync(token, "count", () => numbers.Count, cancel); ; next++)
