@@ -35,7 +35,7 @@ internal sealed class LiveWorld
             World.RunChecked(() => World.RunUntil(TrueTime.Start + time));
     }
 
-    /// <summary>Begins a fault, whatever its start time says. This takes about a millisecond of true time.</summary>
+    /// <summary>Begins a fault now, and ignores its start time. This takes about a millisecond of true time.</summary>
     public void Begin(Fault fault)
     {
         if (!RunToIdleMillisecond())

@@ -53,7 +53,18 @@ internal static class SnippetProcess
         string[] libraries = [AppContext.BaseDirectory, Snippet.Integrations, native];
         foreach (var file in libraries.Where(Directory.Exists).SelectMany(Directory.GetFiles).DistinctBy(Path.GetFileName))
             File.CreateSymbolicLink(folder["app/" + Path.GetFileName(file)], file);
+        File.WriteAllText(folder["app/snippet.deps.json"], Dependencies(Directory.GetFiles(folder["app"], "*.dll")));
         // The example for Aspire refers to this project.
         Directory.CreateSymbolicLink(folder["Billing"], Path.Combine(DotnetCommand.Root, "hosts", "samples", "Billing"));
     }
+
+    /// <summary>Returns the list of dependencies that a build would write. Orleans reads it.</summary>
+    private static string Dependencies(string[] assemblies) => $$"""
+        {
+          "runtimeTarget": { "name": "{{AppContext.TargetFrameworkName}}" },
+          "targets": { "{{AppContext.TargetFrameworkName}}": { "snippet/1.0.0": { "runtime": {
+            {{string.Join(", ", assemblies.Select(static file => $"\"{Path.GetFileName(file)}\": {{}}"))}} } } } },
+          "libraries": { "snippet/1.0.0": { "type": "project", "serviceable": false, "sha512": "" } }
+        }
+        """;
 }

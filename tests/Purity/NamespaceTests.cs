@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Runtime.CompilerServices;
 
 namespace Quorate.Tests.Purity;
 
@@ -18,7 +19,7 @@ public sealed class NamespaceTests
                 foreach (var other in type.GetMembers().SelectMany(TypesIn).SelectMany(Parts))
                     next.Enqueue(other);
         Assert.Contains(typeof(Stat), seen);
-        Assert.DoesNotContain(seen, static type => type.Namespace != "Quorate");
+        Assert.DoesNotContain(seen, static type => type.Namespace != "Quorate" && !ExtendsItsNamespace(type));
     }
 
     [Fact]
@@ -26,6 +27,12 @@ public sealed class NamespaceTests
         Assert.DoesNotContain(
             new[] { typeof(Zxid), typeof(Kernel.Server) }.SelectMany(static type => type.Assembly.GetExportedTypes()),
             static type => type.Namespace is not ("Quorate" or "Quorate.Kernel"));
+
+    /// <summary>Returns whether a class has only extension methods for types of its namespace. These need no further using.</summary>
+    private static bool ExtendsItsNamespace(Type type) =>
+        type.IsDefined(typeof(ExtensionAttribute)) && type.GetMembers(BindingFlags.Public | BindingFlags.Static).All(member =>
+            member is MethodInfo method && method.IsDefined(typeof(ExtensionAttribute))
+            && method.GetParameters()[0].ParameterType.Namespace == type.Namespace);
 
     /// <summary>The types in the signature of a member. Properties and events have methods, too.</summary>
     private static IEnumerable<Type> TypesIn(MemberInfo member) => member switch
