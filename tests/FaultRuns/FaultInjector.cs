@@ -1,3 +1,4 @@
+using Quorate.Tests.Foreign;
 using Quorate.Tests.Processes;
 using Quorate.Tests.Transcripts;
 
@@ -6,7 +7,6 @@ namespace Quorate.Tests.FaultRuns;
 /// <summary>The source of faults. After each fault, the ensemble must recover before the next fault begins.</summary>
 internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions options, RecordedHistory history, CancellationToken cancel)
 {
-    private const int Stop = 19, Continue = 18;
     private const int DiskFailed = 2;
 
     private readonly Random _random = new(options.Seed);
@@ -97,9 +97,9 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
 
     private async Task Pause(FaultyMember member, TimeSpan duration)
     {
-        await member.Server.Signal(Stop, cancel);
+        member.Server.Signal(Signals.Stop);
         await Task.Delay(duration, cancel);
-        await member.Server.Signal(Continue, cancel);
+        member.Server.Signal(Signals.Continue);
     }
 
     private async Task CutLinks(FaultyMember[] victims, TimeSpan duration)
@@ -145,9 +145,9 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
 
     private async Task HangDisk(FaultyMember member, TimeSpan duration)
     {
-        await member.Disk!.Hang();
+        member.Disk!.Hang();
         await Task.Delay(duration, cancel);
-        await member.Disk.EndHang();
+        member.Disk.EndHang();
     }
 
     private async Task SlowDisk(FaultyMember member, TimeSpan duration)
@@ -162,11 +162,11 @@ internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions option
     /// </summary>
     private async Task LosePower(FaultyMember member, TimeSpan stall)
     {
-        await member.Disk!.Hang();
+        member.Disk!.Hang();
         await Task.Delay(stall, cancel);
         var ending = End(member);   // a killed process ends only when the device has answered
         member.Disk.FailWrites();
-        await member.Disk.EndHang();
+        member.Disk.EndHang();
         await ending;
         await member.Disk.LosePower();
         member.Disk.Heal();

@@ -5,7 +5,7 @@ namespace Quorate.Tests.FaultRuns;
 /// <summary>The sequential specification of a register.</summary>
 /// <param name="IsExcerpt">
 /// Whether writes may be missing in the history. The model then accepts every part of a linearizable history. So a part that it rejects
-/// proves a violation, whatever the other operations were.
+/// proves a violation without the other operations.
 /// </param>
 /// <param name="Version">The version of the znode. In an excerpt, it is the lowest possible version.</param>
 /// <param name="Value">The value at that version, or null if a missing write has set it.</param>

@@ -72,7 +72,7 @@ internal sealed partial class Browser : IAsyncDisposable
         await Send("Input.dispatchKeyEvent", new { type = "keyUp", key, code = key, windowsVirtualKeyCode = code }, cancel);
     }
 
-    /// <summary>Scrolls to an element, and clicks on whatever is at its middle.</summary>
+    /// <summary>Scrolls to an element, and clicks at its middle.</summary>
     public async Task Click(string selector, CancellationToken cancel)
     {
         var middle = JsonSerializer.Deserialize<double[]>(await Evaluate($$"""

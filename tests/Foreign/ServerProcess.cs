@@ -14,7 +14,6 @@ internal abstract class ServerProcess : IAsyncDisposable
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(120);
     private const int OutputKept = 64 * 1024;
-    private const int TerminateSignal = 15;
 
     /// <summary>Below the ephemeral ports of the system.</summary>
     private const int PortMin = 20_000, PortMax = 32_000;
@@ -124,11 +123,7 @@ internal abstract class ServerProcess : IAsyncDisposable
         return process;
     }
 
-    public async Task Signal(int signal, CancellationToken cancel)
-    {
-        using var kill = Process.Start("kill", [$"-{signal}", _process!.Id.ToString(CultureInfo.InvariantCulture)]);
-        await kill.WaitForExitAsync(cancel);
-    }
+    public void Signal(int signal) => Signals.Send(_process!.Id, signal);
 
     /// <summary>Ends the process at once, as with kill -9.</summary>
     public async Task Kill()
@@ -151,7 +146,7 @@ internal abstract class ServerProcess : IAsyncDisposable
     /// <summary>Stops the process with SIGTERM and waits for its end. Returns the exit code.</summary>
     public async Task<int> Terminate(CancellationToken cancel)
     {
-        await Signal(TerminateSignal, cancel);
+        Signal(Signals.Terminate);
         return await Ended(cancel);
     }
 

@@ -86,8 +86,7 @@ public sealed class CommandTests : IDisposable
         Assert.Equal(1, code);
         Assert.Contains($"process {server.Id}.", errors, StringComparison.Ordinal);
 
-        using (var kill = Process.Start("kill", [$"-{signal}", Text(server.Id)]))
-            await kill.WaitForExitAsync(Cancel);
+        Signals.Send(server.Id, signal);
         await server.WaitForExitAsync(Cancel).WaitAsync(TimeSpan.FromSeconds(60), Cancel);
         Assert.Equal(0, server.ExitCode);
     }

@@ -9,8 +9,6 @@ namespace Quorate.Tests.Hosts;
 /// <summary>The command quorate ensemble, as a process with child processes.</summary>
 public sealed partial class EnsembleCommandTests : IDisposable
 {
-    private const int Kill = 9, Terminate = 15;
-
     private readonly TempFolder _folder = new();
     private readonly List<Process> _started = [];
     private readonly ConcurrentDictionary<int, int> _members = [];
@@ -44,7 +42,7 @@ public sealed partial class EnsembleCommandTests : IDisposable
         Assert.True(File.ReadAllText(_folder["peer-secret"]).Length > 40);
         Assert.Empty(PrivateFilesTests.OpenToOthers(_folder.Path));
 
-        await Signal(_members[2], Kill);
+        Signals.Send(_members[2], Signals.Kill);
         var message = await Until(first, line => line.EndsWith($"quorate serve {_folder["member-2/zoo.cfg"]}", StringComparison.Ordinal));
         Assert.StartsWith(
             $"Member 2 was killed by signal 9. Its log, {_folder["member-2/log"]}, ends with: ", message[^2], StringComparison.Ordinal);
@@ -116,16 +114,10 @@ public sealed partial class EnsembleCommandTests : IDisposable
 
     private static async Task<int> Stop(Process process)
     {
-        await Signal(process.Id, Terminate);
+        Signals.Send(process.Id, Signals.Terminate);
         await process.StandardOutput.ReadToEndAsync(Cancel);
         await process.WaitForExitAsync(Cancel).WaitAsync(TimeSpan.FromSeconds(90), Cancel);
         return process.ExitCode;
-    }
-
-    private static async Task Signal(int process, int signal)
-    {
-        using var kill = Process.Start("kill", [$"-{signal}", Text(process)]);
-        await kill.WaitForExitAsync(Cancel);
     }
 
     private static int Number(Group group) => int.Parse(group.ValueSpan, CultureInfo.InvariantCulture);

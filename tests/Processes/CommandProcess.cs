@@ -8,8 +8,6 @@ namespace Quorate.Tests.Processes;
 /// <summary>A command of quorate that runs until the test ends it.</summary>
 internal sealed class CommandProcess : IDisposable
 {
-    public const int Kill = 9, Terminate = 15, Continue = 18, Stop = 19;
-
     private readonly StringBuilder _output = new();
     private readonly Process _process;
 
@@ -45,14 +43,7 @@ internal sealed class CommandProcess : IDisposable
         .First(process => ParentOf(process) == _process.Id);
 
     /// <summary>Sends a signal to the command.</summary>
-    public void Signal(int signal) => Signal(_process.Id, signal);
-
-    /// <summary>Sends a signal to a process.</summary>
-    public static void Signal(int process, int signal)
-    {
-        using var kill = Process.Start("kill", [$"-{signal}", process.ToString(CultureInfo.InvariantCulture)]);
-        kill.WaitForExit();
-    }
+    public void Signal(int signal) => Signals.Send(_process.Id, signal);
 
     /// <summary>Waits until the command has ended, and returns its exit code.</summary>
     public async Task<int> Exit(CancellationToken cancel)

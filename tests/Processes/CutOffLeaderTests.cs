@@ -71,7 +71,7 @@ public sealed class CutOffLeaderTests : IAsyncLifetime
         await Until(() => first.HasPrinted("no longer MASTER: Fenced"));
 
         wire.Heal();
-        second.Signal(ElectionCopy.Kill);
+        second.Signal(Signals.Kill);
         await Until(() => first.Count("wrote 1 ") == 2);
     }
 

@@ -103,8 +103,8 @@ public sealed class DataCommandTests : IAsyncLifetime
             await Run(cancel, "set", "/a", $"new {i}");
         while (!watch.Output.Contains("new ", StringComparison.Ordinal))
             await Task.Delay(20, cancel);
-        watch.Signal(CommandProcess.Terminate);
-        Assert.Equal(128 + CommandProcess.Terminate, await watch.Exit(cancel));
+        watch.Signal(Signals.Terminate);
+        Assert.Equal(128 + Signals.Terminate, await watch.Exit(cancel));
     }
 
     private async Task<(int Code, string Output)> Run(CancellationToken cancel, params string[] arguments)

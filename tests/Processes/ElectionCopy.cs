@@ -9,8 +9,6 @@ namespace Quorate.Tests.Processes;
 /// <summary>A copy of the sample MasterElection, built with the tests.</summary>
 internal sealed class ElectionCopy : IDisposable
 {
-    public const int Kill = 9, Stop = 19, Continue = 18;
-
     private readonly StringBuilder _output = new();
     private readonly Process _process;
 
@@ -40,11 +38,7 @@ internal sealed class ElectionCopy : IDisposable
 
     public int Count(string text) => Regex.Count(Output(), Regex.Escape(text));
 
-    public void Signal(int signal)
-    {
-        using var kill = Process.Start("kill", [$"-{signal}", _process.Id.ToString(CultureInfo.InvariantCulture)]);
-        kill.WaitForExit();
-    }
+    public void Signal(int signal) => Signals.Send(_process.Id, signal);
 
     public void Dispose()
     {

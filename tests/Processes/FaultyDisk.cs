@@ -14,8 +14,6 @@ namespace Quorate.Tests.Processes;
 /// </remarks>
 internal sealed class FaultyDisk : IAsyncDisposable
 {
-    private const int Stop = 19, Continue = 18;
-
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("quorate-disk-");
@@ -63,10 +61,10 @@ internal sealed class FaultyDisk : IAsyncDisposable
     public void Heal() => File.Delete(Switch);
 
     /// <summary>Makes the device hang.</summary>
-    public Task Hang() => Signal(Stop);
+    public void Hang() => Signal(Signals.Stop);
 
     /// <summary>Lets the device continue, also with pending requests.</summary>
-    public Task EndHang() => Signal(Continue);
+    public void EndHang() => Signal(Signals.Continue);
 
     /// <summary>Cuts the power: all data that were not flushed are lost. For the server, the device has disappeared.</summary>
     public async Task LosePower() => Assert.Null(await Run("xfs_io", "-x", "-c", "shutdown", MountPoint));
@@ -118,7 +116,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Heal();
-        await EndHang();
+        EndHang();
         await _server.Kill();
         await UnmountAnyway(MountPoint);
         await UnmountAnyway(Window);
@@ -195,10 +193,10 @@ internal sealed class FaultyDisk : IAsyncDisposable
     private static string? DeviceAt(string path) =>
         File.ReadLines("/proc/self/mounts").Select(static line => line.Split(' ')).FirstOrDefault(fields => fields[1] == path)?[0];
 
-    private async Task Signal(int signal)
+    private void Signal(int signal)
     {
         if (_device is { HasExited: false })
-            await Run("kill", $"-{signal}", _device.Id.ToString(CultureInfo.InvariantCulture));
+            Signals.Send(_device.Id, signal);
     }
 
     private async Task<Process> Begin(string tool, params string[] arguments)

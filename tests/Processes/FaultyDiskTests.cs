@@ -107,11 +107,11 @@ public sealed class FaultyDiskTests
         Assert.Equal(0, (await client.Create("/x", "1"u8.ToArray(), 0, cancel)).Error);
         Assert.Contains("Writes wait for it. Check the disk.", server.Output, StringComparison.Ordinal);
 
-        await disk.Hang();
+        disk.Hang();
         var write = client.Set("/x", "2"u8.ToArray(), cancel);
         await Task.Delay(ThreeElectionTimeouts, cancel);
         Assert.False(write.IsCompleted, "a write was answered that no disk has");
-        await disk.EndHang();
+        disk.EndHang();
         Assert.Equal(0, (await write).Error);
     }
 
@@ -128,13 +128,13 @@ public sealed class FaultyDiskTests
         var disk = stuck == trio.Members[0] ? first : stuck == trio.Members[1] ? second : third;
         using var client = await RawClient.Connect(stuck, Timeout, cancel);
         Assert.Equal(0, (await client.Create("/x", "1"u8.ToArray(), 0, cancel)).Error);
-        await disk.Hang();
+        disk.Hang();
         var write = client.Set("/x", "2"u8.ToArray(), cancel);
         var next = await trio.Leader(cancel, trio.Others(stuck));
         using (var other = await RawClient.Connect(next, Timeout, cancel))
             Assert.Equal(0, (await other.Create("/y", [], 0, cancel)).Error);
 
-        await disk.EndHang();
+        disk.EndHang();
         Assert.Equal(0, (await write).Error);
         await trio.Serves(stuck, cancel);
         Assert.Equal(0, (await client.Sync("/y", cancel)).Error);

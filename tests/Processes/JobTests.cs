@@ -38,8 +38,8 @@ public sealed class JobTests : IAsyncLifetime
         using var first = Start("lock");
         await Writes(cancel);
         Assert.Equal(124, (await Run(cancel, "lock", "/job", "--timeout", "0", "--", "true")).Code);
-        first.Signal(CommandProcess.Terminate);
-        Assert.Equal(128 + CommandProcess.Terminate, await first.Exit(cancel));
+        first.Signal(Signals.Terminate);
+        Assert.Equal(128 + Signals.Terminate, await first.Exit(cancel));
         Assert.Equal(0, (await Run(cancel, "lock", "/job", "--", "true")).Code);
     }
 
@@ -55,7 +55,7 @@ public sealed class JobTests : IAsyncLifetime
         Assert.Equal(124, (await Run(cancel, "lock", "/job", "--timeout", "1", "--", "true")).Code);
         var (_, holders, _) = await QuorateProcess.Run(cancel, "history", "/job", "--dir", _server.Data, "--json");
         Assert.Contains($"{Environment.MachineName}, process ", holders, StringComparison.Ordinal);
-        first.Signal(CommandProcess.Terminate);
+        first.Signal(Signals.Terminate);
         Assert.Equal(7, (await Run(cancel, "lock", "/job", "--hold", "1", "--", "sh", "-c", "exit 7")).Code);
     }
 
@@ -77,14 +77,14 @@ public sealed class JobTests : IAsyncLifetime
         await using var connection = new QuorateConnection(_server.Endpoint);
         await using var orders = await new ServiceRegistry(connection).DiscoverAsync("orders", cancel);
         Assert.Equal(new Uri("http://host:80"), orders.Pick()?.Endpoint);
-        command.Signal(CommandProcess.Kill);
+        command.Signal(Signals.Kill);
         await Ends(program, cancel);
     }
 
     [Theory(Timeout = 300_000)]
-    [InlineData("elect", CommandProcess.Stop)]
-    [InlineData("lock", CommandProcess.Stop)]
-    [InlineData("lock", CommandProcess.Kill)]
+    [InlineData("elect", Signals.Stop)]
+    [InlineData("lock", Signals.Stop)]
+    [InlineData("lock", Signals.Kill)]
     public async Task The_program_ends_in_time_if_quorate_is_stopped_or_killed(string command, int signal)
     {
         var cancel = TestContext.Current.CancellationToken;
@@ -93,12 +93,12 @@ public sealed class JobTests : IAsyncLifetime
         using var second = Start(command);
         first.Signal(signal);
         await NextWrites(token, cancel);
-        if (signal != CommandProcess.Stop)
+        if (signal != Signals.Stop)
             return;
-        first.Signal(CommandProcess.Continue);
+        first.Signal(Signals.Continue);
         while (!first.Output.Contains("waits for its turn", StringComparison.Ordinal))
             await Task.Delay(20, cancel);
-        second.Signal(CommandProcess.Terminate);
+        second.Signal(Signals.Terminate);
         await NextWrites(Tokens()[^1], cancel);   // the first one runs again
     }
 
@@ -109,8 +109,8 @@ public sealed class JobTests : IAsyncLifetime
         using var first = Start("lock");
         var token = await Writes(cancel);
         using var second = Start("lock");
-        CommandProcess.Signal(first.Child, CommandProcess.Kill);
-        Assert.Equal(128 + CommandProcess.Kill, await first.Exit(cancel));
+        Signals.Send(first.Child, Signals.Kill);
+        Assert.Equal(128 + Signals.Kill, await first.Exit(cancel));
         await NextWrites(token, cancel);
     }
 
@@ -126,11 +126,11 @@ public sealed class JobTests : IAsyncLifetime
         var token = await Writes(cancel);
         using var second = Start("elect");
         if (isGuardStopped)
-            CommandProcess.Signal(first.Child, CommandProcess.Stop);
+            Signals.Send(first.Child, Signals.Stop);
         network.Cut();
         await NextWrites(token, cancel);
         network.Heal();
-        second.Signal(CommandProcess.Terminate);
+        second.Signal(Signals.Terminate);
         await NextWrites(Tokens()[^1], cancel);   // the first one runs again
     }
 

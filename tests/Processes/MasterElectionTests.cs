@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using Quorate.Tests.Foreign;
 
 namespace Quorate.Tests.Processes;
 
@@ -30,7 +31,7 @@ public sealed partial class MasterElectionTests
         // This is the first master, unless this machine was so slow that the second one has taken over already.
         var oldToken = await Token(client, cancel);
         var (old, next) = WritesUnder(oldToken, second) > 0 ? (second, first) : (first, second);
-        old.Signal(ElectionCopy.Stop);
+        old.Signal(Signals.Stop);
         var newToken = oldToken;
         await trio.Until(
             async () => (newToken = await Token(client, cancel)) > oldToken && WritesUnder(newToken, next) >= 2, "the other copy works",
@@ -40,7 +41,7 @@ public sealed partial class MasterElectionTests
 
         using var watching = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var tokens = Tokens(client, watching.Token);
-        old.Signal(ElectionCopy.Continue);
+        old.Signal(Signals.Continue);
         await trio.Until(() => Ends().Count(old.Output()) > ends, "the copy that was stopped stops by itself", cancel);
         await trio.Until(() => Waits().Count(old.Output()) > waits, "it stands again", cancel);
         // A guarded write from now on is applied after everything that the old master sent when it continued.
@@ -53,7 +54,7 @@ public sealed partial class MasterElectionTests
         await watching.CancelAsync();
         Assert.Equal([.. (await tokens).Order()], await tokens);
 
-        next.Signal(ElectionCopy.Kill);
+        next.Signal(Signals.Kill);
         await trio.Until(() => Offices().Count(old.Output()) > offices, "it is master again", cancel);
     }
 

@@ -6,7 +6,6 @@ namespace Quorate.Tests.Processes;
 /// <summary>Three members record, their leader is paused, and the recordings tell why a client waited.</summary>
 public sealed class RecordingTests
 {
-    private const int Continue = 18, Suspend = 19;
     private const int Timeout = 60_000;
 
     [Fact(Timeout = 300_000)]
@@ -21,9 +20,9 @@ public sealed class RecordingTests
         using (var client = await RawClient.Connect(follower.Port, Timeout, cancel))
         {
             Assert.Equal(0, (await client.Create("/a", [], 0, cancel)).Error);
-            await leader.Signal(Suspend, cancel);
+            leader.Signal(Signals.Stop);
             Assert.Equal(0, (await client.Set("/a", "waited"u8.ToArray(), cancel)).Error);   // when another member leads
-            await leader.Signal(Continue, cancel);
+            leader.Signal(Signals.Continue);
             await trio.Serves(leader, cancel);
         }
         foreach (var member in trio.Members)

@@ -9,8 +9,6 @@ namespace Quorate.Tests.Processes;
 /// </summary>
 public sealed class TrioClientTests
 {
-    private const int Continue = 18, Suspend = 19;
-
     private static readonly TimeSpan ThreeElectionTimeouts = TimeSpan.FromMilliseconds(3 * 500);
 
     [Fact(Timeout = 640_000)]
@@ -52,12 +50,12 @@ public sealed class TrioClientTests
         var background = await BackgroundClients.Start(trio, script.Root, script.Command, cancel);
 
         var leader = await trio.Leader(cancel);
-        await Silence(trio, background, leader, () => leader.Signal(Suspend, cancel), () => leader.Signal(Continue, cancel), cancel);
+        await Silence(trio, background, leader, () => leader.Signal(Signals.Stop), () => leader.Signal(Signals.Continue), cancel);
         leader = await trio.Leader(cancel);
         foreach (var lonely in (ServerProcess[])[leader, trio.Others(leader)[0]])
         {
             var others = trio.Others(lonely);
-            await Silence(trio, background, lonely, Now(() => trio.Cut(lonely, others)), Now(() => trio.Heal(lonely, others)), cancel);
+            await Silence(trio, background, lonely, () => trio.Cut(lonely, others), () => trio.Heal(lonely, others), cancel);
         }
 
         await KillTwo(trio, background, cancel);
@@ -67,14 +65,14 @@ public sealed class TrioClientTests
 
     /// <summary>Isolates a member for a while. Its client waits, and the other clients are served.</summary>
     private static async Task Silence(
-        Trio trio, BackgroundClients background, ServerProcess lonely, Func<Task> begin, Func<Task> end, CancellationToken cancel)
+        Trio trio, BackgroundClients background, ServerProcess lonely, Action begin, Action end, CancellationToken cancel)
     {
         var waiting = await background.At(lonely, cancel);
         Assert.Single(waiting);   // as at first, because no client had a reason to change its member
-        await begin();
+        begin();
         await background.WaitForOthers(waiting, lonely, cancel);
         await Task.Delay(ThreeElectionTimeouts, cancel);
-        await end();
+        end();
         await background.WaitForAll(cancel);
     }
 
@@ -90,7 +88,7 @@ public sealed class TrioClientTests
             await background.ExpectEnd(victim, cancel);
         // The members are suspended first. Otherwise a client could change from one to the other, and be disconnected twice.
         foreach (var victim in victims)
-            await victim.Signal(Suspend, cancel);
+            victim.Signal(Signals.Stop);
         foreach (var victim in victims)
             await victim.Kill();
         await ComeBack(trio, background, survivor, cancel);
@@ -125,12 +123,6 @@ public sealed class TrioClientTests
             await trio.Serves(member, cancel);
         await background.WaitForAll(cancel);
     }
-
-    private static Func<Task> Now(Action action) => () =>
-    {
-        action();
-        return Task.CompletedTask;
-    };
 
     private static (string Root, Func<string, ProcessStartInfo> Command) Kazoo()
     {

@@ -10,7 +10,6 @@ namespace Quorate.Tests.Processes;
 /// </summary>
 public sealed class TrioTests
 {
-    private const int Continue = 18, Suspend = 19;
     private const int Timeout = 60_000;
 
     private static readonly TimeSpan ThreeElectionTimeouts = TimeSpan.FromMilliseconds(3 * 500);
@@ -56,7 +55,7 @@ public sealed class TrioTests
         using var writing = await RawClient.Connect(old.Port, Timeout, cancel);
         using var reading = await RawClient.Connect(old.Port, Timeout, cancel);
         Assert.Equal(0, (await writing.Create("/x", "1"u8.ToArray(), 0, cancel)).Error);
-        await old.Signal(Suspend, cancel);
+        old.Signal(Signals.Stop);
 
         var next = await trio.Leader(cancel, trio.Others(old));
         using (var client = await RawClient.Connect(next.Port, Timeout, cancel))
@@ -66,7 +65,7 @@ public sealed class TrioTests
         var read = linearizableReads ? Value(reading, cancel) : SyncedValue(reading, cancel);
         await Task.Delay(ThreeElectionTimeouts, cancel);
         Assert.False(write.IsCompleted || read.IsCompleted);
-        await old.Signal(Continue, cancel);
+        old.Signal(Signals.Continue);
 
         Assert.True(await read is "2" or "3", "the past was read");
         // The write must be in the log of the new leader. If the old leader had carried it out alone, it would be discarded.

@@ -1,3 +1,4 @@
+using Quorate.Tests.Foreign;
 using Quorate.Tests.Transcripts;
 
 namespace Quorate.Tests.Processes;
@@ -5,7 +6,6 @@ namespace Quorate.Tests.Processes;
 /// <summary>A leader is stopped during a change of members after which it is the only voter.</summary>
 public sealed class TrioTransferTests
 {
-    private const int Continue = 18, Suspend = 19;
     private const int Timeout = 60_000;
     private const int Reconfig = 16;
 
@@ -22,14 +22,14 @@ public sealed class TrioTransferTests
         var ids = trio.Members.Index().Where(member => member.Item != leader).Select(member => member.Index + 1);
         using var client = await RawClient.Connect(leader.Port, Timeout, cancel);
         foreach (var member in others)
-            await member.Signal(Suspend, cancel);
+            member.Signal(Signals.Stop);
         var change = client.Call(Reconfig, new JuteBytes().Null().Text(string.Join(',', ids)).Null().Long(-1), cancel);
         Assert.True(await leader.Prints("Changing the ensemble", TimeSpan.FromMinutes(1), cancel));
 
         var end = leader.Terminate(cancel);
         Assert.True(await leader.Prints("Stopping:", TimeSpan.FromMinutes(1), cancel));
         foreach (var member in others)
-            await member.Signal(Continue, cancel);
+            member.Signal(Signals.Continue);
         Assert.Equal(0, await end);
         Assert.Contains("Stopped.", leader.Output, StringComparison.Ordinal);
         await Assert.ThrowsAnyAsync<IOException>(() => change);

@@ -10,8 +10,6 @@ namespace Quorate.Tests.Processes;
 [Collection("alone")]
 public sealed class ZooKeeperFenceTests
 {
-    private const int Stop = 19, Continue = 18;
-
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
@@ -36,14 +34,14 @@ public sealed class ZooKeeperFenceTests
 
         // The third member is suspended, too, so that no new leader is elected. If the lease is extended now, only the follower can have
         // done that.
-        await leader.Signal(Stop, Cancel);
-        await third.Signal(Stop, Cancel);
+        leader.Signal(Signals.Stop);
+        third.Signal(Signals.Stop);
         var stopped = client.Now;
         await master.Ended.WhenFired();
         Assert.Equal((Ending.Fenced, false), (master.Ending, master.MayAct));
         Assert.True(master.Deadline <= stopped + client.SessionTimeout, "What a follower alone has answered moved the fence on.");
         Assert.True(client.FenceAt <= stopped + client.SessionTimeout, "What a follower alone has answered moved the fence on.");
-        await leader.Signal(Continue, Cancel);
-        await third.Signal(Continue, Cancel);
+        leader.Signal(Signals.Continue);
+        third.Signal(Signals.Continue);
     }
 }

@@ -131,8 +131,7 @@ public sealed partial class CommandTests : IDisposable
         try
         {
             Assert.Equal("Seeds 7 to 1000006, 1 in parallel", await process.StandardOutput.ReadLineAsync(Cancel));
-            using (var kill = Process.Start("kill", ["-TERM", process.Id.ToString(CultureInfo.InvariantCulture)]))
-                await kill.WaitForExitAsync(Cancel);
+            Signals.Send(process.Id, Signals.Terminate);
             var output = await process.StandardOutput.ReadToEndAsync(Cancel);
             await process.WaitForExitAsync(Cancel);
             Assert.Equal(Terminated, process.ExitCode);

@@ -9,8 +9,6 @@ namespace Quorate.Tests.ZooClients;
 /// </summary>
 public abstract class OutageTests : IAsyncLifetime
 {
-    private const int Stop = 19;
-
     private ServerProcess _server = null!;
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -89,7 +87,7 @@ public abstract class OutageTests : IAsyncLifetime
     public async Task An_unanswered_write_has_an_unknown_outcome_and_an_unanswered_read_has_not()
     {
         await using var client = await ZooClient.ConnectAsync(Options with { OutstandingMax = 2 }, Cancel);
-        await _server.Signal(Stop, Cancel);
+        _server.Signal(Signals.Stop);
         var write = client.CreateAsync("/maybe", cancellationToken: Cancel).AsTask();
         var read = client.ExistsAsync("/maybe", Cancel).AsTask();
         // The client refuses it once those two have been sent.

@@ -21,7 +21,7 @@ public sealed class PausedLeaderTests(Databases databases)
         using var first = new Leader(arguments);
         await first.ReadLine();
         Assert.Equal(Accepted, await first.Send("1 first"));
-        await first.Stop();
+        first.Stop();
         var prepared = first.Send("stale");
 
         using var second = new Leader(arguments);
@@ -52,13 +52,9 @@ public sealed class PausedLeaderTests(Databases databases)
             return ReadLine();
         }
 
-        public Task Stop()
-        {
-            CommandProcess.Signal(_process.Id, CommandProcess.Stop);
-            return Until(() => File.ReadAllText($"/proc/{_process.Id}/stat").Contains(") T ", StringComparison.Ordinal));
-        }
+        public void Stop() => Signals.Send(_process.Id, Signals.Stop);
 
-        public void Continue() => CommandProcess.Signal(_process.Id, CommandProcess.Continue);
+        public void Continue() => Signals.Send(_process.Id, Signals.Continue);
 
         public void Dispose()
         {
