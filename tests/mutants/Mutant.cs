@@ -261,6 +261,174 @@ internal enum Mutants
 
     [Planted("go-zookeeper", 3, "A member that stays without a leader keeps its client connections.")]
     LeaderlessKeepsClients,
+
+    [Planted("Reconfigurations", 3, "In a joint membership, a majority of the new voters alone elects a leader.")]
+    NewMajorityElects,
+
+    [Planted("Reconfigurations", 3, "In a joint membership, a majority of the new voters alone commits entries.")]
+    NewMajorityCommits,
+
+    [Planted("Reconfigurations", 3, "A membership stays in force after its entry is truncated from the log.")]
+    TruncatedMembershipStays,
+
+    [Planted("The fence", 3, "Replies to reads move the client's fence, although any server answers them.")]
+    ReadsMoveFence,
+
+    [Planted("Touches at append", 3, "A session whose close is in the log is still touched, and gets pongs.")]
+    ClosingSessionTouched,
+
+    [Planted("Silence in the log", 3, "A pong does not wait for the entry that ends the silence of its session.")]
+    PongBeforeSilenceEnds,
+
+    [Planted("Durable before it counts", 3, "A member sends its vote while the superblock is still being written.")]
+    VoteSentBeforeDurable,
+
+    [Planted("Elections", 3, "A candidate counts the pre-votes that it has received as votes.")]
+    PreVotesCountAsVotes,
+
+    [Planted("Consensus", 3, "A member votes for a candidate with a longer log, even if that log ends in an older term.")]
+    LongerLogWins,
+
+    [Planted("Consensus", 5, "A leader that is elected again counts what followers acknowledged in its previous term.")]
+    OldMatchKept,
+
+    [Planted("Consensus", 3, "A follower assumes that its log agrees with a new leader's as far as it did with the former's.")]
+    OldAgreementKept,
+
+    [Planted("Confirmation rounds", 3, "A request is confirmed by the round that was already under way when it arrived.")]
+    EarlierRoundConfirms,
+
+    [Planted("Reconfigurations", 3, "A member that starts ignores memberships in the unapplied part of its log.")]
+    RestartIgnoresMembership,
+
+    [Planted("Reconfigurations", 3, "The leader appends the final membership before the joint one is committed.")]
+    JointLeftEarly,
+
+    [Planted("Reconfigurations", 3, "A member starts no election once its removal is in its log, committed or not.")]
+    RemovedNeverCampaigns,
+
+    [Planted("Consensus", 3, "A leader accepts no more proposals after a transfer of leadership has timed out.")]
+    FailedTransferBlocks,
+
+    [Planted("Damaged members", 3, "A damaged member starts an election before its log has reached the repair target.")]
+    DamagedCampaigns,
+
+    [Planted("Damaged members", 3, "A leader does not send entries again that a follower had acknowledged and then lost.")]
+    LostEntriesNotResent,
+
+    [Planted("Damaged members", 3, "Without a leader, a damaged member gets no entries that others have only in their journals.")]
+    RepairOnlyFromMemory,
+
+    [Planted("Outdated disks", 3, "Only a leader checks whether the disk of another member is an older copy.")]
+    FollowersAcceptOutdated,
+
+    [Planted("Forwarded proposals", 3, "A former leader does not forward its own proposals that were truncated.")]
+    TruncatedProposalsLost,
+
+    [Planted("Forwarded proposals", 3, "A forwarded proposal that does not reach the log in time is not sent again.")]
+    LastProposalNotResent,
+
+    [Planted("Confirmed pongs", 5, "The leader answers touch reports without a confirmation round.")]
+    ReportsUnconfirmed,
+
+    [Planted("Confirmed pongs", 3, "The answer to a touch report also confirms pings and syncs that came after the report.")]
+    AnswerConfirmsLaterSyncs,
+
+    [Planted("Installed snapshots", 3, "After installing a snapshot, a member numbers proposals anew in its old incarnation.")]
+    InstallKeepsIncarnation,
+
+    [Planted("Installed snapshots", 3, "A member keeps its former membership when it installs a snapshot.")]
+    InstallKeepsMembership,
+
+    [Planted("Installed snapshots", 3, "A member goes on with its own snapshot when it installs a newer one from the leader.")]
+    OwnSnapshotContinues,
+
+    [Planted("Starting an ensemble", 3, "Members with empty disks start an ensemble although a configured member is silent.")]
+    MajorityBootstraps,
+
+    [Planted("Reconfigurations", 3, "A reconfig begins when only half of the new voters are linked and up to date.")]
+    ReconfigWithoutQuorum,
+
+    [Planted("Members without a leader", 3, "A member that is asked to stop waits until its uncommitted entries are applied.")]
+    StopWaitsForUncommitted,
+
+    [Planted("Reconfigurations", 1, "Recovery treats the whole journal as committed after voters have joined a single member.")]
+    RecoversAsIfAlone,
+
+    [Planted("Fault model", 1, "The journal is deleted up to the newest snapshot instead of the oldest that is kept.")]
+    OlderSnapshotsLoseJournal,
+
+    [Planted("Snapshots", 1, "The superblock names a snapshot that is written and not flushed.")]
+    SnapshotNotFlushed,
+
+    [Planted("Torn tail or damage", 1, "Recovery does not count the tail mark as a witness.")]
+    TailMarkIgnored,
+
+    [Planted("Torn tail or damage", 1, "A record says how far the log was written instead of how far it was flushed.")]
+    UnflushedWitnessed,
+
+    [Planted("Truncation", 3, "After a truncation, new entries follow the truncated ones in the same segment.")]
+    TruncationKeepsSegment,
+
+    [Planted("Damaged members", 3, "Further damage during a repair replaces the repair target with an earlier one.")]
+    RepairTargetLowered,
+
+    [Planted("Touches at append", 3, "An attach with a wrong password keeps the session alive.")]
+    WrongPasswordTouches,
+
+    [Planted("Silence in the log", 3, "A write does not end the silence that the log has recorded for its session.")]
+    WriteKeepsSilence,
+
+    [Planted("Late hosts", 1, "After a pause, the leader closes sessions before it has read the touches that have arrived.")]
+    ExpiresBeforeReading,
+
+    [Planted("Confirmed pongs", 3, "A pong that waits during a change of leaders is sent without a touch at the new leader.")]
+    TouchNotRepeated,
+
+    [Planted("Touches at append", 3, "A follower answers the pings and syncs of a session whose touch the leader has refused.")]
+    RefusedTouchConfirmed,
+
+    [Planted("Reconfigurations", 3, "A reconfig is answered when the joint membership is applied, before the final one.")]
+    ReconfigRepliesEarly,
+
+    [Planted("Flow control for reads", 3, "Reads that waited for a slow client are not continued when it reads again.")]
+    DrainedNotResumed,
+
+    [Planted("Watch events", 3, "The deletion of a znode does not trigger watches on its children.")]
+    ChildWatchMissesDelete,
+
+    [Planted("Watch events", 3, "A client that reconnects gets no event for a watched znode that was created in between.")]
+    MissedCreationLost,
+
+    [Planted("The tree", 3, "A failed multi triggers watches for the operations that were undone.")]
+    FailedMultiTriggers,
+
+    [Planted("The apply rule", 3, "A write is applied although an earlier write of its session is missing.")]
+    GapsApply,
+
+    [Planted("Settings in the log", 3, "The proposed deletion of a container or TTL znode checks only that it has no children.")]
+    DeletionNotRechecked,
+
+    [Planted("Moving cursor", 3, "The totals of a subtree omit znodes that a snapshot contains before their parent.")]
+    LoadMiscountsSubtrees,
+
+    [Planted("Snapshots", 3, "Containers and TTL znodes that were loaded from a snapshot are never deleted.")]
+    LoadedContainersStay,
+
+    [Planted("Watch events", 3, "A client sets its watches again from the zxid of its last event instead of its last reply.")]
+    WatchesResumeAfterEvent,
+
+    [Planted("Commands", 3, "On a new connection, a client sends its waiting requests before its credentials.")]
+    CredentialsSentLast,
+
+    [Planted("Shorter timeouts", 3, "A client keeps its later fence when a server grants it a shorter timeout.")]
+    LongerFenceKept,
+
+    [Planted("Recipes", 3, "A client waits for a predecessor that was deleted before the watch could be set.")]
+    GonePredecessorAwaited,
+
+    [Planted("Recipes", 3, "A client that releases its registration deletes the znode even if another session owns it.")]
+    ForeignRegistrationDeleted,
 }
 
 /// <summary>The description of a planted bug.</summary>
