@@ -88,6 +88,15 @@ public class HeartbeatTests
         Assert.Equal(Instant.Origin, client.Client.FenceAt);
     }
 
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void A_reply_that_arrives_after_a_close_was_sent_does_not_bring_the_fence_back(bool isZooKeeper)
+    {
+        var client = isZooKeeper ? ScriptedClient.AtZooKeeper().Tick().Grant() : new ScriptedClient().Attached();
+        client.Sleep(1).Ask(1, OpCode.SetData).Ask(2, OpCode.CloseSession).Reply(1, 5);
+        Assert.Equal(Instant.Origin, client.Client.FenceAt);
+    }
+
     [Fact]
     public void The_longest_timeout_does_not_overflow()
     {

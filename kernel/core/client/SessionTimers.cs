@@ -24,7 +24,7 @@ internal sealed class SessionTimers(int drift)
     private Instant _confirmedSentAt;
     private Instant _pingSentAt = Instant.Never;   // when the outstanding ping was sent
     private Instant _unprovedSentAt;               // when the request that the next write proves was sent
-    private bool _isAttachUnproved, _isFenceUsed;
+    private bool _isAttachUnproved, _isFenceUsed, _isFenceEnded;
 
     /// <summary>
     /// Whether the last server confirms pongs, as Quorate's servers do: each proves that a leader has recorded the touch of the session.
@@ -32,7 +32,7 @@ internal sealed class SessionTimers(int drift)
     public bool ArePongsConfirmed { get; private set; }
 
     /// <summary>The fence: the instant from which the session may be over.</summary>
-    public Instant FenceAt { get; private set; } = Instant.Origin;
+    public Instant FenceAt { get => _isFenceEnded ? Instant.Origin : field; private set; } = Instant.Origin;
 
     /// <summary>When to ping; never while a ping is outstanding.</summary>
     public Instant PingAt => _pingSentAt == Instant.Never ? _confirmedSentAt + _timeout / 3 : Instant.Never;
@@ -99,8 +99,10 @@ internal sealed class SessionTimers(int drift)
         return true;
     }
 
-    /// <summary>Moves the fence to the past, because the session is over or is being closed.</summary>
-    public void EndFence() => FenceAt = Instant.Origin;
+    /// <summary>
+    /// Moves the fence to the past for good, because the session is over or is being closed. Replies to earlier requests may still arrive.
+    /// </summary>
+    public void EndFence() => _isFenceEnded = true;
 
     private void WriteConfirmed(Instant sent)
     {
