@@ -149,6 +149,7 @@ public sealed class Server : IReplica
 
     internal Machine Machine => _context.Machine;
     internal IAdminView Admin => _admin;
+    internal Raft Raft => _raft;
     internal PeerIdentity Identity => _raft.Identity;
     internal Membership Membership => _raft.Membership;
     internal TimeSpan ElectionTimeout => _raft.ElectionTimeout;

@@ -58,6 +58,7 @@ internal sealed class Membership : IEquatable<Membership>
         _outgoing = Ascending(outgoing);
         Invariant.Holds(AreDistinct([.. _voters, .. _observers]) && AreDistinct(_outgoing));
         _all = All();
+        IsComplete = !Array.Exists(_all, static member => member.Birth == 0);
         Invariant.Holds(AreDistinct(_all));
         Invariant.Holds(EncodedLength <= BytesMax);
     }
@@ -87,7 +88,7 @@ internal sealed class Membership : IEquatable<Membership>
     public IReadOnlyList<Member> Members => _all;
 
     /// <summary>Whether the birth ids of all members are known.</summary>
-    public bool IsComplete => !Array.Exists(_all, static member => member.Birth == 0);
+    public bool IsComplete { get; }
 
     /// <summary>Whether the membership is joint: two sets of voters are in force.</summary>
     public bool IsJoint => _outgoing.Length > 0;

@@ -236,6 +236,7 @@ internal sealed partial class Raft
     {
         _votePending = false;
         Answer(VotedFor, PeerKind.VoteAnswer, new VoteAnswer(Term, Granted: true), effects);
+        Failpoints?.Pass(Failpoint.Voted);
     }
 
     private void OnVoteAnswer(ServerId from, in PeerMessage message, ClockReading now)

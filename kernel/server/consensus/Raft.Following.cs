@@ -95,7 +95,7 @@ internal sealed partial class Raft
 
     private bool TryAppend(in Entry entry, ClockReading now)
     {
-        if (!Log.MakeRoom(entry.Body.Length, Droppable))
+        if (!Log.MakeRoom(entry.Body.Length, Droppable) || (_flushed < Log.Last && Takes(Failpoint.FollowerFull)))
         {
             _answerFlags = AnswerFlags.Full;
             return false;
@@ -130,6 +130,7 @@ internal sealed partial class Raft
     private void TruncateAfter(LogIndex index, ClockReading now)
     {
         Invariant.Holds(index >= Committed);
+        Failpoints?.Pass(Failpoint.Truncated);
         replica.Truncating(Log.PositionAt(index));
         Log.TruncateAfter(index);
         if (_flushed > index)

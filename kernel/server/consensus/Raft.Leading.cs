@@ -79,6 +79,7 @@ internal sealed partial class Raft
         foreach (var peer in _peers)
             peer.Begin(Log.Last, now.Instant);
         Array.Clear(_repairs);
+        Failpoints?.Pass(Failpoint.Elected);
         trace.RoleChanged(Role, Term, Leader);
         if (!_isAlone)
             trace.Note(NoteLevel.Information, 0, $"Elected leader of term {Term}. Members: {Membership}.");
@@ -194,7 +195,8 @@ internal sealed partial class Raft
             if (made.Previous == previous)
                 return (made.Last, made.EntryBytes, made.Bytes);
         var writer = new AppendWriter(effects, PeerKind.Append, Identity, Term, previous, limits.PeerFrameBytes);
-        for (var index = next; index <= Log.Last && writer.TryAdd(Log[index]); index = index.Next) ;
+        var last = next < Log.Last && Takes(Failpoint.SplitAppend) ? new((next.Value + Log.Last.Value) / 2) : Log.Last;
+        for (var index = next; index <= last && writer.TryAdd(Log[index]); index = index.Next) ;
         var frame = (writer.Last, writer.EntryBytes, writer.Seal(Committed, _round));
         _framedBytes += frame.EntryBytes;
         _frames.Add((previous, frame.Last, frame.EntryBytes, frame.Item3));

@@ -31,13 +31,17 @@ internal sealed partial class Raft
     public bool HasRoom(int length) =>
         Role == Role.Leader && _transferTo == default
         && Log.MakeRoom(length + UpkeepEntries * EntryLog.SmallBytes + ReservedBytes, Droppable, UpkeepEntries + OpeningEntries)
-        && Log.BytesAfter(Committed) < limits.UncommittedBytes;
+        && Log.BytesAfter(Committed) < limits.UncommittedBytes && !SeemsFull(Failpoint.LogFull) && !SeemsFull(Failpoint.UpkeepFull);
 
     /// <summary>
     /// Returns whether the leader can append an entry of its own. It may use the room that proposals of clients leave free.
     /// </summary>
     public bool HasRoomForUpkeep(int length) =>
-        Role == Role.Leader && _transferTo == default && Log.MakeRoom(length + ReservedBytes, Droppable, OpeningEntries);
+        Role == Role.Leader && _transferTo == default && Log.MakeRoom(length + ReservedBytes, Droppable, OpeningEntries)
+        && !SeemsFull(Failpoint.UpkeepFull);
+
+    /// <summary>Returns whether the simulator makes the log full. As with a real limit, applied entries make room again.</summary>
+    private bool SeemsFull(Failpoint branch) => Applied < Log.Last && Takes(branch);
 
     /// <summary>
     /// Returns whether there is room for the opening entries of this leader's term. If not, committed entries have to be applied first.
@@ -78,6 +82,8 @@ internal sealed partial class Raft
         ApplyMemberships();
         if (_isAlone)
             Log.DropThrough(index);   // there are no followers that need them
+        else if (Takes(Failpoint.EvictEntries))
+            Log.DropThrough(Droppable);
     }
 
     private void Commit()

@@ -33,6 +33,7 @@ internal sealed partial class Raft
         _transferUntil = now.Instant + settings.ElectionTimeout;
         _isTimeoutNowSent = false;
         trace.Note(NoteLevel.Information, 0, $"Transferring the leadership of term {Term} to member {_transferTo}.");
+        Failpoints?.Pass(Failpoint.TransferBegun);
         return true;
     }
 

@@ -71,11 +71,18 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
         }
     }
 
+    /// <summary>The failpoints of the whole server; null outside of the simulator.</summary>
+    public Failpoints? Failpoints { get; set; }
+
+    /// <summary>Returns whether the simulator chooses a rare branch.</summary>
+    public bool Takes(Failpoint branch) => Failpoints is not null && Failpoints.Takes(branch);
+
     /// <summary>Restores the state that recovery found. The log in memory continues after the applied entries.</summary>
     public void Restore(in RaftStart start, ClockReading now)
     {
         Invariant.Holds(Log.Knows(start.Applied));
         _horizon = new(now.Instant);
+        Failpoints?.Pass(Failpoint.Recovered);
         (Identity, _proofKey) = (start.Identity, start.ProofKey);
         (Term, VotedFor) = (_durableTerm, _durableVote) = (start.Term, start.VotedFor);
         var newest = start.RepairTarget.Position.Term > Log.LastTerm ? start.RepairTarget.Position.Term : Log.LastTerm;
@@ -116,9 +123,13 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
         else if (Role == Role.Leader)
         {
             TickAsLeader(now, effects);
-            if (isLateAgain && Role == Role.Leader)
+            if (Role == Role.Leader && (isLateAgain || Takes(Failpoint.LateAgain)))
                 TransferToReliable(now);
+            if (Role == Role.Leader && Takes(Failpoint.TransferNow))
+                Transfer(now);
         }
+        else if (Leader != default && Takes(Failpoint.CampaignNow))
+            OnTimeoutNow(now);
         else if ((_isLeaderGone ? now.Instant : _horizon.Advance(now.Instant)) >= _electionAt)
             StartPreVote(now, effects);
     }

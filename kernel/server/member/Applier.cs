@@ -27,7 +27,8 @@ internal sealed class Applier(
     /// <summary>Whether committed entries are left for the next batch.</summary>
     public bool HasMore => IsBatchFull && _raft.Applied < _raft.Committed;
 
-    private bool IsBatchFull => _entriesInBatch >= _limits.EntriesPerBatch || _workInBatch >= _limits.WorkPerBatch;
+    private bool IsBatchFull => _entriesInBatch >= _limits.EntriesPerBatch || _workInBatch >= _limits.WorkPerBatch
+        || (_entriesInBatch > 0 && _raft.Takes(Failpoint.SlowApply));
 
     /// <summary>Begins the next batch.</summary>
     public void BeginBatch() => (_entriesInBatch, _workInBatch) = (0, 0);

@@ -90,6 +90,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         _writer.Begin(new(context.SnapshotFiles.Begin(), position), header);
         machine.BeginSnapshot(_writer);
         backup.SnapshotBegun(_writer.Pointer);
+        _raft.Failpoints?.Pass(Failpoint.SnapshotBegun);
     }
 
     /// <summary>
@@ -100,7 +101,8 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     {
         var entries = _entries - _entriesAtLastPart;
         _entriesAtLastPart = _entries;
-        if (!context.Machine.Tree.Advance((int)Math.Min(VisitsPerBatch + entries * VisitsPerEntry, VisitsMax)))
+        var visits = _raft.Takes(Failpoint.SlowSnapshot) ? 2 : (int)Math.Min(VisitsPerBatch + entries * VisitsPerEntry, VisitsMax);
+        if (!context.Machine.Tree.Advance(visits))
             return;
         Span<byte> trailer = stackalloc byte[SnapshotFraming.TrailerLength];
         SnapshotFraming.WriteTrailer(trailer, _digestAtStart);

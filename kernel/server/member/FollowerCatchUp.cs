@@ -32,7 +32,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
     private int _end = 1;   // no member with this id or a higher one has a catch-up
 
     /// <summary>The size of a snapshot portion. It is small, so that heartbeats on the same link are not delayed.</summary>
-    private int SnapshotPortionBytes => context.Limits.PeerFrameBytes / 8;
+    private int SnapshotPortionBytes => _raft.Takes(Failpoint.SmallPortions) ? 256 : context.Limits.PeerFrameBytes / 8;
 
     /// <summary>When a snapshot portion without an answer is sent again.</summary>
     public Instant Deadline

@@ -56,6 +56,7 @@ internal sealed class LeaderUpkeep(ServerContext context, Proposer proposer)
             }
             context.Trace.Note(NoteLevel.Information, 0, $"Session {session} has timed out and is being closed.");
             context.Front.Statistics.SessionsExpired++;
+            _raft.Failpoints?.Pass(Failpoint.ExpiryAppended);
             proposer.Propose(new() { Kind = CommandKind.ExpireSession, Origin = context.Settings.Id, Session = session });
         }
     }
@@ -69,6 +70,7 @@ internal sealed class LeaderUpkeep(ServerContext context, Proposer proposer)
         Span<byte> milliseconds = stackalloc byte[sizeof(int)];
         BinaryPrimitives.WriteInt32LittleEndian(milliseconds, (int)silence.TotalMilliseconds);
         proposer.Propose(new() { Kind = CommandKind.Silent, Origin = context.Settings.Id, Session = session, Body = milliseconds });
+        _raft.Failpoints?.Pass(Failpoint.SilenceAppended);
     }
 
     private void ProposeDeletes()

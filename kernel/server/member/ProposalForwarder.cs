@@ -54,7 +54,8 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorNotes not
         if (_proposals.IsEmpty || !context.FollowsAnother)
             return;
         var now = context.Now.Instant;
-        if (!_proposals.HasUnsent && _proposals.IsUnderWay && now >= _proposals.Since + _raft.ElectionTimeout)
+        if (!_proposals.HasUnsent && _proposals.IsUnderWay
+            && (now >= _proposals.Since + _raft.ElectionTimeout || _raft.Takes(Failpoint.ResendNow)))
             _proposals.ResendUnlogged(now);
         while (_proposals.HasUnsent && now >= _sendAt)
         {

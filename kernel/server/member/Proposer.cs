@@ -194,7 +194,8 @@ internal sealed class Proposer(
                 return;
             if (!IsForwardable(rest[..length], from, message.Sender.Birth))
                 notes.UnreadableFrame(from);
-            else if (!_queue.TryEnqueue(from, CommandCodec.Read(rest[..length]).Ticket, rest[..length]))
+            else if (_raft.Takes(Failpoint.ForwardRefused)
+                || !_queue.TryEnqueue(from, CommandCodec.Read(rest[..length]).Ticket, rest[..length]))
             {
                 context.SendPeer(from, PeerKind.Refused, [], effects);
                 return;

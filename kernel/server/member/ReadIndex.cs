@@ -78,7 +78,11 @@ internal sealed class ReadIndex(ServerContext context)
     public ulong Request() => ++_requested;
 
     /// <summary>Records that the last entry of the log ended a silence. Later confirmations wait until it is applied.</summary>
-    public void WaitForLastEntry() => _touchedThrough = _raft.Log.Last;
+    public void WaitForLastEntry()
+    {
+        _touchedThrough = _raft.Log.Last;
+        _raft.Failpoints?.Pass(Failpoint.SilenceEnded);
+    }
 
     /// <summary>Starts anew with another leader or in another term. Requests that are not confirmed are made again.</summary>
     public void Restart()
@@ -171,7 +175,7 @@ internal sealed class ReadIndex(ServerContext context)
         if (!context.FollowsAnother)
             return;
         var now = context.Now.Instant;
-        if (reports.Number != 0 && now - reports.SentAt >= ReportTimeout)
+        if (reports.Number != 0 && (now - reports.SentAt >= ReportTimeout || _raft.Takes(Failpoint.ReportLost)))
         {
             reports.GiveUp();
             Reported = Confirmed;

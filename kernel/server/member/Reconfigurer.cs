@@ -77,7 +77,7 @@ internal sealed class Reconfigurer(
 
     private void LeaveJoint()
     {
-        if (_raft.MustLeaveJoint)
+        if (_raft.MustLeaveJoint && !_raft.Takes(Failpoint.StayJoint))
             ProposeMembership(_raft.Membership.LeaveJoint(), publishes: false);
     }
 

@@ -101,6 +101,7 @@ internal sealed class SnapshotInstaller(
         hardState.Write(
             HardStateChange.ReceivedSnapshot,
             hardState.State.Installed(pointer, context.Journal.NextSegment, hardState.MembershipOf(_loading!.Machine)), effects);
+        _raft.Failpoints?.Pass(Failpoint.SnapshotReceived);
     }
 
     /// <summary>

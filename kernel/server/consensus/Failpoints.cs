@@ -1,0 +1,95 @@
+namespace Quorate.Kernel.Consensus;
+
+/// <summary>
+/// A named place in the kernel. At a branch, the simulator can choose a correct path that is rare otherwise. At a moment, it can begin a
+/// fault. No promise of the kernel depends on the choice (simulation/docs/failpoints.md).
+/// </summary>
+internal enum Failpoint : byte
+{
+    // Branches that are taken for as long as they are enabled.
+
+    /// <summary>The leader has no room for proposals until its entries are applied.</summary>
+    LogFull,
+    /// <summary>The leader has no room for its own entries either.</summary>
+    UpkeepFull,
+    /// <summary>A follower has no room for entries until those before are flushed.</summary>
+    FollowerFull,
+    /// <summary>The leader refuses forwarded proposals.</summary>
+    ForwardRefused,
+    /// <summary>A frame holds only half of the entries that the follower lacks.</summary>
+    SplitAppend,
+    /// <summary>A batch applies a single entry.</summary>
+    SlowApply,
+    /// <summary>A batch writes only a few znodes of a snapshot.</summary>
+    SlowSnapshot,
+    /// <summary>A snapshot is sent in small portions.</summary>
+    SmallPortions,
+    /// <summary>Applied entries leave the memory at once.</summary>
+    EvictEntries,
+    /// <summary>The leader does not end a joint membership yet.</summary>
+    StayJoint,
+
+    // Branches that are taken once for each time that they are enabled.
+
+    /// <summary>The leader finds that its host was late again.</summary>
+    LateAgain,
+    /// <summary>The leader transfers leadership.</summary>
+    TransferNow,
+    /// <summary>A follower starts an election without a pre-vote, as after a delayed transfer.</summary>
+    CampaignNow,
+    /// <summary>A follower forwards its proposals again before their timeout.</summary>
+    ResendNow,
+    /// <summary>A follower gives up its touch report before its timeout.</summary>
+    ReportLost,
+
+    // Moments.
+
+    /// <summary>The member has read its disk.</summary>
+    Recovered,
+    /// <summary>The member has sent its vote.</summary>
+    Voted,
+    /// <summary>The member has won an election.</summary>
+    Elected,
+    /// <summary>The leader has begun a transfer.</summary>
+    TransferBegun,
+    /// <summary>A follower has truncated its log.</summary>
+    Truncated,
+    /// <summary>The member has appended a membership.</summary>
+    MembershipAppended,
+    /// <summary>The member has begun a snapshot.</summary>
+    SnapshotBegun,
+    /// <summary>The member is about to name a received snapshot in its superblock.</summary>
+    SnapshotReceived,
+    /// <summary>The leader has appended that a session is silent.</summary>
+    SilenceAppended,
+    /// <summary>The leader has appended the end of a silence.</summary>
+    SilenceEnded,
+    /// <summary>The leader has appended the expiry of a session.</summary>
+    ExpiryAppended,
+}
+
+/// <summary>The failpoints of a server, as sets with a bit for each. Only the simulator creates them.</summary>
+internal sealed class Failpoints
+{
+    /// <summary>The first branch that is taken only once, and the first moment.</summary>
+    public const Failpoint FirstSingle = Failpoint.LateAgain, FirstMoment = Failpoint.Recovered;
+
+    /// <summary>The branches to take. Change them only between batches.</summary>
+    public uint Enabled { get; set; }
+
+    /// <summary>The branches that were taken and the moments that were passed, until you clear the set.</summary>
+    public uint Fired { get; set; }
+
+    /// <summary>Returns whether to take a branch.</summary>
+    public bool Takes(Failpoint branch)
+    {
+        var taken = Enabled & (1u << (int)branch);
+        Fired |= taken;
+        if (branch >= FirstSingle)
+            Enabled &= ~taken;
+        return taken != 0;
+    }
+
+    /// <summary>Records a moment.</summary>
+    public void Pass(Failpoint moment) => Fired |= 1u << (int)moment;
+}
