@@ -52,8 +52,10 @@ public enum FaultKind
     /// Delays frames of one kind between members until the end, while others overtake them. This needs a datagram network.
     /// </summary>
     Hold,
-    /// <summary>Asks the operator to change the role of a server in the ensemble.</summary>
+    /// <summary>Asks the operator to change the role of the targets in the ensemble, in a single reconfig.</summary>
     Reconfig,
+    /// <summary>Makes a server take a correct branch of its code that is rare otherwise.</summary>
+    Enable,
 }
 
 /// <summary>The flush that a crash or a kill waits for after its start time.</summary>
@@ -80,6 +82,8 @@ public enum MemberChange
     Replace,
     /// <summary>Empties the disk of a server, and accepts the new disk in one change.</summary>
     Renew,
+    /// <summary>Makes the targets voters, and removes all other members.</summary>
+    Only,
 }
 
 /// <summary>The kinds of targets. Roles such as leader are resolved when the fault begins.</summary>
@@ -184,6 +188,12 @@ public sealed record Fault
 
     /// <summary>The kind of frames that are dropped or delayed.</summary>
     internal PeerKind FrameKind { get; init; } = PeerKind.Append;
+
+    /// <summary>The branch that is enabled.</summary>
+    internal Failpoint Branch { get; init; }
+
+    /// <summary>The failpoint that the fault waits for, or null. The fault affects the first target at which it fires.</summary>
+    internal Failpoint? Trigger { get; init; }
 
     /// <summary>Whether the fault can destroy data that a member has acknowledged.</summary>
     public bool IsDamage => Kind is FaultKind.Rot or FaultKind.Misdirect or FaultKind.Lie or FaultKind.Wipe or FaultKind.Revert;

@@ -1,3 +1,5 @@
+using Quorate.Kernel.Consensus;
+
 namespace Quorate.Simulation;
 
 /// <summary>The classes of faults that are counted.</summary>
@@ -57,6 +59,8 @@ internal enum FaultClass
     Wipe,
     /// <summary>The operator changed the membership.</summary>
     MemberChange,
+    /// <summary>A server took a branch that a fault had enabled.</summary>
+    RareBranch,
 }
 
 /// <summary>
@@ -65,9 +69,14 @@ internal enum FaultClass
 internal sealed class FaultCounts
 {
     private readonly long[] _counts = new long[Enum.GetValues<FaultClass>().Length];
+    private readonly long[] _failpoints = new long[Enum.GetValues<Failpoint>().Length];
 
     /// <summary>The count of a class.</summary>
     public long this[FaultClass fault] => _counts[(int)fault];
+
+    /// <summary>The names of the failpoints that have never fired.</summary>
+    public IEnumerable<string> UnreachedFailpoints =>
+        Enum.GetValues<Failpoint>().Where(point => _failpoints[(int)point] == 0).Select(ScenarioValueText.Name);
 
     /// <summary>The total of all classes.</summary>
     public long Total
@@ -86,7 +95,11 @@ internal sealed class FaultCounts
     {
         for (var i = 0; i < _counts.Length; i++)
             _counts[i] += other._counts[i];
+        for (var i = 0; i < _failpoints.Length; i++)
+            _failpoints[i] += other._failpoints[i];
     }
 
     internal void Fired(FaultClass fault) => _counts[(int)fault]++;
+
+    internal void Fired(Failpoint point) => _failpoints[(int)point]++;
 }

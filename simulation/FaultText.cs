@@ -9,7 +9,7 @@ namespace Quorate.Simulation;
 /// <summary>
 /// Prints and parses a fault as a line, such as <c>at 4s cut 1,2 -> others for 3s</c>. Senders and receivers are separated by -> (one way)
 /// or | (both ways). Then follow, in any order, a duration, an amount (x20, 500ppm, by -3s), the mode of a crash, the kind of a file or of
-/// frames, and the flush that a crash or kill waits for (before superblock, after journal).
+/// frames, a branch, the flush that a crash or kill waits for (before superblock), and the failpoint that any fault waits for (on elected).
 /// </summary>
 internal static class FaultText
 {
@@ -32,10 +32,13 @@ internal static class FaultText
             FaultKind.Crash => " " + ScenarioValueText.Name(fault.Mode),
             FaultKind.Rot or FaultKind.Misdirect => " " + ScenarioValueText.Name(fault.FileKind),
             FaultKind.Reconfig => " " + ScenarioValueText.Name(fault.Change),
+            FaultKind.Enable => " " + ScenarioValueText.Name(fault.Branch),
             _ => "",
         });
         if (fault.Cue != FaultCue.None)
             text.Append(CultureInfo.InvariantCulture, $" {ScenarioValueText.Name(fault.Cue)} {ScenarioValueText.Name(fault.FileKind)}");
+        if (fault.Trigger is { } trigger)
+            text.Append(" on ").Append(ScenarioValueText.Name(trigger));
         return text.ToString();
     }
 
@@ -74,6 +77,8 @@ internal static class FaultText
                 return fault with { Duration = ScenarioValueText.ParseSpan(Next(words, ref at)) };
             case "by" when fault.Kind == FaultKind.Jump:
                 return fault with { Amount = (int)ScenarioValueText.ParseSpan(Next(words, ref at)).TotalMilliseconds };
+            case "on":
+                return fault with { Trigger = ScenarioValueText.ParseName<Failpoint>(Next(words, ref at, "a failpoint"), "failpoint") };
             case "before" or "after" when fault.StopsProcess:
                 return fault with
                 {
@@ -90,6 +95,8 @@ internal static class FaultText
             FaultKind.Reconfig => fault with { Change = ScenarioValueText.ParseName<MemberChange>(word, "change of a member") },
             FaultKind.Rot or FaultKind.Misdirect =>
                 fault with { FileKind = ScenarioValueText.ParseName<DiskFileKind>(word, "kind of file") },
+            FaultKind.Enable when ScenarioValueText.ParseName<Failpoint>(word, "failpoint") is < Failpoints.FirstMoment and var branch =>
+                fault with { Branch = branch },
             FaultKind.Drop or FaultKind.Hold => fault with { FrameKind = ScenarioValueText.ParseName<PeerKind>(word, "kind of frame") },
             _ => throw new FormatException($"'{word}' is not valid for a {ScenarioValueText.Name(fault.Kind)}"),
         };

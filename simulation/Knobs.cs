@@ -113,5 +113,7 @@ internal static class Knobs
         Knob<ClientPlan>.Of("think", c => c.ThinkTime, (c, v) => c with { ThinkTime = v }),
         Knob<ClientPlan>.Of("session", c => c.SessionTimeout, (c, v) => c with { SessionTimeout = v }),
         Knob<ClientPlan>.Of("guarded", c => c.WritesGuarded, (c, v) => c with { WritesGuarded = v }),
+        new("habit", c => ScenarioValueText.Name(c.Habit),
+            (c, v) => c with { Habit = ScenarioValueText.ParseName<HolderHabit>(v, "habit") }),
     ];
 }

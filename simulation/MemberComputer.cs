@@ -13,7 +13,6 @@ namespace Quorate.Simulation;
 internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
 {
     private readonly Dictionary<ulong, ClientLink> _connections = [];
-    private readonly Settings _settings;
     private readonly Arena _origin = new();
     private Driver<SimPorts>? _driver;
     private RandomStream _seeds;
@@ -26,7 +25,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public MemberComputer(World world, ServerId id, int node, DriftingClock clock) : base(world, $"member {id}", node, clock)
     {
         Id = id;
-        _settings = world.Scenario.SettingsOf(id);
+        (Settings, Limits, Switches) = (world.Scenario.SettingsOf(id), world.Scenario.Limits, new(this));
         _seeds = new(world.Seed, $"server {id}");
         _crashChance = new(world.Seed, $"fate {id}");
         var damage = new DiskDamage(world.Events, world.Counts, new(world.Seed, $"damage {id}"))
@@ -41,6 +40,14 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public ServerId Id { get; }
 
     public SimDisk Disk { get; }
+
+    /// <summary>The settings of the current server.</summary>
+    public Settings Settings { get; private set; }
+
+    /// <summary>The limits of the current server.</summary>
+    public Limits Limits { get; private set; }
+
+    public FailpointSwitches Switches { get; }
 
     /// <summary>The server that currently runs, or null.</summary>
     public Server? Server => _driver?.Server;
@@ -70,7 +77,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         get
         {
             foreach (var other in World.Members)
-                if (other.AppliedIndex.Value > AppliedIndex.Value + (ulong)World.Scenario.Limits.LogRingEntries)
+                if (other.AppliedIndex.Value > AppliedIndex.Value + (ulong)other.Limits.LogRingEntries)
                     return true;
             return false;
         }
@@ -104,7 +111,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             return;
         (Role, Term, KnownLeader, _hasRecovered) = (Role.Follower, default, default, false);
         World.FaultAtlas.Starting(this);
-        _driver = new(new(_settings, World.Scenario.Limits, _seeds.Next(), this), new(this));
+        if (ProcessNumber == 1)
+            (Settings, Limits) = (World.Scenario.SettingsOf(Id, World.Scenario.NextSettings), World.Scenario.NextLimits ?? Limits);
+        _driver = new(new(Settings, Limits, _seeds.Next(), this), new(this));
         World.Checkers.Started(Id);
         Begin();
         World.Network.Began(this);
@@ -189,6 +198,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     {
         World.Digest.Add(Node, (int)EffectKind.Send, to.Value, 0, frame);
         World.DiskFirst?.Sends(Id, to, frame);
+        World.QuorumRule?.Sends(this, to, frame);
         World.Network.Between(Node, World.NodeOf(to)).Send(Node, frame);
     }
 
@@ -231,7 +241,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
 
     void IDiskOwner.DiskStalls(TimeSpan duration)
     {
-        if (duration < _settings.ElectionTimeout)
+        if (duration < Settings.ElectionTimeout)
             return;
         World.Checkers.Write($"the disk of member {Id} stalls for {(int)duration.TotalMilliseconds} ms.");
         DiskStalledUntil = TrueTime.Later(DiskStalledUntil, World.Now + duration);
@@ -264,6 +274,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     {
         var server = _driver!.Server;
         var inputs = 0;
+        Switches.Apply(server.Raft);
         // Deadlines come first: one that passed while the process was busy is handled before the inbox.
         if (InboxCount == 0 || server.NextDeadline <= now.Instant)
             Deliver(now, new((int)InputKind.Tick, 0, default, default));
@@ -277,8 +288,10 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             if ((InputKind)message.Kind == InputKind.PeerFrame)
                 World.Network.Between(Node, World.NodeOf(new((byte)message.Subject))).Processed(Node, message.Bytes.Length);
         }
+        Switches.Collect(server.Raft);
         var work = new StepWork(server, inputBytes: 0);
         _driver.EndBatch();
+        Switches.Collect(server.Raft);
         Check(work, input: null);
         CheckIdling(server, now, inputs);
         if (server.State is ServerState.Failed or ServerState.Stopped)
@@ -394,7 +407,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
 
     void ITrace.Applied(in AppliedEntry entry)
     {
-        AppliedIndex = entry.Index;
+        (AppliedIndex, _idleCalls) = (entry.Index, 0);
         World.Checkers.Applied(Id, entry);
     }
 }

@@ -16,7 +16,7 @@ internal sealed class Nemesis : IEventTarget
 
     private readonly World _world;
     private readonly List<ActiveFault?> _active = [];
-    private readonly List<int?> _triggeredBy = [];    // the node whose flush triggered the fault
+    private readonly List<int?> _triggeredBy = [];    // the node whose flush or failpoint triggered the fault
     private readonly List<long?> _countsBefore = [];   // the count of the fault's class when the fault began
     private readonly List<bool> _hadEffect = [];
     private long _operatorRequests;                // requests to operators, and to servers that could carry them out
@@ -77,12 +77,12 @@ internal sealed class Nemesis : IEventTarget
             targets.RemoveAll(node => _world.Computers[node] is MemberComputer member && !_world.FaultAtlas.MayDamage(fault, member));
         if (targets.Count == 0)
             return;
-        if (fault.Cue != FaultCue.None && _triggeredBy[number] is null)
+        if ((fault.Cue != FaultCue.None || fault.Trigger is not null) && _triggeredBy[number] is null)
         {
             AwaitCue(number, targets);
             return;
         }
-        if (fault.Kind == FaultKind.Crash && fault.Mode != CrashMode.Keep && fault.Cue == FaultCue.None && WaitsForWrites(number, targets))
+        if (fault.Kind == FaultKind.Crash && fault.Mode != CrashMode.Keep && _triggeredBy[number] is null && WaitsForWrites(number, targets))
             return;
         _world.Checkers.Write(FaultText.Print(fault));
         _countsBefore[number] = CountOf(fault.Kind);
@@ -90,6 +90,8 @@ internal sealed class Nemesis : IEventTarget
         _world.Recording?.FaultBegan(number, fault, targets, lasting.Directions);
         foreach (var node in targets)
             Apply(lasting, node);
+        if (fault.Kind == FaultKind.Reconfig)
+            _world.ReconfigQueue.Add(fault.Change, [.. MembersAt(targets).Select(static member => member.Id)]);
         foreach (var (from, to) in lasting.Directions)
             Impair(fault, from, to);
         CheckEffect(number);
@@ -116,24 +118,34 @@ internal sealed class Nemesis : IEventTarget
         return true;
     }
 
-    /// <summary>
-    /// Waits for the first target that flushes the kind of file. The fault then occurs at the same time, after all other events of that
-    /// time.
-    /// </summary>
+    /// <summary>Waits for the first target that flushes the kind of file, or at which the failpoint fires.</summary>
     private void AwaitCue(int number, List<int> targets)
     {
         var fault = _world.Scenario.Faults[number];
-        foreach (var node in targets)
-            if (_world.Computers[node] is MemberComputer member)
-                member.Disk.AwaitFlush(fault.Cue, fault.FileKind, () =>
-                {
-                    if (number < _ended || _triggeredBy[number] is not null)
-                        return false;
-                    _triggeredBy[number] = node;
-                    _world.Events.Add(_world.Now, this, Begins, (ulong)number);
-                    return true;
-                });
+        foreach (var member in MembersAt(targets))
+            if (fault.Trigger is { } point)
+                member.Switches.Await(point, () => TryTrigger(number, member));
+            else
+                member.Disk.AwaitFlush(fault.Cue, fault.FileKind, () => TryTrigger(number, member));
     }
+
+    /// <summary>
+    /// Begins a fault that has waited. Links and disks fail at once, so that the effects of the present batch meet the fault. Other faults
+    /// occur at the same time, after all other events of that time.
+    /// </summary>
+    private bool TryTrigger(int number, MemberComputer member)
+    {
+        if (number < _ended || _triggeredBy[number] is not null)
+            return false;
+        _triggeredBy[number] = member.Node;
+        if (_world.Scenario.Faults[number] is { HasTwoSides: true } or { Kind: FaultKind.Slow })
+            Begin(number);
+        else
+            _world.Events.Add(_world.Now, this, Begins, (ulong)number);
+        return true;
+    }
+
+    private IEnumerable<MemberComputer> MembersAt(List<int> nodes) => nodes.Select(node => _world.Computers[node]).OfType<MemberComputer>();
 
     private void CheckEffect(int number) =>
         _hadEffect[number] |= _countsBefore[number] is { } before && CountOf(_world.Scenario.Faults[number].Kind) > before;
@@ -159,6 +171,7 @@ internal sealed class Nemesis : IEventTarget
         FaultKind.Wipe or FaultKind.Revert => _world.Counts[FaultClass.Wipe],
         FaultKind.Drop => _world.Counts[FaultClass.Loss],
         FaultKind.Hold => _world.Counts[FaultClass.Reorder],
+        FaultKind.Enable => _world.Counts[FaultClass.RareBranch],
         _ => _operatorRequests,
     };
 
@@ -234,7 +247,9 @@ internal sealed class Nemesis : IEventTarget
                 break;
             case FaultKind.Reconfig:
                 _operatorRequests++;
-                _world.ReconfigQueue.Add(fault.Change, member.Id);
+                break;
+            case FaultKind.Enable:
+                member.Switches.Enable(fault.Branch);
                 break;
             case FaultKind.Slow:
                 _world.Counts.Fired(FaultClass.SlowDisk);
@@ -296,6 +311,9 @@ internal sealed class Nemesis : IEventTarget
                 break;
             case FaultKind.FailFlushes when computer is MemberComputer member:
                 member.Disk.FailingFlushes = 0;
+                break;
+            case FaultKind.Enable when computer is MemberComputer member:
+                member.Switches.Disable(lasting.Fault.Branch);
                 break;
             case FaultKind.Lie when computer is MemberComputer member:
                 member.Disk.Damage.IsLying = false;

@@ -37,6 +37,12 @@ internal sealed record Scenario
     /// <summary>The limits of all members.</summary>
     public Limits Limits { get; init; } = SmallLimits;
 
+    /// <summary>The settings of a member from its first restart on, as in a rolling change; null if they stay.</summary>
+    public Settings? NextSettings { get; init; }
+
+    /// <summary>The limits of a member from its first restart on; null if they stay.</summary>
+    public Limits? NextLimits { get; init; }
+
     /// <summary>The maximum drift of the clocks, in parts per million.</summary>
     public int Drift { get; init; } = 200;
 
@@ -174,8 +180,8 @@ internal sealed record Scenario
             return "spares and reconfigs need several members, a client with workload=operator, and settings reconfig=yes";
         try
         {
-            _ = Limits.Validated();
-            _ = SettingsOf(new(1)).Validated();
+            _ = (Limits.Validated(), NextLimits?.Validated());
+            _ = (SettingsOf(new(1)).Validated(), SettingsOf(new(1), NextSettings).Validated());
         }
         catch (ArgumentException e)
         {
@@ -185,7 +191,9 @@ internal sealed record Scenario
     }
 
     /// <summary>Returns the settings of a server. A spare knows the members and itself, but the members do not know it.</summary>
-    public Settings SettingsOf(ServerId id) => Settings with
+    /// <param name="id">The server.</param>
+    /// <param name="common">The settings of all members, or null for <see cref="Settings"/>.</param>
+    public Settings SettingsOf(ServerId id, Settings? common = null) => (common ?? Settings) with
     {
         Id = id,
         SuperDigest = ChangesMembers ? Operator.SuperDigest : Settings.SuperDigest,
@@ -243,4 +251,18 @@ internal sealed record ClientPlan
 
     /// <summary>Whether a contender also writes to the tree while it holds a lock, with guarded writes.</summary>
     public bool WritesGuarded { get; init; }
+
+    /// <summary>The requests that a contender sends while it holds a lock.</summary>
+    public HolderHabit Habit { get; init; }
+}
+
+/// <summary>The requests that a lock holder sends. Only some of their replies may extend its lease.</summary>
+internal enum HolderHabit
+{
+    /// <summary>Only the pings of the client.</summary>
+    Pings,
+    /// <summary>Reads, which any member answers.</summary>
+    Reads,
+    /// <summary>Syncs, which the leader confirms.</summary>
+    Syncs,
 }

@@ -37,6 +37,8 @@ internal static class ScenarioText
             Line($"numbers {scenario.FirstSequenceNumber}");
         Group("settings", Knobs.Settings, scenario.Settings, Plain.Settings);
         Group("limits", Knobs.Limits, scenario.Limits, Plain.Limits);
+        Group("next-settings", Knobs.Settings, scenario.NextSettings ?? scenario.Settings, scenario.Settings);
+        Group("next-limits", Knobs.Limits, scenario.NextLimits ?? scenario.Limits, scenario.Limits);
         Group("process", Knobs.Process, scenario, Plain);
         Group("network", Knobs.Network, scenario.Network, Plain.Network);
         Group("disk", Knobs.Disk, scenario.Disk, Plain.Disk);
@@ -117,6 +119,8 @@ internal static class ScenarioText
                 "numbers" => _scenario with { FirstSequenceNumber = ScenarioValueText.ParseInt(Only(rest)) },
                 "settings" => _scenario with { Settings = Set(Knobs.Settings, _scenario.Settings, rest) },
                 "limits" => _scenario with { Limits = Set(Knobs.Limits, _scenario.Limits, rest) },
+                "next-settings" => _scenario with { NextSettings = Set(Knobs.Settings, _scenario.Settings, rest) },
+                "next-limits" => _scenario with { NextLimits = Set(Knobs.Limits, _scenario.Limits, rest) },
                 "process" => Set(Knobs.Process, _scenario, rest),
                 "network" => _scenario with { Network = Set(Knobs.Network, _scenario.Network, rest) },
                 "disk" => _scenario with { Disk = Set(Knobs.Disk, _scenario.Disk, rest) },

@@ -27,8 +27,8 @@ internal static class Swarm
             Seed = seed,
             Members = voters,
             Observers = observers,
-            Settings = Settings(seed),
-            Limits = Limits(seed),
+            Settings = DrawSettings(seed),
+            Limits = DrawLimits(seed),
             Drift = Pick(ref times, 0, 50, 200, 1000),
             TimerLateness = TimeSpan.FromMicroseconds(Pick(ref times, 20, 100, 2000)),
             BatchInputs = Pick(ref times, 1, 16, 256),
@@ -40,8 +40,18 @@ internal static class Swarm
             Core = core,
             Others = voters == 1 ? OthersState.Well : Pick(ref times, Enum.GetValues<OthersState>()),
         };
+        if (new RandomStream(seed, "swarm shipped limits").Below(2000) == 0)
+            return SwarmWorlds.WithShippedLimits(scenario);
         if (new RandomStream(seed, "swarm crowd").Below(120) == 0)
             return WithFullLog(scenario);
+        var regular = WithFaults(scenario);
+        return new RandomStream(seed, "swarm regular").Below(8) == 0 ? regular : SwarmWorlds.Vary(regular);
+    }
+
+    /// <summary>Adds special clients and the ordinary faults.</summary>
+    private static Scenario WithFaults(Scenario scenario)
+    {
+        var (seed, voters) = (scenario.Seed, scenario.Members);
         var hasQueues = new RandomStream(seed, "swarm queues").Below(3) == 0;
         scenario = hasQueues ? WithQueues(scenario) : WithUnusualClients(scenario);
         if (voters > 1 && new RandomStream(seed, "swarm operator").Below(4) == 0)
@@ -217,7 +227,8 @@ internal static class Swarm
         return ids;
     }
 
-    private static Settings Settings(ulong seed)
+    /// <summary>Returns the settings of a seed.</summary>
+    public static Settings DrawSettings(ulong seed)
     {
         var chance = new RandomStream(seed, "swarm settings");
         var election = TimeSpan.FromMilliseconds(Pick(ref chance, 150, 300, 500, 1000));
@@ -237,7 +248,8 @@ internal static class Swarm
         };
     }
 
-    private static Limits Limits(ulong seed)
+    /// <summary>Returns the limits of a seed.</summary>
+    public static Limits DrawLimits(ulong seed)
     {
         var chance = new RandomStream(seed, "swarm limits");
         var frame = Pick(ref chance, 4096, 32_768);

@@ -52,6 +52,7 @@ internal sealed class World : IEventTarget
             });
         QuorumHealth = new(this, HistoryCheckers.Expiry);
         DiskFirst = checkers is null ? new(this) : null;
+        QuorumRule = DiskFirst is null ? null : new(this, DiskFirst);
         FaultAtlas = new(this);
         ReconfigQueue = new(this);
         LockHistory = new(this);
@@ -110,6 +111,9 @@ internal sealed class World : IEventTarget
 
     /// <summary>The checker that compares disk requests and messages of members, or null if other checkers were given.</summary>
     public DiskFirst? DiskFirst { get; }
+
+    /// <summary>The checker that counts votes and acknowledgements, or null if other checkers were given.</summary>
+    public QuorumRule? QuorumRule { get; }
 
     public Network Network { get; }
 
@@ -412,7 +416,7 @@ internal sealed class World : IEventTarget
                 newest = link;
         return newest is { IsHeld: true } && Leader is { } leader && QuorumHealth.IsInMajority(leader)
             && QuorumHealth.IsInMajority(newest.Member)
-            && Now - newest.HeldSince <= Scenario.Settings.MaxSessionTimeout
+            && Now - newest.HeldSince <= newest.Member.Settings.MaxSessionTimeout
             ? TrueTime.Later(newest.HeldSince, TrueTime.Later(QuorumHealth.Since, QuorumHealth.ElectedAt))
             : null;
     }
@@ -421,8 +425,7 @@ internal sealed class World : IEventTarget
     [
         new ElectionSafety(), new CommitRule(), new LogAgreement(), new TreeAgreement(), new ZxidOrder(Scenario.Limits.ZxidCounter),
         new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), DiskFirst!, new LeaderProgress(this),
-        new LeaderlessClients(this),
-        new Rest(this),
+        new LeaderlessClients(this), QuorumRule!, new Rest(this),
         .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, new Expectations(this),
     ];
 

@@ -204,7 +204,8 @@ internal static class Simulate
                 "Starting", status => campaign.Run(TimeSpan.FromSeconds(0.5), text => status.Status(Markup.Escape(text))));
         Console.WriteLine(campaign.Progress());
         Console.WriteLine($"faults fired: {Faults(campaign.Faults)}");
-        var never = Enum.GetValues<FaultClass>().Where(fault => campaign.Faults[fault] == 0).ToArray();
+        var never = Enum.GetValues<FaultClass>().Where(fault => campaign.Faults[fault] == 0).Select(static fault => $"{fault}")
+            .Concat(campaign.Faults.UnreachedFailpoints).ToArray();
         if (never.Length > 0)
             Console.WriteLine($"never fired: {string.Join(", ", never)}");
         if (campaign.Found is { } found)

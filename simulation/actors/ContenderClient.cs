@@ -206,6 +206,8 @@ internal sealed class ContenderClient : IActor
         if (_actsNextStep)
             _lockHistory.ActLate(held);
         _actsNextStep = false;
+        if (_plan.Habit != HolderHabit.Pings && _stepsAsHolder % 4 == 0)
+            Ask(_plan.Habit == HolderHabit.Reads ? new Request.Read(OpCode.Exists, "/") : new Request.Sync("/"));
         if (choice < _workload.Releases || ++_stepsAsHolder == _workload.StepsPerTurn)
             Leave();
         else if ((choice -= _workload.Releases) < _workload.Disconnects)

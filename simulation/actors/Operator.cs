@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Quorate.Kernel;
 using Quorate.Kernel.Wire;
@@ -72,8 +71,8 @@ internal sealed class Operator : IActor
             _pinged = Now;
             Send(PingXid, OpCode.Ping, static _ => { });
         }
-        if (_waitsFor == 0 && _next <= Now && _reconfigs.TryNext(out var change, out var id))
-            Ask(change, id);
+        if (_waitsFor == 0 && _next <= Now && _reconfigs.TryNext(out var change, out var ids))
+            Ask(change, ids);
         _next = Instant.Later(_next, Now + LookInterval);
         NextDeadline = _next;
     }
@@ -114,20 +113,18 @@ internal sealed class Operator : IActor
         NextDeadline = _next = _pinged = Now;
     }
 
-    private void Ask(MemberChange change, ServerId id)
+    private void Ask(MemberChange change, ServerId[] ids)
     {
         _waitsFor = ++_xid;
         var role = change == MemberChange.Observe ? "observer" : "participant";
-        var line = string.Create(
-            CultureInfo.InvariantCulture,
-            $"server.{id}={(change == MemberChange.Renew ? "" : $"10.0.0.{id}:2888:3888:{role};10.0.0.{id}:2181")}");
-        var isRemoved = change == MemberChange.Remove;
-        _checkers.Write(string.Create(CultureInfo.InvariantCulture, $"the operator requests to {ScenarioValueText.Name(change)} {id}."));
+        var lines = Encoding.ASCII.GetBytes(string.Join(',', ids.Select(id =>
+            $"server.{id}={(change == MemberChange.Renew ? "" : $"10.0.0.{id}:2888:3888:{role};10.0.0.{id}:2181")}")));
+        _checkers.Write($"the operator requests: {ScenarioValueText.Name(change)} {string.Join(',', ids)}.");
         Send(_waitsFor, OpCode.Reconfig, writer =>
         {
-            writer.Buffer(Encoding.ASCII.GetBytes(line), isNull: isRemoved);
-            writer.Buffer(Encoding.ASCII.GetBytes(id.ToString()), isNull: !isRemoved);
-            writer.Null();
+            writer.Buffer(lines, isNull: change is MemberChange.Remove or MemberChange.Only);
+            writer.Buffer(Encoding.ASCII.GetBytes(string.Join(',', ids)), isNull: change != MemberChange.Remove);
+            writer.Buffer(lines, isNull: change != MemberChange.Only);
             writer.Long(-1);
         });
     }

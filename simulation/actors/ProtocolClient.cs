@@ -51,7 +51,8 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     /// <summary>When the newest request that has a reply was sent. The session lives for at least a timeout from then on.</summary>
     protected Instant Confirmed { get; private set; }
 
-    private TimeSpan ServerTimeout => Timeout * 2 / 3;
+    /// <summary>The silence of a server after which the client leaves it.</summary>
+    protected virtual TimeSpan ServerTimeout => Timeout * 2 / 3;
 
     /// <inheritdoc/>
     public void Start() => Dial(plan.SessionTimeout);
@@ -138,6 +139,13 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
         Send(++_xid, OpCode.Exists);
     }
 
+    /// <summary>Sends a write that changes nothing: a delete of a znode that does not exist.</summary>
+    protected void SendDelete()
+    {
+        Unanswered++;
+        Send(++_xid, OpCode.Delete);
+    }
+
     private void Send(int xid, OpCode op)
     {
         _arena.Clear();
@@ -149,6 +157,11 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
         {
             writer.Buffer("/"u8);
             writer.Bool(false);
+        }
+        else if (op == OpCode.Delete)
+        {
+            writer.Buffer("/absent"u8);
+            writer.Int(-1);
         }
         writer.EndFrame(frame);
         ports.Send(_arena.Written);

@@ -14,8 +14,8 @@ internal sealed class ReconfigQueue(World world)
 {
     private const int VotersLeast = 3;
 
-    private readonly Queue<(MemberChange Change, ServerId Id)> _requested = new();
-    private readonly Queue<(MemberChange Change, ServerId Id)> _required = new();
+    private readonly Queue<(MemberChange Change, ServerId[] Ids)> _requested = new();
+    private readonly Queue<(MemberChange Change, ServerId[] Ids)> _required = new();
 
     /// <summary>Whether no changes are left.</summary>
     public bool IsEmpty => _requested.Count == 0 && _required.Count == 0;
@@ -23,8 +23,12 @@ internal sealed class ReconfigQueue(World world)
     /// <summary>Whether the change returned by <see cref="TryNext"/> must be repeated until it succeeds.</summary>
     public bool IsRequired => _required.Count > 0;
 
-    /// <summary>Adds a change of a server's role.</summary>
-    public void Add(MemberChange change, ServerId id) => _requested.Enqueue((change, id));
+    /// <summary>Adds a change of the role of servers. Disks are emptied one at a time.</summary>
+    public void Add(MemberChange change, ServerId[] ids)
+    {
+        foreach (var together in ids.Chunk(change is MemberChange.Replace or MemberChange.Renew ? 1 : byte.MaxValue))
+            _requested.Enqueue((change, together));
+    }
 
     /// <summary>Drops all changes that have not begun, at the end of the storm.</summary>
     public void DropPending() => _requested.Clear();
@@ -33,18 +37,18 @@ internal sealed class ReconfigQueue(World world)
     /// Returns the next change to request. A replacement is split into a removal and an addition. The request for a new disk is repeated
     /// until the ensemble has it, because the leader may not have noticed the end of the old one.
     /// </summary>
-    public bool TryNext(out MemberChange change, out ServerId id)
+    public bool TryNext(out MemberChange change, out ServerId[] ids)
     {
-        if (_required.TryPeek(out var renewed) && renewed.Change == MemberChange.Renew && IsAccepted(renewed.Id))
+        if (_required.TryPeek(out var renewed) && renewed.Change == MemberChange.Renew && IsAccepted(renewed.Ids[0]))
             _required.Dequeue();
         while (_required.Count == 0 && _requested.TryPeek(out var asked) && asked.Change is MemberChange.Replace or MemberChange.Renew)
         {
             _requested.Dequeue();
-            if (MayEmptyDisk(asked.Id))
-                EmptyDisk(asked.Change, asked.Id);
+            if (MayEmptyDisk(asked.Ids[0]))
+                EmptyDisk(asked.Change, asked.Ids[0]);
         }
         var isThere = _required.TryPeek(out var next) || _requested.TryPeek(out next);
-        (change, id) = next;
+        (change, ids) = next;
         return isThere;
     }
 
@@ -74,11 +78,11 @@ internal sealed class ReconfigQueue(World world)
         member.AllowUp();
         if (change == MemberChange.Renew)
         {
-            _required.Enqueue((change, id));
+            _required.Enqueue((change, [id]));
             return;
         }
-        _required.Enqueue((MemberChange.Remove, id));
-        _required.Enqueue((MemberChange.Add, id));
+        _required.Enqueue((MemberChange.Remove, [id]));
+        _required.Enqueue((MemberChange.Add, [id]));
     }
 
     private bool MayEmptyDisk(ServerId id)

@@ -12,6 +12,7 @@ internal static class WorkloadFactory
         "probe", Operator.Name, .. Workload.Names, .. Workload.Special, .. LockWorkload.Names,
         Registrant.Name, Evictor.Name, TimeoutNegotiator.Name, SlowReaderClient.Name, ReadOnlyClient.Name,
         .. LockWorkload.Special.Select(static workload => workload.Name), Registrant.SteadyName, Caller.Name, NaiveJob.Name, Writer.Name,
+        LatePinger.Name, Flooder.Name,
     ];
 
     /// <summary>Creates the program of a client, with the progress that it had before its computer crashed.</summary>
@@ -26,6 +27,8 @@ internal static class WorkloadFactory
         {
             Registrant.Name or Registrant.SteadyName =>
                 new Registrant(plan, ports, world.HistoryCheckers.Registry, SettingsOf(plan, world)),
+            LatePinger.Name => new LatePinger(plan, ports),
+            Flooder.Name => new Flooder(plan, ports, world),
             Caller.Name => new Caller(plan, ports, SettingsOf(plan, world), callee => Answers(world, plan.Number, callee)),
             NaiveJob.Name => new NaiveJob(plan, ports, SettingsOf(plan, world), world.LockHistory.Unprotected),
             Writer.Name => new Writer(plan, ports, SettingsOf(plan, world), progress),

@@ -6,12 +6,11 @@ namespace Quorate.Simulation.Checking;
 internal sealed class BoundedMemory(World world) : Checker
 {
     /// <summary>
-    /// The maximum number of disk requests in progress on a server: a few for each kind of file and for the chunks of a snapshot, and three
+    /// Returns the most disk requests in progress on a server: a few for each kind of file and for the chunks of a snapshot, and three
     /// for each record in the ring, since a single record can fill a segment of the journal.
     /// </summary>
-    private readonly int _diskRequests = 1024 + 3 * (int)Math.Min(
-        world.Scenario.Limits.LogRingEntries,
-        world.Scenario.Limits.LogRingBytes / Math.Max(128, world.Scenario.Settings.SegmentBytes - 4096));
+    private static long DiskRequestsMax(MemberComputer member) =>
+        1024 + 3 * Math.Min(member.Limits.LogRingEntries, member.Limits.LogRingBytes / Math.Max(128, member.Settings.SegmentBytes - 4096));
 
     /// <inheritdoc/>
     public override void Inspect(TrueTime now)
@@ -24,7 +23,7 @@ internal sealed class BoundedMemory(World world) : Checker
         {
             if (member.InboxBytes > inbox)
                 Report($"{member.InboxBytes} bytes wait at member {member.Id}.");
-            if (member.Disk.Waiting > _diskRequests)
+            if (member.Disk.Waiting > DiskRequestsMax(member))
                 Report($"{member.Disk.Waiting} disk requests of member {member.Id} are pending.");
         }
         foreach (var link in world.Network.Clients)

@@ -74,6 +74,9 @@ internal sealed class DiskFirst(World world) : Checker
                     + $"but a slot of its superblock names one up to entry {state.Snapshot.Position.Index}.");
     }
 
+    /// <summary>Returns the last entry that a member may have flushed.</summary>
+    public LogIndex FlushedBy(ServerId member) => _members[member.Value]!.Flushed;
+
     /// <summary>Checks a message to another member.</summary>
     public void Sends(ServerId member, ServerId to, ReadOnlySpan<byte> frame)
     {

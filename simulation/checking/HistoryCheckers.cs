@@ -20,6 +20,9 @@ internal sealed record HistoryCheckerSettings(
 
     /// <summary>The longest time that a server needs to touch a session.</summary>
     public TimeSpan TouchTime { get; init; }
+
+    /// <summary>Returns the true time in which the fastest clock advances by a span.</summary>
+    public TimeSpan AtFastestClock(TimeSpan span) => TimeSpan.FromTicks(span.Ticks * 1_000_000 / (1_000_000 + DriftPartsPerMillion));
 }
 
 /// <summary>All checkers of client histories, with their shared committed history.</summary>
@@ -39,7 +42,7 @@ internal sealed class HistoryCheckers
             new MonotonicReads(),
             new SessionOrder(CommittedHistory),
             new WatchOrder(CommittedHistory, rules.SkipAcl), new EphemeralOwnership(CommittedHistory), Expiry,
-            new WingGong(readsAreLinearizable: rules.ReadsAreLinearizable), Liveness, Registry, Guarded,
+            new WingGong(readsAreLinearizable: rules.ReadsAreLinearizable), Liveness, Registry, Guarded, new SilenceRule(rules),
         ];
         History = new(checkers);
         All = [CommittedHistory, .. checkers];

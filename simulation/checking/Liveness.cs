@@ -28,7 +28,7 @@ internal sealed class Liveness : HistoryChecker
     }
 
     private readonly SortedDictionary<byte, Member> _members = [];
-    private readonly List<Operation> _open = [];
+    private readonly HashSet<Operation> _open = [];
     private readonly List<(LogIndex Index, ServerId Member)> _destroyed = [];
     private IReadOnlyList<ServerId> _core = [];
     private IReadOnlyCollection<int> _clients = [];
@@ -79,7 +79,8 @@ internal sealed class Liveness : HistoryChecker
     /// <summary>
     /// Returns an operation that was issued before the given time and still has no reply, or null. Only clients of the core count.
     /// </summary>
-    public Operation? Waiting(TrueTime since) => _open.Find(operation => _clients.Contains(operation.Client) && operation.Called < since);
+    public Operation? Waiting(TrueTime since) =>
+        _open.FirstOrDefault(operation => operation.Called < since && _clients.Contains(operation.Client));
 
     /// <inheritdoc/>
     public override void Started(ServerId member) => Of(member).Status = default;
@@ -160,7 +161,8 @@ internal sealed class Liveness : HistoryChecker
         }
         if (Of(leader).Index < _applied)
             return $"The core {Text(_core)} ends at entry {Of(leader).Index}; entry {_applied} had been applied.";
-        return _open.Find(operation => MustBeAnswered(operation, now)) is { } waiting ? $"{waiting} still waits for its reply." : null;
+        return _open.FirstOrDefault(operation => MustBeAnswered(operation, now)) is { } waiting
+            ? $"{waiting} still waits for its reply." : null;
     }
 
     /// <summary>

@@ -85,7 +85,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
             return;
         _timeouts[(seen.Client, seen.Connection)] = seen.Timeout;
         if (_sessions.TryGetValue(seen.Session, out var watched))
-            watched.Fence = seen.Asked + Fenced(seen.Timeout);
+            watched.Fence = seen.Asked + rules.AtFastestClock(seen.Timeout);
     }
 
     /// <inheritdoc/>
@@ -95,7 +95,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         if (!confirms || operation.Answer is null || !_sessions.TryGetValue(operation.Session, out var watched)
             || !_timeouts.TryGetValue((operation.Client, operation.Connection), out var timeout))
             return;
-        var fence = operation.Sent + Fenced(timeout);
+        var fence = operation.Sent + rules.AtFastestClock(timeout);
         if (watched.Expired < fence)
             Report($"{operation}, sent at {operation.Sent}, was confirmed, but session {operation.Session} was expired at " +
                 $"{watched.Expired}, before {fence}.");
@@ -153,7 +153,4 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
             Report($"Session {watched.Id} was last active at {watched.LastTouched}, a majority is connected since {_quorumSince}, " +
                 $"but it is still open at {now}; its timeout is {watched.Timeout}.");
     }
-
-    /// <summary>Returns the shortest true time that a timeout can last, with the largest clock drift.</summary>
-    private TimeSpan Fenced(TimeSpan timeout) => TimeSpan.FromTicks(timeout.Ticks * Million / (Million + rules.DriftPartsPerMillion));
 }

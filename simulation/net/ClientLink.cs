@@ -37,7 +37,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         world.Recording?.NewRoute(member.Node, client.Node, id.Value), world.Recording?.NewRoute(client.Node, member.Node, id.Value),
     ];
     private readonly bool[] _hasSent = new bool[2];
-    private FrameSplitter _splitter = new(world.Scenario.Limits.FrameBytes);
+    private FrameSplitter _splitter = new(member.Limits.FrameBytes);
     private byte[] _unread = [];
     private int _unreadLength;
     private bool _held;

@@ -76,7 +76,9 @@ internal static class Reductions
                 Disk = ResetAll(Knobs.Disk, scenario.Disk, defaults.Disk),
             },
             scenario with { Others = OthersState.Well }, scenario with { Core = [] },
+            scenario with { NextSettings = null }, scenario with { NextLimits = null },
             WithClients(scenario, static client => client with { WritesGuarded = false }),
+            WithClients(scenario, static client => client with { Habit = default }),
             .. limits, .. settings, .. network, .. disk, .. ResetEach(Knobs.Process, scenario, defaults),
         ];
     }

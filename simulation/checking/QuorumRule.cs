@@ -1,0 +1,109 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
+
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of majorities. A member votes once in a term. A leader has the votes of a majority, and commits only what a majority has
+/// acknowledged. A joint membership needs both of its majorities. The membership in force is the last in the member's log.
+/// </summary>
+/// <remarks>
+/// A wrong majority loses data only if further faults follow at the right moments. So this checker counts the votes and acknowledgements
+/// that members send. It tells members apart by their birth ids, as the kernel must.
+/// </remarks>
+internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
+{
+    private readonly Dictionary<(ulong Birth, Term Term), ServerId> _votes = [];
+    private readonly Dictionary<(ulong Birth, Term Term), LogIndex> _acknowledged = [];
+    private readonly bool[] _hasNewLog = new bool[byte.MaxValue + 1];
+
+    /// <summary>Records a message to another member.</summary>
+    public void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame)
+    {
+        if (_hasNewLog[member.Id.Value])
+            CheckMembership(member);
+        if (PeerCodec.KindOf(frame) is not (PeerKind.Vote or PeerKind.VoteAnswer or PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer)
+            || !PeerCodec.TryRead(frame, out var message))
+            return;
+        var key = (message.Sender.Birth, message.Term);
+        switch (message.Kind)
+        {
+            case PeerKind.Vote:
+                Voted(member, key, member.Id);
+                break;
+            case PeerKind.VoteAnswer:
+                if (VoteAnswer.Read(message.Body).Granted)
+                    Voted(member, key, to);
+                break;
+            default:
+                if (FollowerAnswer.Read(message.Body) is { RepairToken: 0 } answer && answer.Matched > _acknowledged.GetValueOrDefault(key))
+                    _acknowledged[key] = answer.Matched;
+                break;
+        }
+    }
+
+    /// <inheritdoc/>
+    public override void Started(ServerId member) => _hasNewLog[member.Value] = true;
+
+    /// <inheritdoc/>
+    public override void Truncated(ServerId member, LogIndex keep) => _hasNewLog[member.Value] = true;
+
+    /// <inheritdoc/>
+    public override void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest) => _hasNewLog[member.Value] = true;
+
+    /// <inheritdoc/>
+    public override void Became(ServerId member, Role role, Term term, ServerId leader)
+    {
+        var raft = world.Members[world.NodeOf(member)].Server!.Raft;
+        if (role == Role.Leader
+            && !HasMajorities(raft.Membership, birth => birth == raft.Identity.Birth || _votes.GetValueOrDefault((birth, term)) == member))
+            Report($"Member {member} leads term {term} without the votes of a majority of {raft.Membership}.");
+    }
+
+    /// <inheritdoc/>
+    public override void Committed(ServerId member, LogIndex index, Term term, ulong chain)
+    {
+        if (world.Members[world.NodeOf(member)] is { Leads: true } leader && leader.Term == term)
+            CheckCommit(leader, index);
+    }
+
+    private void CheckCommit(MemberComputer leader, LogIndex index)
+    {
+        var raft = leader.Server!.Raft;
+        var own = leader.Settings.FlushBeforeReply ? disks.FlushedBy(leader.Id) : LogIndex.Max;
+        if (!HasMajorities(
+            raft.Membership, birth => (birth == raft.Identity.Birth ? own : _acknowledged.GetValueOrDefault((birth, raft.Term))) >= index))
+            Report($"Member {leader.Id} commits entry {index} before a majority of {raft.Membership} has flushed it.");
+    }
+
+    private void Voted(MemberComputer member, (ulong Birth, Term Term) key, ServerId candidate)
+    {
+        // A disk that went back to an older copy has lost the vote.
+        if (_votes.TryGetValue(key, out var first) && first != candidate && !member.Disk.HasFailed)
+            Report($"Member {member.Id} votes for members {first} and {candidate} in term {key.Term}.");
+        _votes[key] = candidate;
+    }
+
+    private void CheckMembership(MemberComputer member)
+    {
+        _hasNewLog[member.Id.Value] = false;
+        var raft = member.Server!.Raft;
+        var last = raft.AppliedMembership;
+        for (var index = raft.Applied.Next; index <= raft.Log.Last; index = index.Next)
+            last = Reconfigurer.MembershipIn(raft.Log[index].Body) ?? last;
+        if (!last.Equals(raft.Membership))
+            Report($"Member {member.Id} uses the membership {raft.Membership}, but the last in its log is {last}.");
+    }
+
+    private static bool HasMajorities(Membership membership, Func<ulong, bool> agrees) =>
+        HasMajority(membership.VoterSpan, agrees) && (!membership.IsJoint || HasMajority(membership.OutgoingSpan, agrees));
+
+    private static bool HasMajority(ReadOnlySpan<Member> voters, Func<ulong, bool> agrees)
+    {
+        var count = 0;
+        foreach (var voter in voters)
+            count += agrees(voter.Birth) ? 1 : 0;
+        return count > voters.Length / 2;
+    }
+}

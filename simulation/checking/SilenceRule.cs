@@ -1,0 +1,38 @@
+using System.Buffers.Binary;
+using Quorate.Kernel;
+using Quorate.Kernel.Machines;
+using Quorate.Simulation.Histories;
+
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of silence in the log. No ping or sync is confirmed while the committed log says that its session was silent when it was
+/// sent. A new leader would subtract that silence from the timeout, and expire the session before the client's fence.
+/// </summary>
+/// <remarks>The early expiry needs a new leader at that moment, and a client that then stays away. So the rule itself is checked.</remarks>
+internal sealed class SilenceRule(HistoryCheckerSettings rules) : HistoryChecker
+{
+    private readonly Dictionary<SessionId, TimeSpan> _silences = [];
+    private LogIndex _applied;
+
+    /// <inheritdoc/>
+    public override void Applied(ServerId member, in AppliedEntry entry)
+    {
+        if (entry.Index <= _applied)
+            return;
+        _applied = entry.Index;
+        if (entry.Command.Kind == CommandKind.Silent)
+            _silences[entry.Command.Session] = TimeSpan.FromMilliseconds(BinaryPrimitives.ReadInt32LittleEndian(entry.Command.Body));
+        else
+            _silences.Remove(entry.Command.Session);
+    }
+
+    /// <inheritdoc/>
+    public override void Returned(Operation operation)
+    {
+        if (operation is { Request.Op: OpCode.Ping or OpCode.Sync, Answer.Error: ErrorCode.Ok }
+            && _silences.TryGetValue(operation.Session, out var silence) && rules.Now() - operation.Sent < rules.AtFastestClock(silence))
+            Report($"{operation}, sent at {operation.Sent}, was confirmed, but the log says that session {operation.Session} "
+                + $"has been silent for {ScenarioValueText.Span(silence)}.");
+    }
+}
