@@ -13,7 +13,7 @@ internal sealed class Checkers(EventQueue events)
     public Violation? Violation { get; private set; }
 
     /// <summary>Messages of members and faults, in order.</summary>
-    public List<string> Log { get; } = [];
+    public List<LogLine> Log { get; } = [];
 
     public void Add(IEnumerable<Checker> checkers)
     {
@@ -32,7 +32,7 @@ internal sealed class Checkers(EventQueue events)
     public void ReplaceViolation(string checker, string text) => Violation = new(checker, text, events.Now);
 
     /// <summary>Adds a line to the log.</summary>
-    public void Write(string text) => Log.Add($"{events.Now} {text}");
+    public void Write(string text, ServerId member = default) => Log.Add(new(events.Now, member, text));
 
     public void Started(ServerId member)
     {
@@ -48,7 +48,7 @@ internal sealed class Checkers(EventQueue events)
 
     public void Ended(ServerId member)
     {
-        Write($"member {member} has stopped.");
+        Write($"member {member} has stopped.", member);
         foreach (var checker in _checkers)
             checker.Ended(member);
     }
@@ -61,7 +61,7 @@ internal sealed class Checkers(EventQueue events)
 
     public void Became(ServerId member, Role role, Term term, ServerId leader)
     {
-        Write($"member {member} is {role} of term {term}{(leader == default ? "" : $", led by {leader}")}.");
+        Write($"member {member} is {role} of term {term}{(leader == default ? "" : $", led by {leader}")}.", member);
         foreach (var checker in _checkers)
             checker.Became(member, role, term, leader);
     }
@@ -86,14 +86,14 @@ internal sealed class Checkers(EventQueue events)
 
     public void Truncated(ServerId member, LogIndex keep)
     {
-        Write($"member {member} truncates its log after entry {keep}.");
+        Write($"member {member} truncates its log after entry {keep}.", member);
         foreach (var checker in _checkers)
             checker.Truncated(member, keep);
     }
 
     public void Noted(ServerId member, NoteLevel level, string text)
     {
-        Write($"member {member}: {(level >= NoteLevel.Warning ? $"{level}: " : "")}{text}");
+        Write($"member {member}: {(level >= NoteLevel.Warning ? $"{level}: " : "")}{text}", member);
         foreach (var checker in _checkers)
             checker.Noted(member, level, text);
     }

@@ -42,7 +42,7 @@ internal sealed class FailpointSwitches(MemberComputer member)
         {
             _taken |= Bit(point);
             member.World.Counts.Fired(FaultClass.RareBranch);
-            member.World.Checkers.Write($"{member.Name} takes the branch {ScenarioValueText.Name(point)}.");
+            member.World.Checkers.Write($"{member.Name} takes the branch {ScenarioValueText.Name(point)}.", member.Id);
             if (point >= Failpoints.FirstSingle)
                 Disable(point);
         }

@@ -12,7 +12,7 @@ namespace Quorate.Simulation;
 /// <param name="Log">Messages of members and faults, each with its time.</param>
 /// <param name="IneffectiveFaults">The faults that had no effect.</param>
 internal sealed record Outcome(
-    Scenario Scenario, Violation? Violation, string Digest, TimeSpan Simulated, long Events, FaultCounts Faults, IReadOnlyList<string> Log,
+    Scenario Scenario, Violation? Violation, string Digest, TimeSpan Simulated, long Events, FaultCounts Faults, IReadOnlyList<LogLine> Log,
     IReadOnlyList<Fault> IneffectiveFaults)
 {
     /// <summary>The proof that damage destroyed committed data, or null. With such a proof the core need not come to rest.</summary>

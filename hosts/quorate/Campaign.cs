@@ -14,6 +14,7 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
 
     private readonly Lock _gate = new();
     private readonly Stopwatch _clock = new();
+    private readonly Corpus? _corpus = plan.Learns ? new() : null;
     private ulong _handedOut;
     private ulong _done;
     private TimeSpan _simulated;
@@ -51,7 +52,8 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
             return string.Create(
                 CultureInfo.InvariantCulture,
                 $"{_done:N0} seeds, {_done / seconds:0.0}/s, {_simulated.TotalHours:N1} h simulated "
-                + $"({_simulated.TotalSeconds / seconds:N0} times real time), {Faults.Total:N0} faults");
+                + $"({_simulated.TotalSeconds / seconds:N0} times real time), {Faults.Total:N0} faults"
+                + $"{(_corpus is null ? "" : $", {_corpus.Count} pairs of events")}");
         }
     }
 
@@ -62,7 +64,7 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     {
         while (TryTake(out var seed))
         {
-            var scenario = Swarm.Expand(seed, plan.Members);
+            var scenario = Draw(seed);
             var outcome = Outcome.Of(scenario);
             var repeats = seed % RepeatEvery != 0 || Outcome.Of(scenario).Digest == outcome.Digest;
             lock (_gate)
@@ -70,10 +72,19 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
                 _done++;
                 _simulated += outcome.Simulated;
                 Faults.Add(outcome.Faults);
+                _corpus?.Learn(outcome);
                 if ((outcome.Violation is not null || !repeats) && (Found is null || seed < Found.Value.Outcome.Scenario.Seed))
                     Found = (outcome, repeats);
             }
         }
+    }
+
+    private Scenario Draw(ulong seed)
+    {
+        if (_corpus is null)
+            return Swarm.Expand(seed, plan.Members);
+        lock (_gate)
+            return _corpus.Draw(seed, plan.Members);
     }
 
     private bool TryTake(out ulong seed)

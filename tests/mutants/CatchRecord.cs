@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.IO;
 using System.Text;
@@ -13,13 +12,10 @@ namespace Quorate.Planted;
 internal static class CatchRecord
 {
     private const string Heading =
-        "# What the swarm caught, where: bug, checker, seed, members, seconds, commit. Written by quorate-mutants --record.";
-    private const string TableHead = "| planted bug | after | caught by | seed (members) | hunt | at |\n|---|---|---|---|---|---|\n";
+        "# What the swarm caught, where: bug, checker, seed, members. Written by quorate-mutants --record.";
+    private const string TableHead = "| planted bug | after | caught by | seed (members) |\n|---|---|---|---|\n";
     private static readonly Lock Gate = new();
     private static readonly string Root = FindRoot();
-
-    /// <summary>The current commit of the sources.</summary>
-    public static string Commit { get; } = AskGit();
 
     private static string Catches => Path.Combine(Root, "tests", "mutants", "catches.txt");
 
@@ -56,20 +52,19 @@ internal static class CatchRecord
             text.Append(
                 CultureInfo.InvariantCulture,
                 $"| `{caught.Mutant}`: {caught.Mutant.Planted().What} | {caught.Mutant.Planted().After} | `{caught.Checker}` | "
-                + $"{caught.Seed} ({caught.Members}) | {caught.Seconds} s | {caught.Commit} |\n");
+                + $"{caught.Seed} ({caught.Members}) |\n");
         return text.ToString();
     }
 
     private static string Print(Catch caught) => string.Create(
-        CultureInfo.InvariantCulture, $"{caught.Mutant} {caught.Checker} {caught.Seed} {caught.Members} {caught.Seconds} {caught.Commit}");
+        CultureInfo.InvariantCulture, $"{caught.Mutant} {caught.Checker} {caught.Seed} {caught.Members}");
 
     private static Catch Parse(string line)
     {
         var words = line.Split(' ');
         return new(
             Enum.Parse<Mutants>(words[0]), words[1], ulong.Parse(words[2], CultureInfo.InvariantCulture),
-            int.Parse(words[3], CultureInfo.InvariantCulture),
-            double.Parse(words[4], CultureInfo.InvariantCulture), words[5]);
+            int.Parse(words[3], CultureInfo.InvariantCulture));
     }
 
     private static string FindRoot()
@@ -78,14 +73,5 @@ internal static class CatchRecord
         while (!File.Exists(Path.Combine(folder!.FullName, "Kernel.sln")))
             folder = folder.Parent;
         return folder.FullName;
-    }
-
-    private static string AskGit()
-    {
-        var start = new ProcessStartInfo("git", ["-C", Root, "rev-parse", "--short", "HEAD"]) { RedirectStandardOutput = true };
-        using var git = Process.Start(start)!;
-        var commit = git.StandardOutput.ReadToEnd().Trim();
-        git.WaitForExit();
-        return commit.Length > 0 ? commit : "?";
     }
 }

@@ -1,80 +1,78 @@
-using System.Diagnostics;
-using System.Globalization;
 using System.Reflection;
 using Quorate.Simulation;
 using Quorate.Simulation.Checking;
 
 namespace Quorate.Planted;
 
-/// <summary>Searches for a planted bug with the swarm, seed by seed.</summary>
-/// <remarks>If a seed also fails without the bug, it proves nothing. It is reported and skipped.</remarks>
-/// <param name="mutant">The bug.</param>
+/// <summary>A search for planted bugs with the swarm, seed by seed.</summary>
+/// <remarks>
+/// Each seed runs with all remaining bugs at once, so that a search for many costs little more than a search for the hardest. If it fails,
+/// the bugs are halved until single ones fail. A bug counts only if the seed fails with it alone, and passes without it.
+/// </remarks>
+/// <param name="bugs">The bugs.</param>
 /// <param name="members">The number of members.</param>
-/// <param name="onlyQueues">Whether to skip seeds without clients in lock queues.</param>
-internal sealed class Hunt(Mutants mutant, int members, bool onlyQueues = false)
+/// <param name="learns">Whether to vary the scenarios that reached rare events.</param>
+internal sealed class Hunt(IEnumerable<Mutants> bugs, int members, bool learns = false)
 {
-    private readonly Stopwatch _clock = Stopwatch.StartNew();
-    private readonly List<ulong> _broken = [];
-    private ulong _tried;
+    private readonly List<Mutants> _remaining = [.. bugs];
+    private readonly Corpus? _corpus = learns ? new() : null;
 
-    /// <summary>The seed that revealed the bug, or null.</summary>
-    public Catch? Catch { get; private set; }
+    /// <summary>The bugs that were found.</summary>
+    public List<Catch> Catches { get; } = [];
+
+    /// <summary>The bugs that were not found.</summary>
+    public IReadOnlyList<Mutants> Remaining => _remaining;
 
     /// <summary>The log of the members and faults at the last seed.</summary>
-    public IReadOnlyList<string> Log { get; private set; } = [];
+    public IReadOnlyList<LogLine> Log { get; private set; } = [];
 
-    private Violation? _violation;
-
-    /// <summary>Tries a range of seeds. Returns whether the bug was found.</summary>
+    /// <summary>Tries a range of seeds, and prints what it finds. Returns whether all bugs were found.</summary>
     public bool Run(ulong first, ulong seeds)
     {
-        for (var seed = first; seed < first + seeds; seed++, _tried++)
+        for (var seed = first; seed < first + seeds && _remaining.Count > 0; seed++)
         {
-            if (onlyQueues && !Swarm.Expand(seed, members).HasQueues)
-                continue;
-            var outcome = Run(mutant, seed);
+            var scenario = _corpus?.Draw(seed, members) ?? Swarm.Expand(seed, members);
+            var outcome = Run(scenario, [.. _remaining]);
             Log = outcome.Log;
-            if (outcome.Violation is not { } violation)
+            _corpus?.Learn(outcome);
+            if (outcome.Violation is null)
                 continue;
-            if (mutant != Mutants.None && Run(Mutants.None, seed).Violation is not null)
-            {
-                _broken.Add(seed);
-                continue;
-            }
-            _violation = violation;
-            Catch = new(mutant, violation.Checker, seed, members, Math.Round(_clock.Elapsed.TotalSeconds, 1), CatchRecord.Commit);
-            return true;
+            if (_remaining is not [Mutants.None] && Run(scenario, []).Violation is { } own)
+                Console.WriteLine($"Seed {seed} with {members} members fails without a planted bug: {own}");
+            else
+                Narrow([.. _remaining], outcome.Violation, scenario, seed);
         }
-        return false;
+        return _remaining.Count == 0;
     }
 
-    public override string ToString()
+    private void Narrow(Mutants[] suspects, Violation violation, Scenario scenario, ulong seed)
     {
-        var text = Catch is null
-            ? string.Create(CultureInfo.InvariantCulture,
-                $"{mutant} survived {_tried} seeds with {members} members in {_clock.Elapsed.TotalSeconds:0.0} s")
-            : string.Create(
-                CultureInfo.InvariantCulture,
-                $"{mutant} caught by {_violation!.Checker} at seed {Catch.Seed} with {members} members in {Catch.Seconds:0.0} s, at "
-                + $"{_violation.At}: {_violation.Text}");
-        return _broken.Count == 0 ? text : $"{text} (broken without it: {string.Join(", ", _broken)})";
+        if (suspects is [var bug])
+        {
+            _remaining.Remove(bug);
+            Catches.Add(new(bug, violation.Checker, seed, members));
+            Console.WriteLine(
+                $"{bug} caught by {violation.Checker} at seed {seed} with {members} members, at {violation.At}: {violation.Text}");
+            return;
+        }
+        foreach (var half in suspects.Chunk((suspects.Length + 1) / 2))
+            if (Run(scenario, half).Violation is { } found)
+                Narrow(half, found, scenario, seed);
     }
 
-    private Outcome Run(Mutants active, ulong seed)
+    private static Outcome Run(Scenario scenario, Mutants[] active)
     {
-        Mutant.Active = active;
-        return Outcome.Of(Swarm.Expand(seed, members));
+        Mutant.Activate(active);
+        return Outcome.Of(scenario);
     }
 }
 
 /// <summary>The record of a found bug.</summary>
 /// <param name="Mutant">The bug.</param>
 /// <param name="Checker">The checker that reported it.</param>
-/// <param name="Seed">The first seed that revealed it.</param>
+/// <param name="Seed">The seed that revealed it.</param>
 /// <param name="Members">The number of members.</param>
-/// <param name="Seconds">The duration of the search.</param>
-/// <param name="Commit">The commit of the sources.</param>
-internal sealed record Catch(Mutants Mutant, string Checker, ulong Seed, int Members, double Seconds, string Commit);
+internal sealed record Catch(Mutants Mutant, string Checker, ulong Seed, int Members);
 
 /// <summary>Reads the attributes of planted bugs.</summary>
 internal static class MutantExtensions

@@ -31,8 +31,8 @@ internal sealed class HuntArguments
     /// <summary>Whether to print the log of the last seed.</summary>
     public bool PrintsLog { get; private set; }
 
-    /// <summary>Whether to use only seeds with clients in lock queues. Others cannot reveal bugs in leases and recipes.</summary>
-    public bool OnlyQueues { get; private set; }
+    /// <summary>Whether to vary the scenarios that reached rare events. Such a find has no seed that can be recorded.</summary>
+    public bool Learns { get; private set; }
 
     /// <summary>The number of parallel searches.</summary>
     public int Jobs { get; private set; } = 1;
@@ -45,7 +45,7 @@ internal sealed class HuntArguments
             isRead = parsed.TryTake(arguments[i], arguments, ref i);
         if (parsed.Command == HuntCommand.Record && parsed.Names.Count == 0)
             parsed.Names.AddRange(Enum.GetValues<Mutants>().Where(static mutant => mutant != Mutants.None));
-        return isRead && (parsed.Command != HuntCommand.Hunt || parsed.Names.Count > 0);
+        return isRead && (parsed.Command == HuntCommand.Hunt ? parsed.Names.Count > 0 : !parsed.Learns);
     }
 
     private bool TryTake(string argument, string[] arguments, ref int at)
@@ -66,8 +66,8 @@ internal sealed class HuntArguments
             case "--table":
                 Command = HuntCommand.Table;
                 return true;
-            case "--queues":
-                OnlyQueues = true;
+            case "--learn":
+                Learns = true;
                 return true;
             case "--log":
                 PrintsLog = true;

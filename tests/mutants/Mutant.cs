@@ -445,19 +445,15 @@ internal sealed class PlantedAttribute(string after, int members, string what) :
     public string What => what;
 }
 
-/// <summary>The planted bug that is active on this thread. Each thread runs simulations of its own.</summary>
+/// <summary>The planted bugs that are active on this thread. Each thread runs simulations of its own.</summary>
 internal static class Mutant
 {
     [ThreadStatic]
-    private static Mutants s_active;
+    private static bool[]? s_isActive;
 
-    /// <summary>The active bug.</summary>
-    public static Mutants Active
-    {
-        get => s_active;
-        set => s_active = value;
-    }
+    /// <summary>Activates these bugs, and no others.</summary>
+    public static void Activate(params Mutants[] bugs) => s_isActive = [.. Enum.GetValues<Mutants>().Select(bug => bugs.Contains(bug))];
 
-    /// <summary>Whether a bug is active.</summary>
-    public static bool Is(Mutants mutant) => s_active == mutant;
+    /// <summary>Returns whether a bug is active.</summary>
+    public static bool Is(Mutants mutant) => s_isActive is { } active && active[(int)mutant];
 }

@@ -16,7 +16,7 @@ internal static class PlantedBugRun
 
     public static int Run(ReadOnlySpan<string> arguments)
     {
-        Mutant.Active = Enum.Parse<Mutants>(arguments[0]);
+        Mutant.Activate(Enum.Parse<Mutants>(arguments[0]));
         var members = Number(arguments[2]);
         var scenario = Swarm.Expand((ulong)Number(arguments[1]), members == 0 ? null : members);
         if (Outcome.Of(scenario).Violation is not { } violation)
@@ -39,7 +39,7 @@ internal static class PlantedBugRun
     /// </summary>
     public static int Play(string name, string file, string? page)
     {
-        Mutant.Active = Enum.Parse<Mutants>(name);
+        Mutant.Activate(Enum.Parse<Mutants>(name));
         var scenario = ScenarioText.Parse(System.IO.File.ReadAllText(file));
         var outcome = Outcome.Of(scenario);
         if (page is not null)

@@ -7,7 +7,7 @@ namespace Quorate.Planted;
 internal static class Program
 {
     private const string Usage = """
-        quorate-mutants NAME... [--first SEED] [--seeds 2000] [--members N] [--jobs 1] [--queues] [--log]
+        quorate-mutants NAME... [--first SEED] [--seeds 2000] [--members N] [--jobs 1] [--learn] [--log]
                                                                                          hunts these and tells; None is the kernel as it ships
         quorate-mutants --record [NAME...] [the same]                                    records them in catches.txt and planted-bugs.md
         quorate-mutants --replay [--seeds 300] [--jobs 1]                                each at its recorded seed, with and without it
@@ -36,21 +36,22 @@ internal static class Program
             case HuntCommand.Replay:
                 return ParallelJobs.Run(order.Jobs, CatchRecord.Read(), caught => Replay(caught, order)) ? 0 : 1;
             default:
-                return ParallelJobs.Run(order.Jobs, order.Names, mutant => Hunt(mutant, order)) ? 0 : 1;
+                var groups = order.Names.GroupBy(bug => order.Members ?? bug.Planted().Members).ToList();
+                return ParallelJobs.Run(order.Jobs, groups, bugs => Search(new(bugs, bugs.Key, order.Learns), order)) ? 0 : 1;
         }
     }
 
-    private static bool Hunt(Mutants mutant, HuntArguments order)
+    private static bool Search(Hunt hunt, HuntArguments order)
     {
-        var hunt = new Hunt(mutant, order.Members ?? mutant.Planted().Members, order.OnlyQueues);
-        var isCaught = hunt.Run(order.First, order.Seeds);
+        var isComplete = hunt.Run(order.First, order.Seeds);
         if (order.PrintsLog)
             foreach (var line in hunt.Log)
-                Tell(line);
-        Tell(hunt.ToString());
-        if (isCaught && order.Command == HuntCommand.Record)
-            CatchRecord.Add(hunt.Catch!);
-        return isCaught;
+                Console.WriteLine(line);
+        foreach (var bug in hunt.Remaining)
+            Console.WriteLine($"{bug} survived {order.Seeds} seeds");
+        if (order.Command == HuntCommand.Record)
+            hunt.Catches.ForEach(CatchRecord.Add);
+        return isComplete;
     }
 
     /// <summary>
@@ -58,15 +59,7 @@ internal static class Program
     /// </summary>
     private static bool Replay(Catch caught, HuntArguments order)
     {
-        var hunt = new Hunt(caught.Mutant, caught.Members);
-        if (hunt.Run(caught.Seed, 1) || hunt.Run(1, order.Seeds))
-        {
-            Tell($"{hunt}{(hunt.Catch!.Seed == caught.Seed ? "" : $" (recorded: {caught.Seed})")}");
-            return true;
-        }
-        Tell(hunt.ToString());
-        return false;
+        var hunt = new Hunt([caught.Mutant], caught.Members);
+        return hunt.Run(caught.Seed, 1) || Search(hunt, order);
     }
-
-    private static void Tell(string line) => Console.WriteLine(line);
 }

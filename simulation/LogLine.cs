@@ -1,0 +1,14 @@
+using Quorate.Kernel;
+using Quorate.Simulation.Times;
+
+namespace Quorate.Simulation;
+
+/// <summary>A line in the log of a run.</summary>
+/// <param name="At">The true time.</param>
+/// <param name="Member">The member whose server caused the line; default for faults and clients.</param>
+/// <param name="Text">What happened.</param>
+internal readonly record struct LogLine(TrueTime At, ServerId Member, string Text)
+{
+    /// <summary>Returns the time and the text.</summary>
+    public override string ToString() => $"{At} {Text}";
+}
