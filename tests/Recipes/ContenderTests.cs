@@ -268,6 +268,43 @@ public sealed class ContenderTests
         Assert.StartsWith("GetData", scripted.TakeOutput(), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(ErrorCode.Ok)]
+    [InlineData(ErrorCode.NoAuth)]
+    public void Parents_are_created_with_room_for_a_single_request(ErrorCode first)
+    {
+        var scripted = new ScriptedContender(path: "/a/b");
+        scripted.Answer(OpCode.Create, ErrorCode.NoNode).Answer(OpCode.CreateContainer, first)
+            .Done(OpCode.CreateContainer, RequestOutcome.NotExecuted, ErrorCode.ThrottledOp)
+            .Done(OpCode.Create, RequestOutcome.NotExecuted, ErrorCode.ThrottledOp).Advance(0.2).TakeOutput();
+        Assert.Equal("CreateContainer /a/b; Create /a/b/~lock-", scripted.Answer(OpCode.Create, ErrorCode.NoNode).TakeOutput());
+    }
+
+    [Fact]
+    public void An_ancestor_that_is_deleted_between_two_creates_is_created_again()
+    {
+        var scripted = new ScriptedContender(path: "/a/b");
+        scripted.Answer(OpCode.Create, ErrorCode.NoNode).TakeOutput();
+        scripted.Answer(OpCode.CreateContainer, ErrorCode.NodeExists).Answer(OpCode.CreateContainer, ErrorCode.NoNode);
+        Assert.StartsWith("CreateContainer /a;", scripted.Answer(OpCode.Create, ErrorCode.NoNode).TakeOutput(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_search_needs_room_for_a_single_request()
+    {
+        var scripted = new ScriptedContender().Break().Become(SessionState.Connected);
+        scripted.Done(OpCode.GetChildren, RequestOutcome.NotExecuted, ErrorCode.ThrottledOp).Answer(OpCode.Sync).TakeOutput();
+        Assert.Equal("GetChildren /q", scripted.Advance(0.2).TakeOutput());
+    }
+
+    [Fact]
+    public void A_search_whose_sync_was_throttled_is_repeated()
+    {
+        var scripted = new ScriptedContender().Break().Become(SessionState.Connected);
+        scripted.Done(OpCode.Sync, RequestOutcome.NotExecuted, ErrorCode.ThrottledOp).TakeOutput();
+        Assert.Equal("Sync /q; GetChildren /q", scripted.Listed().Advance(0.2).TakeOutput());
+    }
+
     [Fact]
     public void Throttled_requests_do_not_end_the_lease()
     {

@@ -11,6 +11,8 @@ internal sealed partial class Contender
         var ticket = input.Ticket;
         if (ticket == _creating)
             Created(input, effects);
+        else if (ticket == _syncing)
+            _needsSync = IsRetriable(input);
         else if (ticket == _searching)
             SearchCompleted(input, effects);
         else if (ticket == _deleting)
@@ -50,7 +52,7 @@ internal sealed partial class Contender
     {
         _creating = 0;
         if (input.Outcome == RequestOutcome.Unknown)
-            _isCreateUnknown = true;
+            _isCreateUnknown = _needsSync = true;
         else if (input is { Outcome: RequestOutcome.Answered, Error: ErrorCode.Ok })
             ReadCreatedName(input.Bytes, effects);
         else if (!IsRetriable(input) && _phase == Phase.Joining)
@@ -77,7 +79,7 @@ internal sealed partial class Contender
     private void CreateRefused(in RecipeInput input, RecipeEffects effects)
     {
         var isParentMissing = input is { Outcome: RequestOutcome.Answered, Error: ErrorCode.NoNode };
-        if (isParentMissing && _parentError == ErrorCode.Ok)
+        if (isParentMissing && (_parentError == ErrorCode.Ok || _throttledParent is not null))
             CreateParents(effects);
         else
             End(Ending.Refused, effects, isParentMissing ? _parentError : input.Error);
@@ -85,6 +87,11 @@ internal sealed partial class Contender
 
     private void ParentCreated(in RecipeInput input)
     {
+        var level = input.Ticket - _parentsFrom;
+        if (input.Error == ErrorCode.ThrottledOp)
+            _throttledParent ??= level;
+        if (input.Error == ErrorCode.NoNode && level > 0)
+            return;   // the create above has its own error, or its znode was deleted since
         // A client without permission to create an upper znode may still create a lower one. So an error counts only if no later create
         // succeeds, and the first such error is reported.
         if (input.Error is ErrorCode.Ok or ErrorCode.NodeExists)
@@ -96,7 +103,7 @@ internal sealed partial class Contender
     private void SearchCompleted(in RecipeInput input, RecipeEffects effects)
     {
         _searching = 0;
-        if (IsRetriable(input))
+        if (IsRetriable(input) || _needsSync)
             return;
         if (input.Error is not (ErrorCode.Ok or ErrorCode.NoNode))
         {

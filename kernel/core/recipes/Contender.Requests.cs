@@ -37,10 +37,14 @@ internal sealed partial class Contender
     private void CreateParents(RecipeEffects effects)
     {
         var path = _settings.Path.Span;
-        _parentsFrom = _lastTicket + 1;
+        // The client may never have room for all creates at once, so those that it has accepted are not repeated.
+        var skipped = _throttledParent ?? 0;
+        (_parentsFrom, _throttledParent) = (_lastTicket + 1, null);
+        _lastTicket += skipped;   // a ticket tells the level
+        var level = 0UL;
         for (var end = 1; end < path.Length; end++)
         {
-            if (end + 1 < path.Length && path[end + 1] != '/')
+            if ((end + 1 < path.Length && path[end + 1] != '/') || level++ < skipped)
                 continue;
             var start = effects.Writer.Position;
             RequestRecord.Create(effects.Writer, path[..(end + 1)], default, Acl, ZnodeKind.Container);
@@ -50,13 +54,16 @@ internal sealed partial class Contender
 
     /// <summary>
     /// Searches for the znode of a create whose reply was lost. After an attach, a list shows it if it was ever created. The sync comes
-    /// first because the new server may be behind the former one.
+    /// first because the new server may be behind the former one. It is sent once, since the client may have room for one request only.
     /// </summary>
     private void Search(RecipeEffects effects)
     {
-        var start = effects.Writer.Position;
-        RequestRecord.Path(effects.Writer, _settings.Path.Span);
-        Request(OpCode.Sync, effects, start);
+        if (_needsSync)
+        {
+            var start = effects.Writer.Position;
+            RequestRecord.Path(effects.Writer, _settings.Path.Span);
+            (_syncing, _needsSync) = (Request(OpCode.Sync, effects, start), false);
+        }
         _searching = RequestChildren(effects);
     }
 

@@ -22,6 +22,7 @@ internal sealed partial class Contender : Recipe
     private byte[] _prefix;              // the chosen part of the name: finds the znode if the reply to the create is lost
     private byte[]? _ownName;            // the full name; null while no znode is known
     private bool _isCreateUnknown;       // a create was sent and not answered
+    private bool _needsSync;             // no sync has followed that create, or the last one has failed
     private bool _isWatched;             // the znode exists, belongs to this session and is watched
     private bool _isQueueStale = true;   // the queue has changed since it was listed, or was never listed
     private bool _isListed;              // the predecessors come from a list that contained the contender's znode
@@ -29,8 +30,9 @@ internal sealed partial class Contender : Recipe
     private bool _isOverloaded;          // no requests are sent until the pause is over
     private bool _isWaitOver;            // the timeout has passed, but it is not known yet whether the lock is free
     private ErrorCode _parentError;
+    private ulong? _throttledParent;     // the level of the first ancestor whose create the client had no room for
     private Instant _pausesUntil = Instant.Origin;
-    private ulong _lastTicket, _creating, _searching, _verifying, _listing, _deleting, _parentsFrom, _parentsTo;
+    private ulong _lastTicket, _creating, _syncing, _searching, _verifying, _listing, _deleting, _parentsFrom, _parentsTo;
 
     private enum Phase : byte
     {
