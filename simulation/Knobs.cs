@@ -26,6 +26,9 @@ internal sealed record Knob<T>(string Name, Func<T, string> Get, Func<T, string,
 
     public static Knob<T> Of(string name, Func<T, bool> get, Func<T, bool, T> set) =>
         new(name, record => get(record) ? "yes" : "no", (record, text) => set(record, ScenarioValueText.ParseYes(text)));
+
+    public static Knob<T> Of(string name, Func<T, IReadOnlyList<string>> get, Func<T, IReadOnlyList<string>, T> set) =>
+        new(name, record => string.Join(',', get(record)), (record, text) => set(record, text.Length == 0 ? [] : text.Split(',')));
 }
 
 /// <summary>All named values of a scenario that have a default. The text contains only those that differ from it.</summary>
@@ -47,6 +50,19 @@ internal static class Knobs
         Knob<Settings>.Of("segment", s => s.SegmentBytes, (s, v) => s with { SegmentBytes = v }),
         Knob<Settings>.Of("flushBeforeReply", s => s.FlushBeforeReply, (s, v) => s with { FlushBeforeReply = v }),
         Knob<Settings>.Of("enforceQuota", s => s.EnforceQuota, (s, v) => s with { EnforceQuota = v }),
+        Knob<Settings>.Of("containerNeverUsed", s => s.ContainerNeverUsed, (s, v) => s with { ContainerNeverUsed = v }),
+        Knob<Settings>.Of("containerDeletes", s => s.ContainerDeletesPerMinute, (s, v) => s with { ContainerDeletesPerMinute = v }),
+        Knob<Settings>.Of("extendedTypes", s => s.ExtendedTypes, (s, v) => s with { ExtendedTypes = v }),
+        Knob<Settings>.Of("skipAcl", s => s.SkipAcl, (s, v) => s with { SkipAcl = v }),
+        Knob<Settings>.Of("closedRoot", s => s.ClosedRoot, (s, v) => s with { ClosedRoot = v }),
+        Knob<Settings>.Of("x509", s => s.X509Enabled, (s, v) => s with { X509Enabled = v }),
+        Knob<Settings>.Of("sasl", s => s.SaslEnabled, (s, v) => s with { SaslEnabled = v }),
+        Knob<Settings>.Of("failedSasl", s => s.ServesAfterFailedSasl, (s, v) => s with { ServesAfterFailedSasl = v }),
+        new("digestAlgorithm", s => s.DigestAlgorithm, (s, v) => s with { DigestAlgorithm = v }),
+        new("superDigest", s => s.SuperDigest ?? "", (s, v) => s with { SuperDigest = v.Length == 0 ? null : v }),
+        Knob<Settings>.Of("superSasl", s => s.SuperSasl, (s, v) => s with { SuperSasl = v }),
+        Knob<Settings>.Of("requiredSchemes", s => s.RequiredSchemes, (s, v) => s with { RequiredSchemes = v }),
+        Knob<Settings>.Of("ensembleNames", s => s.EnsembleNames ?? [], (s, v) => s with { EnsembleNames = v.Count == 0 ? null : v }),
         Knob<Settings>.Of("readOnly", s => s.ReadOnlyMode, (s, v) => s with { ReadOnlyMode = v }),
         Knob<Settings>.Of("reconfig", s => s.ReconfigEnabled, (s, v) => s with { ReconfigEnabled = v }),
         Knob<Settings>.Of("standalone", s => s.StandaloneEnabled, (s, v) => s with { StandaloneEnabled = v }),
@@ -67,6 +83,22 @@ internal static class Knobs
         Knob<Limits>.Of("requestBytes", l => l.RequestBytesPerConnection, (l, v) => l with { RequestBytesPerConnection = v }),
         Knob<Limits>.Of("sessions", l => l.Sessions, (l, v) => l with { Sessions = v }),
         Knob<Limits>.Of("ephemerals", l => l.EphemeralsPerSession, (l, v) => l with { EphemeralsPerSession = v }),
+        Knob<Limits>.Of("outstanding", l => l.RequestsOutstanding, (l, v) => l with { RequestsOutstanding = v }),
+        Knob<Limits>.Of("connections", l => l.Connections, (l, v) => l with { Connections = v }),
+        Knob<Limits>.Of("answerBytes", l => l.AnswerBytesPerBatch, (l, v) => l with { AnswerBytesPerBatch = v }),
+        Knob<Limits>.Of("multiReadBytes", l => l.MultiReadBytes, (l, v) => l with { MultiReadBytes = v }),
+        Knob<Limits>.Of("listBytes", l => l.ListBytes, (l, v) => l with { ListBytes = v }),
+        Knob<Limits>.Of("multi", l => l.MultiOperations, (l, v) => l with { MultiOperations = v }),
+        Knob<Limits>.Of("depth", l => l.PathDepth, (l, v) => l with { PathDepth = v }),
+        Knob<Limits>.Of("dataBytes", l => l.DataBytes, (l, v) => l with { DataBytes = v }),
+        Knob<Limits>.Of("aclEntries", l => l.AclEntries, (l, v) => l with { AclEntries = v }),
+        Knob<Limits>.Of("bytesPerAcl", l => l.BytesPerAcl, (l, v) => l with { BytesPerAcl = v }),
+        Knob<Limits>.Of("aclBytes", l => l.AclBytes, (l, v) => l with { AclBytes = v }),
+        Knob<Limits>.Of("aclChecks", l => l.AclEntriesPerTransaction, (l, v) => l with { AclEntriesPerTransaction = v }),
+        Knob<Limits>.Of("watches", l => l.WatchesPerConnection, (l, v) => l with { WatchesPerConnection = v }),
+        Knob<Limits>.Of("watchBytes", l => l.WatchBytes, (l, v) => l with { WatchBytes = v }),
+        Knob<Limits>.Of("events", l => l.NotificationsPerTransaction, (l, v) => l with { NotificationsPerTransaction = v }),
+        Knob<Limits>.Of("eventBytes", l => l.NotificationBytesPerTransaction, (l, v) => l with { NotificationBytesPerTransaction = v }),
         Knob<Limits>.Of("znodes", l => l.Znodes, (l, v) => l with { Znodes = v }),
         Knob<Limits>.Of("snapshotInflight", l => l.SnapshotBytesInFlight, (l, v) => l with { SnapshotBytesInFlight = v }),
         Knob<Limits>.Of("zxidCounter", l => (long)l.ZxidCounter, (l, v) => l with { ZxidCounter = checked((uint)v) }),
@@ -110,6 +142,7 @@ internal static class Knobs
         new("workload", c => c.Workload, (c, v) => c with { Workload = v }),
         Knob<ClientPlan>.Of("operations", c => c.Operations, (c, v) => c with { Operations = v }),
         Knob<ClientPlan>.Of("names", c => c.NameCount, (c, v) => c with { NameCount = v }),
+        Knob<ClientPlan>.Of("outstanding", c => c.OutstandingMax, (c, v) => c with { OutstandingMax = v }),
         Knob<ClientPlan>.Of("think", c => c.ThinkTime, (c, v) => c with { ThinkTime = v }),
         Knob<ClientPlan>.Of("session", c => c.SessionTimeout, (c, v) => c with { SessionTimeout = v }),
         Knob<ClientPlan>.Of("guarded", c => c.WritesGuarded, (c, v) => c with { WritesGuarded = v }),

@@ -235,6 +235,9 @@ internal sealed record ClientPlan
     /// </summary>
     public int NameCount { get; init; } = 3;
 
+    /// <summary>The number of unanswered requests at which the real client of a recipe refuses further ones.</summary>
+    public int OutstandingMax { get; init; } = 10_000;
+
     /// <summary>The mean time between a reply and the next request.</summary>
     public TimeSpan ThinkTime { get; init; } = TimeSpan.FromMilliseconds(10);
 

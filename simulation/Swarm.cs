@@ -15,7 +15,9 @@ internal static class Swarm
     /// <summary>Expands a seed to a scenario.</summary>
     /// <param name="seed">The seed. Any number is valid.</param>
     /// <param name="members">The number of voters, or null to let the seed decide.</param>
-    public static Scenario Expand(ulong seed, int? members = null)
+    public static Scenario Expand(ulong seed, int? members = null) => SwarmClients.Vary(Draw(seed, members));
+
+    private static Scenario Draw(ulong seed, int? members)
     {
         var size = new RandomStream(seed, "swarm size");
         var voters = members ?? Weighted(ref size, (1, 10), (3, 60), (5, 30));

@@ -45,10 +45,11 @@ internal sealed class World : IEventTarget
         recording?.Begin(this);
         Checkers = new(Events);
         HistoryCheckers = new(
-            new(() => Now, scenario.Settings.LinearizableReads, scenario.Settings.SkipAcl, scenario.Drift, ExpirySlackOf(scenario))
+            new(() => Now, scenario.Settings.LinearizableReads, scenario.Drift, ExpirySlackOf(scenario))
             {
                 HeldSince = HeldSince,
                 TouchTime = TouchTimeOf(scenario),
+                Service = ServiceRules.Of(scenario),
             });
         QuorumHealth = new(this, HistoryCheckers.Expiry);
         DiskFirst = checkers is null ? new(this) : null;
@@ -423,7 +424,7 @@ internal sealed class World : IEventTarget
         new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), DiskFirst!, new LeaderProgress(this),
         new LeaderlessClients(this),
         new Rest(this),
-        .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, new Expectations(this),
+        .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, new Expectations(this), new FinalTree(this),
     ];
 
     private ActorComputer NewActor(ClientPlan plan, int node)

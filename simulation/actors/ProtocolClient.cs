@@ -51,6 +51,12 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     /// <summary>When the newest request that has a reply was sent. The session lives for at least a timeout from then on.</summary>
     protected Instant Confirmed { get; private set; }
 
+    /// <summary>The session, as far as the client knows.</summary>
+    protected SessionId Session => new(_session.Id);
+
+    /// <summary>The newest zxid that the client has seen.</summary>
+    protected Zxid Seen => new(_zxid);
+
     private TimeSpan ServerTimeout => Timeout * 2 / 3;
 
     /// <inheritdoc/>
@@ -128,33 +134,34 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
         if (_pinged != Instant.Never)
             return;
         _pinged = Now;
-        Send(PingXid, OpCode.Ping);
+        Send(PingXid, OpCode.Ping, []);
     }
 
     /// <summary>Sends an exists request for the root.</summary>
-    protected void SendExists()
+    protected void SendExists() => SendRequest(OpCode.Exists, "\0\0\0\u0001/\0"u8);
+
+    /// <summary>Sends a request, and counts it as unanswered.</summary>
+    protected void SendRequest(OpCode op, ReadOnlySpan<byte> record)
     {
         Unanswered++;
-        Send(++_xid, OpCode.Exists);
+        Send(++_xid, op, record);
     }
 
-    private void Send(int xid, OpCode op)
+    /// <summary>Sends a frame.</summary>
+    protected void Send(int xid, OpCode op, ReadOnlySpan<byte> record)
     {
         _arena.Clear();
         var writer = new JuteWriter(_arena);
         var frame = writer.BeginFrame();
         writer.Int(xid);
         writer.Int((int)op);
-        if (op == OpCode.Exists)
-        {
-            writer.Buffer("/"u8);
-            writer.Bool(false);
-        }
+        writer.Raw(record);
         writer.EndFrame(frame);
         ports.Send(_arena.Written);
     }
 
-    private void Attached(ReadOnlySpan<byte> frame)
+    /// <summary>Handles the first frame of a server.</summary>
+    protected virtual void Attached(ReadOnlySpan<byte> frame)
     {
         if (!_session.IsGranted(frame))
         {
@@ -164,14 +171,15 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
         (IsUp, Confirmed, _next) = (true, _asked, Now);
     }
 
-    private void Answered(ReadOnlySpan<byte> frame)
+    /// <summary>Handles a reply or a watch event.</summary>
+    protected virtual void Answered(ReadOnlySpan<byte> frame)
     {
         var reader = new JuteReader(frame);
         var xid = reader.Int();
-        _zxid = reader.Long();
-        if (xid != PingXid)
-            Unanswered--;
-        else
+        _zxid = Math.Max(_zxid, reader.Long());
+        if (xid == PingXid)
             (Confirmed, _pinged) = (_pinged, Instant.Never);
+        else if (xid != Notification.Xid)
+            Unanswered--;
     }
 }

@@ -11,7 +11,7 @@ namespace Quorate.Simulation.Actors;
 /// Requests depend only on the random numbers of the current step and on the names of sequential znodes that the client has learnt. A step
 /// that is removed from a scenario therefore changes the other steps very little.
 /// </remarks>
-internal sealed class RequestGenerator
+internal sealed partial class RequestGenerator
 {
     private const int SequentialPathsMax = 8;
     private static readonly string[] Names = ["a", "b", "c"];
@@ -24,17 +24,17 @@ internal sealed class RequestGenerator
     private static readonly Acl Empty = new([]);
 
     private readonly Workload _workload;
-    private readonly int _client;
+    private readonly int _client, _frameBytes;
     private readonly List<(int Weight, Func<SeededRandom, Request> Draw)> _kinds = [];
     private readonly List<string> _sequentialPaths = [];
     private readonly int _weights;
-    private int _nextSequential;
+    private int _nextSequential, _deepCreates;
     private int _step;
     private bool _hasSynced;
 
-    public RequestGenerator(Workload workload, int client)
+    public RequestGenerator(Workload workload, int client, int frameBytes)
     {
-        (_workload, _client) = (workload, client);
+        (_workload, _client, _frameBytes) = (workload, client, frameBytes);
         _kinds.AddRange(
         [
             (180, Create),
@@ -55,11 +55,15 @@ internal sealed class RequestGenerator
                     OpCode.GetEphemerals, workload.KeepsToOneIsland ? Island(random) + "/" : One(random, 2) ? "/" : Island(random))),
             (15, random => new Request.Read(OpCode.GetAllChildrenNumber, Path(random))),
             (10, _ => new Request.Plain(OpCode.WhoAmI)),
-            (5, random => new Request.DeleteContainer(AnyPath(random))),
-            // refused, and the connection is closed: a check is valid only in a multi
-            (4, random => new Request.Check(AnyPath(random), Version(random))),
-            (5, random => new Request.Create(OpCode.Create, Island(random) + "//wrong/", null, Acl.Open)),
         ]);
+        if (workload.Misuses)
+            _kinds.AddRange(
+            [
+                (5, random => new Request.DeleteContainer(AnyPath(random))),
+                // refused, and the connection is closed: a check is valid only in a multi
+                (4, random => new Request.Check(AnyPath(random), Version(random))),
+                (5, random => new Request.Create(OpCode.Create, Island(random) + "//wrong/", null, Acl.Open)),
+            ]);
         if (workload.Watches)
             _kinds.AddRange(
             [
@@ -74,6 +78,7 @@ internal sealed class RequestGenerator
                 (8, random => new Request.Auth("digest", Encoding.UTF8.GetBytes($"user{random.Below(2)}:secret"))),
                 (1, _ => new Request.Auth("unheard-of", [])),
             ]);
+        AddUnusualKinds();
         _weights = _kinds.Sum(kind => kind.Weight);
     }
 

@@ -52,6 +52,12 @@ internal static class RequestWriter
             case Request.Auth auth:
                 RequestRecord.Auth(writer, Text(auth.Scheme), auth.Credentials);
                 break;
+            case Request.Sasl sasl:
+                writer.Buffer(Text(sasl.Token));
+                break;
+            case Request.SetWatches set:
+                Write(writer, set);
+                break;
             case Request.Plain:
                 break;
             default:
@@ -67,6 +73,18 @@ internal static class RequestWriter
         writer.Int(create.Flags);
         if (create.Op == OpCode.CreateTtl)
             writer.Long(create.Ttl);
+    }
+
+    private static void Write(JuteWriter writer, Request.SetWatches set)
+    {
+        writer.Long(set.Seen.Value);
+        IReadOnlyList<string>[] lists = [set.Data, set.Exist, set.Child, set.Persistent, set.Recursive];
+        foreach (var paths in set.Op == OpCode.SetWatches2 ? lists : lists[..3])
+        {
+            writer.Int(paths.Count);
+            foreach (var path in paths)
+                writer.Buffer(Text(path));
+        }
     }
 
     private static void Write(JuteWriter writer, Acl? acl)

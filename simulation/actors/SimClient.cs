@@ -15,6 +15,7 @@ internal sealed class SimClient : ClientActor
     private readonly Workload _workload;
     private readonly WorkloadProgress _progress;
     private readonly RequestGenerator _requests;
+    private readonly bool _mustAuthenticate;
     private Instant _nextStep;
     private Instant _wakesAt = Instant.Never;
 
@@ -22,19 +23,22 @@ internal sealed class SimClient : ClientActor
     /// <param name="workload">The workload.</param>
     /// <param name="number">The number of the client.</param>
     /// <param name="progress">The progress of the workload, which survives crashes.</param>
-    /// <param name="frameBytes">The longest frame that servers accept.</param>
-    public SimClient(IActorPorts ports, Workload workload, int number, WorkloadProgress progress, int frameBytes)
+    /// <param name="scenario">The scenario, for what its servers accept.</param>
+    public SimClient(IActorPorts ports, Workload workload, int number, WorkloadProgress progress, Scenario scenario)
         : base(ports)
     {
         (_workload, _progress) = (workload, progress);
+        _mustAuthenticate = scenario.Settings.RequiredSchemes.Count > 0;
+        var frameBytes = scenario.Limits.FrameBytes;
         _settings = new()
         {
             Servers = ports.Members.Count,
             SessionTimeout = workload.SessionTimeout,
             FrameBytes = frameBytes,
-            SetWatchesBytes = Math.Min(frameBytes, 1024),   // small, so that restoring the watches takes several frames
+            WatchesMax = scenario.Limits.WatchesPerConnection,
+            SetWatchesBytes = workload.Extremes ? 64 : 1024,   // small, so that restoring the watches takes several frames
         };
-        _requests = new(workload, number);
+        _requests = new(workload, number, frameBytes);
         _progress.Begin(ports.Random);
     }
 
@@ -64,6 +68,8 @@ internal sealed class SimClient : ClientActor
         _wakesAt = Instant.Never;
         _nextStep = Now;
         Driver.Begin(_settings);
+        if (_mustAuthenticate)
+            Ask(RequestGenerator.Login);
     }
 
     private void TakeStep()

@@ -51,6 +51,18 @@ internal sealed record Workload
     /// <summary>Whether some znodes have restrictive ACLs, and some clients authenticate.</summary>
     public bool Acls { get; init; } = true;
 
+    /// <summary>Whether the client also sends deleteContainer, a check outside of a multi, and an invalid path.</summary>
+    public bool Misuses { get; init; } = true;
+
+    /// <summary>Whether ACLs and auth packets use all schemes, with valid and invalid ids.</summary>
+    public bool Schemes { get; init; }
+
+    /// <summary>Whether the client sets, changes and removes quotas.</summary>
+    public bool Quotas { get; init; }
+
+    /// <summary>Whether some paths, flags, TTLs and sizes are at or beyond their bounds.</summary>
+    public bool Extremes { get; init; }
+
     /// <summary>How often the client drops its connection and connects to the next server.</summary>
     public int Reconnects { get; init; } = 5;
 
@@ -63,8 +75,9 @@ internal sealed record Workload
     /// <summary>The workloads that the swarm draws from.</summary>
     public static IReadOnlyList<string> Names { get; } = ["mixed", "islands", "watchers", "churn", "pipeline"];
 
-    /// <summary>Workloads for a single purpose, used by scenarios only.</summary>
-    public static IReadOnlyList<string> Special { get; } = ["readers", "syncers", "sleepers", "hoarders"];
+    /// <summary>Workloads for a single purpose.</summary>
+    public static IReadOnlyList<string> Special { get; } =
+        ["readers", "syncers", "sleepers", "hoarders", "acls", "quotas", "extremes", "registers"];
 
     /// <summary>The factor by which the clients that only wait for watch events are slower than others.</summary>
     private const int SleepFactor = 50;
@@ -99,6 +112,18 @@ internal sealed record Workload
                 Vanishings = 0,
             },
             "hoarders" => workload with { KeepsEphemerals = true, Reconnects = 0, Closes = 0, Vanishings = 5 },
+            "acls" => workload with { Islands = 1, Schemes = true, Closes = 10 },
+            "quotas" => workload with { Islands = 1, Quotas = true, Acls = false },
+            "extremes" => workload with { Islands = 1, Extremes = true },
+            // WingGong leaves out a subtree with other requests than these, and its search is exponential in the concurrent writes.
+            "registers" => Of(plan with { Workload = "islands" }) with
+            {
+                Islands = 2,
+                Ephemerals = false,
+                Misuses = false,
+                OutstandingMost = 1,
+                ThinkTime = plan.ThinkTime + TimeSpan.FromMilliseconds(30),
+            },
             _ => throw new ArgumentException($"Unknown workload {plan.Workload}."),
         };
     }

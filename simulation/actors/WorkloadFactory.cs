@@ -9,7 +9,7 @@ internal static class WorkloadFactory
     /// <summary>The names of all workloads.</summary>
     public static IReadOnlyList<string> Workloads { get; } =
     [
-        "probe", Operator.Name, .. Workload.Names, .. Workload.Special, .. LockWorkload.Names,
+        "probe", RawClient.Name, Obstructor.Name, Operator.Name, .. Workload.Names, .. Workload.Special, .. LockWorkload.Names,
         Registrant.Name, Evictor.Name, TimeoutNegotiator.Name, SlowReaderClient.Name, ReadOnlyClient.Name,
         .. LockWorkload.Special.Select(static workload => workload.Name), Registrant.SteadyName, Caller.Name, NaiveJob.Name, Writer.Name,
     ];
@@ -34,8 +34,10 @@ internal static class WorkloadFactory
             SlowReaderClient.Name => new SlowReaderClient(plan, ports, world.Scenario.Limits.RequestsPerConnection),
             ReadOnlyClient.Name => new ReadOnlyClient(plan, ports),
             "probe" => new Probe(plan, ports, world.Checkers),
+            Obstructor.Name => new Obstructor(plan, ports, SettingsOf(plan, world)),
+            RawClient.Name => new RawClient(plan, ports, world.Scenario, world.Checkers),
             Operator.Name => new Operator(plan, ports, world.ReconfigQueue, world.Checkers),
-            _ => new SimClient(ports, Workload.Of(plan), plan.Number, progress, world.Scenario.Limits.FrameBytes),
+            _ => new SimClient(ports, Workload.Of(plan), plan.Number, progress, world.Scenario),
         };
     }
 
@@ -46,6 +48,7 @@ internal static class WorkloadFactory
         ClockDrift = world.Scenario.AssumedDrift,
         FrameBytes = world.Scenario.Limits.FrameBytes,
         SetWatchesBytes = 1024,
+        OutstandingMax = plan.OutstandingMax,
     };
 
     private static bool Answers(World world, int caller, int callee) =>

@@ -1,8 +1,9 @@
+using System.Globalization;
+using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using Quorate.Kernel.Machines;
-using Quorate.Kernel.Wire;
 using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Checking;
@@ -52,21 +53,19 @@ internal static partial class AccessRules
         [.. acl.Items.Select(item => item.Scheme == "digest" ? item with { Id = item.Id!.Split(':')[0] + ":x" } : item)]);
 
     /// <summary>Returns the identity that an auth packet with the scheme digest proves.</summary>
-    public static ProvenIdentity Digest(ReadOnlySpan<byte> credentials)
+    public static ProvenIdentity Digest(ReadOnlySpan<byte> credentials, string algorithm)
     {
         var colon = credentials.IndexOf((byte)':');
         var user = Encoding.UTF8.GetString(colon < 0 ? credentials : credentials[..colon]);
-#pragma warning disable CA5350 // required by the protocol
-        return new("digest", $"{user}:{Convert.ToBase64String(SHA1.HashData(credentials))}");
-#pragma warning restore CA5350
+        return new("digest", $"{user}:{Convert.ToBase64String(CryptographicOperations.HashData(new(algorithm), credentials))}");
     }
 
     private static bool IsValid(AclItem item, ReplicatedSettings rules) => item.Id is not null && item.Scheme switch
     {
         "world" => item.Id == "anyone",
         "digest" => item.Id.TrimEnd(':').Count(unit => unit == ':') == 1,
-        "ip" => IpPrefix.TryParse(Encoding.UTF8.GetBytes(item.Id), out _),
-        "x509" => (rules & ReplicatedSettings.X509) != 0 && DistinguishedName.IsValid(Encoding.UTF8.GetBytes(item.Id)),
+        "ip" => NetworkOf(item.Id) is not null,
+        "x509" => (rules & ReplicatedSettings.X509) != 0 && DistinguishedName().IsMatch("," + item.Id),
         "sasl" => (rules & ReplicatedSettings.Sasl) != 0
             && (!item.Id.Contains('@', StringComparison.Ordinal) || Principal().IsMatch(item.Id)),
         _ => false,
@@ -75,7 +74,8 @@ internal static partial class AccessRules
     private static bool Matches(AclItem item, IReadOnlyList<ProvenIdentity> proofs) => item.Scheme switch
     {
         "world" => item.Id == "anyone",
-        "ip" => proofs.Any(proof => proof.Scheme == "ip" && IsWithin(item.Id!, proof.Id)),
+        "ip" => proofs.Any(proof =>
+            proof.Scheme == "ip" && NetworkOf(proof.Id)!.StartsWith(NetworkOf(item.Id!)!, StringComparison.Ordinal)),
         "sasl" when proofs.Contains(new ProvenIdentity("sasl", "super")) => true,
         _ => proofs.Contains(new ProvenIdentity(item.Scheme, item.Id!)),
     };
@@ -83,8 +83,21 @@ internal static partial class AccessRules
     [GeneratedRegex("^[^/@]*(/[^/@]*)?@[^/@]*$", RegexOptions.Singleline)]
     private static partial Regex Principal();
 
-    private static bool IsWithin(string prefix, string address) =>
-        IpPrefix.TryParse(Encoding.UTF8.GetBytes(prefix), out var network)
-            && IpAddress.TryParse(Encoding.UTF8.GetBytes(address), out var ip)
-        && network.Contains(ip);
+    [GeneratedRegex("""^([,;+] *[A-Za-z0-9][A-Za-z0-9.-]* *=(\\.|"(\\.|[^"\\])*"|[^,;+"\\])*)+$""", RegexOptions.Singleline)]
+    private static partial Regex DistinguishedName();
+
+    /// <summary>Returns the family and the significant bits of an address or a prefix as text, or null if it is not valid.</summary>
+    private static string? NetworkOf(string id)
+    {
+        const int MappedBits = 96;
+        var parts = id.Split('/', 2);
+        var isComplete = parts[0].Count('.') is var dots && (dots == 3 || (dots == 0 && parts[0].Contains(':')));
+        if (!isComplete || !IPAddress.TryParse(parts[0], out var address))
+            return null;
+        var bits = string.Concat(address.GetAddressBytes().Select(static part => part.ToString("B8", CultureInfo.InvariantCulture)));
+        var (start, end) = (address.IsIPv4MappedToIPv6 ? MappedBits : 0, bits.Length);
+        if (parts.Length > 1 && !int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out end))
+            return null;
+        return end < start || end > bits.Length ? null : $"{bits.Length - start}:{bits[start..end]}";
+    }
 }

@@ -1,22 +1,72 @@
+using System.Text;
 using Quorate.Simulation.Histories;
+using Quorate.Simulation.Net;
 
 namespace Quorate.Simulation.Checking;
 
-/// <summary>The identities of connections, from successful auth packets.</summary>
-internal sealed class ConnectionIdentities
+/// <summary>
+/// The model of authentication (kernel/docs/protocol.md#authentication). It has the identities of each connection, in the order in which
+/// they were proven.
+/// </summary>
+internal sealed class ConnectionIdentities(ServiceRules rules)
 {
-    private readonly Dictionary<(int Client, int Connection), List<ProvenIdentity>> _identities = [];
+    private static readonly ProvenIdentity Super = new("super", "");
 
-    public IReadOnlyList<ProvenIdentity> Of(int client, int connection) =>
-        _identities.Count > 0 && _identities.TryGetValue((client, connection), out var proofs) ? proofs : AccessRules.NoIdentities;
+    private readonly Dictionary<(int Client, int Connection), ProvenIdentity[]> _identities = [];
+    private readonly HashSet<(int Client, int Connection)> _saslOver = [];
 
-    public void Returned(Operation operation)
+    public ProvenIdentity[] Of(int client, int connection) => _identities.TryGetValue((client, connection), out var proofs)
+        ? proofs
+        : _identities[(client, connection)] = [new("ip", rules.AddressOf(client))];
+
+    /// <summary>Applies an answered request.</summary>
+    /// <returns>
+    /// The result that authentication gives, or null if it lets the request pass. ConnectionLoss means that there must be no reply.
+    /// </returns>
+    public ErrorCode? Apply(Operation operation) => operation.Request switch
     {
-        if (operation.Request is not Request.Auth { Scheme: "digest" } auth || operation.Answer is not { Error: ErrorCode.Ok })
-            return;
-        var key = (operation.Client, operation.Connection);
-        if (!_identities.TryGetValue(key, out var proofs))
-            _identities[key] = proofs = [];
-        proofs.Add(AccessRules.Digest(auth.Credentials));
+        Request.Auth auth => Authenticate(operation, auth),
+        Request.Sasl sasl => Exchange(operation, sasl.Token),
+        { Op: OpCode.Auth or OpCode.Sasl } => ErrorCode.ConnectionLoss,
+        _ when rules.Settings.RequiredSchemes.Count == 0 => null,
+        _ when Of(operation.Client, operation.Connection).Any(proof => rules.Settings.RequiredSchemes.Contains(proof.Scheme)) => null,
+        _ => ErrorCode.SessionClosedRequireSaslAuth,
+    };
+
+    private ErrorCode Authenticate(Operation operation, Request.Auth auth) => auth.Scheme switch
+    {
+        "ip" => ErrorCode.Ok,
+        "ensemble" when rules.Settings.EnsembleNames is { } names =>
+            auth.Credentials.Length == 0 || names.Count == 0 || names.Contains(RequestReader.Text(auth.Credentials))
+                ? ErrorCode.Ok
+                : ErrorCode.ConnectionLoss,
+        "digest" when AccessRules.Digest(auth.Credentials, rules.Settings.DigestAlgorithm) is var proof
+            && TryAdd(operation, proof, proof.Id == rules.Settings.SuperDigest) => ErrorCode.Ok,
+        _ => ErrorCode.AuthFailed,
+    };
+
+    private ErrorCode Exchange(Operation operation, string token)
+    {
+        var (settings, key) = (rules.Settings, (operation.Client, operation.Connection));
+        var isRequired = settings.RequiredSchemes.Contains("sasl");
+        var refusal = isRequired ? ErrorCode.SessionClosedRequireSaslAuth : ErrorCode.AuthFailed;
+        if (_saslOver.Contains(key))
+            return refusal;
+        if (settings.SaslEnabled && token == SimSasl.First)
+            return ErrorCode.Ok;
+        _saslOver.Add(key);
+        var isServed = !settings.SaslEnabled || (token == SimSasl.Wrong
+            ? settings.ServesAfterFailedSasl && !isRequired
+            : TryAdd(operation, new("sasl", token), settings.SuperSasl.Contains(token)));
+        return isServed ? ErrorCode.Ok : refusal;
+    }
+
+    private bool TryAdd(Operation operation, ProvenIdentity proof, bool isSuper)
+    {
+        ProvenIdentity[] proofs = [.. Of(operation.Client, operation.Connection).Union(isSuper ? [proof, Super] : [proof])];
+        if (proofs.Sum(static each => 2 * sizeof(int) + Encoding.UTF8.GetByteCount(each.Scheme + each.Id)) > rules.Limits.IdentityBytes)
+            return false;
+        _identities[(operation.Client, operation.Connection)] = proofs;
+        return true;
     }
 }

@@ -13,7 +13,7 @@ internal sealed class Durability(CommittedHistory history) : CommittedHistoryChe
     {
         // A request that is refused without a log entry returns the zxid of a state, not one of its own.
         if (!operation.Request.IsWrite || operation.Request is Request.Reconfig || operation.Answer is not { } answer
-            || answer.Error == ErrorCode.ThrottledOp || answer.Error == ErrorCode.NotReadOnly)
+            || answer.Error == ErrorCode.ThrottledOp || operation.IsLocal)
             return;
         if (CommittedHistory.Find(answer.Zxid) is not { } entry)
             Report($"{operation} was acknowledged at zxid {answer.Zxid}, which no entry has.");

@@ -6,11 +6,10 @@ namespace Quorate.Simulation.Checking;
 /// <summary>The facts about the ensemble that the checkers of histories need.</summary>
 /// <param name="Now">Returns the true time.</param>
 /// <param name="ReadsAreLinearizable">Whether all reads are linearizable, as if each followed a sync.</param>
-/// <param name="SkipAcl">Whether the servers ignore access control lists.</param>
 /// <param name="DriftPartsPerMillion">The maximum clock drift in parts per million.</param>
 /// <param name="ExpirySlack">The time in addition to three session timeouts within which a dead session must expire.</param>
 internal sealed record HistoryCheckerSettings(
-    Func<TrueTime> Now, bool ReadsAreLinearizable, bool SkipAcl, int DriftPartsPerMillion, TimeSpan ExpirySlack)
+    Func<TrueTime> Now, bool ReadsAreLinearizable, int DriftPartsPerMillion, TimeSpan ExpirySlack)
 {
     /// <summary>
     /// Returns since when a server that can touch a session has held back its connection, or null if none does. Such a session must stay
@@ -20,6 +19,9 @@ internal sealed record HistoryCheckerSettings(
 
     /// <summary>The longest time that a server needs to touch a session.</summary>
     public TimeSpan TouchTime { get; init; }
+
+    /// <summary>The settings, limits and addresses that decide replies.</summary>
+    public ServiceRules Service { get; init; } = ServiceRules.Default;
 }
 
 /// <summary>All checkers of client histories, with their shared committed history.</summary>
@@ -35,10 +37,10 @@ internal sealed class HistoryCheckers
         Guarded = new(CommittedHistory);
         HistoryChecker[] checkers =
         [
-            new Durability(CommittedHistory), new ZxidReplay(CommittedHistory, rules.ReadsAreLinearizable, rules.SkipAcl),
-            new MonotonicReads(),
+            new Durability(CommittedHistory), new ZxidReplay(CommittedHistory, rules.ReadsAreLinearizable, rules.Service),
+            new MonotonicReads(), new WriteIdentities(CommittedHistory, rules.Service),
             new SessionOrder(CommittedHistory),
-            new WatchOrder(CommittedHistory, rules.SkipAcl), new EphemeralOwnership(CommittedHistory), Expiry,
+            new WatchOrder(CommittedHistory, rules.Service), new EphemeralOwnership(CommittedHistory), Expiry,
             new WingGong(readsAreLinearizable: rules.ReadsAreLinearizable), Liveness, Registry, Guarded,
         ];
         History = new(checkers);

@@ -5,6 +5,9 @@ internal static class PathRules
 {
     public const string Root = "/", System = "/zookeeper", Quota = "/zookeeper/quota", Config = "/zookeeper/config";
 
+    /// <summary>The last components of the two znodes of a quota.</summary>
+    public const string QuotaLimits = "/zookeeper_limits", QuotaStats = "/zookeeper_stats";
+
     /// <summary>Returns whether a path passes the full check.</summary>
     public static bool IsValid(string path)
     {
@@ -26,9 +29,6 @@ internal static class PathRules
 
     /// <summary>Returns whether a path can never be deleted.</summary>
     public static bool IsReserved(string path) => path is Root or System or Quota or Config;
-
-    /// <summary>Returns whether the servers write the data at a path themselves, so that a model of client writes cannot know it.</summary>
-    public static bool IsServers(string path) => path == Config || path.StartsWith("/zookeeper/quota/", StringComparison.Ordinal);
 
     public static string Parent(string path) => path.LastIndexOf('/') is var slash and > 0 ? path[..slash] : Root;
 

@@ -91,7 +91,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     /// <inheritdoc/>
     public override void Returned(Operation operation)
     {
-        var confirms = operation.Request.IsWrite || operation.Request.Op is OpCode.Sync or OpCode.Ping;
+        var confirms = !operation.IsLocal && operation.Request is { IsWrite: true } or Request.Sync or { Op: OpCode.Ping };
         if (!confirms || operation.Answer is null || !_sessions.TryGetValue(operation.Session, out var watched)
             || !_timeouts.TryGetValue((operation.Client, operation.Connection), out var timeout))
             return;

@@ -60,7 +60,7 @@ internal sealed class SessionOrder(CommittedHistory history) : CommittedHistoryC
     /// <inheritdoc/>
     public override void Returned(Operation operation)
     {
-        if (!operation.Request.IsWrite || operation.Answer is not { } answer)
+        if (!operation.Request.IsWrite || operation.IsLocal || operation.Answer is not { } answer)
             return;
         var track = HistoryOf(operation.Session);
         var connection = track.Connections.FindLast(candidate => candidate.Ordinal == operation.Connection)!;

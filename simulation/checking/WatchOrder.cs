@@ -15,7 +15,7 @@ namespace Quorate.Simulation.Checking;
 /// returns are checked against the replies that the session received, not against the zxid that the client sends. Events of
 /// /zookeeper/config are not checked.
 /// </remarks>
-internal sealed class WatchOrder(CommittedHistory history, bool skipAcl = false) : CommittedHistoryChecker(history)
+internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) : CommittedHistoryChecker(history)
 {
     /// <summary>
     /// An event that must be sent, and the one-shot watches that it removes. It is optional if the permission to read depends on an
@@ -49,15 +49,14 @@ internal sealed class WatchOrder(CommittedHistory history, bool skipAcl = false)
     }
 
     private readonly Dictionary<int, WatchingConnection> _connections = [];   // the current connection of each client
-    private readonly ConnectionIdentities _identities = new();
+    private readonly ConnectionIdentities _identities = new(rules);
 
     /// <inheritdoc/>
     public override void Returned(Operation operation)
     {
         if (operation.Answer is not { } answer)
             return;
-        _identities.Returned(operation);
-        if (answer.Zxid <= Zxid.Zero)
+        if (_identities.Apply(operation) is not null || answer.Zxid < Zxid.Zero)
             return;
         var connection = ConnectionOf(operation.Client, operation.Session, operation.Connection);
         Advance(operation.Client, connection, answer.Zxid);
@@ -126,7 +125,7 @@ internal sealed class WatchOrder(CommittedHistory history, bool skipAcl = false)
             return connection;
         var old = connection;
         _connections[client] = connection = new() { Session = session, Ordinal = ordinal };
-        if (old?.Session != session)
+        if (old?.Session != session || !rules.RestoresWatches(client))
             return connection;
         connection.Seen = old.Seen;
         connection.Inherited.AddAll(old.Inherited);
@@ -148,7 +147,7 @@ internal sealed class WatchOrder(CommittedHistory history, bool skipAcl = false)
             // An empty table triggers nothing, and the next watch is set at this zxid.
             for (connection.ChangesSeen = facts.Length; connection.ChangesSeen > 0 && facts[connection.ChangesSeen - 1].Zxid > through;)
                 connection.ChangesSeen--;
-            connection.IdentitiesSeen = _identities.Of(client, connection.Ordinal).Count;
+            connection.IdentitiesSeen = _identities.Of(client, connection.Ordinal).Length;
             return;
         }
         for (; connection.ChangesSeen < facts.Length && facts[connection.ChangesSeen].Zxid <= through; connection.ChangesSeen++)
@@ -167,7 +166,7 @@ internal sealed class WatchOrder(CommittedHistory history, bool skipAcl = false)
                 AddDueEvents(client, connection, new(fact.Zxid, WatchEvent.NodeChildrenChanged, PathRules.Parent(fact.Path), default),
                     WatchModel.Kinds.ForChildren, fact.ParentAcl);
         }
-        connection.IdentitiesSeen = _identities.Of(client, connection.Ordinal).Count;
+        connection.IdentitiesSeen = _identities.Of(client, connection.Ordinal).Length;
     }
 
     /// <summary>
@@ -197,11 +196,11 @@ internal sealed class WatchOrder(CommittedHistory history, bool skipAcl = false)
         if (!connection.Table.TryFire(due.Path, kinds, out var used))
             return;
         var proofs = _identities.Of(client, connection.Ordinal);
-        if (AccessRules.Allows(acl, Permissions.Read, proofs, skipAcl))
+        if (AccessRules.Allows(acl, Permissions.Read, proofs, rules.Settings.SkipAcl))
             connection.DueEvents.Add(due with
             {
                 Used = used,
-                IsOptional = !AccessRules.Allows(acl, Permissions.Read, [.. proofs.Take(connection.IdentitiesSeen)], skipAcl),
+                IsOptional = !AccessRules.Allows(acl, Permissions.Read, proofs[..connection.IdentitiesSeen], rules.Settings.SkipAcl),
             });
         else
             connection.FiredUnsent.Add(due.Path, used);
@@ -210,6 +209,8 @@ internal sealed class WatchOrder(CommittedHistory history, bool skipAcl = false)
     /// <summary>Compares a setWatches with the inherited watches, and its events with the missed changes.</summary>
     private void Replay(WatchingConnection connection, Operation operation, Request.SetWatches replay, Zxid at)
     {
+        if (!rules.RestoresWatches(operation.Client))
+            connection.Seen = replay.Seen;
         foreach (var path in replay.Data)
             Replay(connection, operation, path, WatchModel.Kinds.Data, MissedData(path, connection.Seen, at));
         foreach (var path in replay.Exist)
@@ -225,7 +226,7 @@ internal sealed class WatchOrder(CommittedHistory history, bool skipAcl = false)
 
     private void Replay(WatchingConnection connection, Operation operation, string path, WatchModel.Kinds kind, WatchEvent? missed)
     {
-        if ((connection.Inherited.On(path) & kind) == 0)
+        if ((connection.Inherited.On(path) & kind) == 0 && rules.RestoresWatches(operation.Client))
             Report($"{operation} contains {kind} {path}, which was not armed.");
         connection.Inherited.Remove(path, kind);
         if (missed is null || path == PathRules.Config)

@@ -10,19 +10,32 @@ internal sealed partial class ZnodeModel
     /// <param name="at">The zxid in the header of the reply.</param>
     /// <param name="session">The session whose znodes getEphemerals returns.</param>
     /// <param name="proofs">The authenticated identities of the connection.</param>
-    /// <param name="skipAcl">Whether the servers ignore access control lists.</param>
-    public Answer? Read(Request request, Zxid at, SessionId session, IReadOnlyList<ProvenIdentity> proofs, bool skipAcl) => request switch
-    {
-        Request.Sync => new(ErrorCode.Ok, at) { Path = request.Path },
-        Request.MultiRead reads => ReadAll(reads, at, proofs, skipAcl),
-        Request.Read read => read.Op switch
+    /// <param name="rules">The settings and limits of the servers.</param>
+    public Answer? Read(Request request, Zxid at, SessionId session, IReadOnlyList<ProvenIdentity> proofs, ServiceRules rules) =>
+        request switch
         {
-            OpCode.Exists when read.Path.Contains('\0') => new(ErrorCode.BadArguments, at),
-            OpCode.GetEphemerals => Ephemerals(read, at, session),
-            _ => PathRules.IsServers(read.Path) ? null : Look(read, at, proofs, skipAcl),
-        },
-        _ => null,
-    };
+            Request.Malformed malformed => new(malformed.Error, at),
+            Request.Sync => new(ErrorCode.Ok, at) { Path = Echoed(request.Path) },
+            Request.MultiRead reads => ReadAll(reads, at, proofs, rules),
+            Request.Read { Op: OpCode.Exists } when request.Path.Contains('\0') => new(ErrorCode.BadArguments, at),
+            Request.Read { Op: OpCode.GetEphemerals } read => Limited(Ephemerals(read, at, session), rules),
+            Request.Read { Path: not PathRules.Config } read => Limited(Look(read, at, proofs, rules.Settings.SkipAcl), rules),
+            Request.AddWatch or Request.SetWatches or { Op: OpCode.Ping } => new(ErrorCode.Ok, at),
+            { Op: OpCode.WhoAmI } => new(ErrorCode.Ok, at) { Names = [.. proofs.Select(Shown).Order(StringComparer.Ordinal)] },
+            _ => null,
+        };
+
+    private static string Shown(ProvenIdentity proof) => $"{proof.Scheme}:{(proof.Scheme == "digest" ? proof.Id.Split(':')[0] : proof.Id)}";
+
+    /// <summary>Returns a text as a client decodes its echo. A surrogate comes back as three bytes that are no UTF-8.</summary>
+    private static string Echoed(string text) => text.AsSpan().ContainsAnyInRange('\ud800', '\udfff')
+        ? string.Concat(text.Select(static unit => char.IsSurrogate(unit) ? "\ufffd\ufffd\ufffd" : unit.ToString()))
+        : text;
+
+    private static Answer Limited(Answer answer, ServiceRules rules) =>
+        answer.Names is { Count: > 0 } names && BytesOf(names) > rules.Limits.ListBytes ? new(ErrorCode.SystemError, answer.Zxid) : answer;
+
+    private static int BytesOf(IReadOnlyList<string> names) => sizeof(int) + names.Sum(static name => sizeof(int) + Utf8(name));
 
     private Answer Look(Request.Read read, Zxid at, IReadOnlyList<ProvenIdentity> proofs, bool skipAcl)
     {
@@ -47,14 +60,19 @@ internal sealed partial class ZnodeModel
         };
     }
 
-    private Answer? ReadAll(Request.MultiRead reads, Zxid at, IReadOnlyList<ProvenIdentity> proofs, bool skipAcl)
+    private Answer? ReadAll(Request.MultiRead reads, Zxid at, IReadOnlyList<ProvenIdentity> proofs, ServiceRules rules)
     {
-        var parts = new List<Answer>(reads.Parts.Count);
+        const int HeaderBytes = 9, StatBytes = 68;
+        var (parts, bytes) = (new List<Answer>(reads.Parts.Count), 0);
         foreach (var read in reads.Parts)
         {
-            if (PathRules.IsServers(read.Path))
+            if (read.Path == PathRules.Config)
                 return null;
-            parts.Add(Look(read, at, proofs, skipAcl));
+            var part = bytes > rules.Limits.MultiReadBytes
+                ? new(ErrorCode.SystemError, at)
+                : Limited(Look(read, at, proofs, rules.Settings.SkipAcl), rules);
+            bytes += HeaderBytes + (part.Names is { } names ? BytesOf(names) : sizeof(int) + (part.Stat?.DataLength + StatBytes ?? 0));
+            parts.Add(part);
         }
         return new(ErrorCode.Ok, at) { Parts = parts };
     }

@@ -16,8 +16,10 @@ internal sealed partial class ZnodeModel
     {
         public bool Has(ReplicatedSettings rule) => (Entry.Rules & rule) != 0;
 
-        public bool May(Znode znode, Permissions permission) =>
-            AccessRules.Allows(znode.Acl, permission, Entry.ProvenIdentities, Has(ReplicatedSettings.SkipAcl));
+        public bool May(string path, Znode znode, Permissions permission) =>
+            path == PathRules.Root && znode.Acl == Acl.Open && Has(ReplicatedSettings.ClosedRoot)
+                ? Entry.ProvenIdentities.Any(static proof => proof.Scheme == "super")
+                : AccessRules.Allows(znode.Acl, permission, Entry.ProvenIdentities, Has(ReplicatedSettings.SkipAcl));
     }
 
     private sealed class Undo
@@ -33,7 +35,7 @@ internal sealed partial class ZnodeModel
     /// </summary>
     private Answer PerformAll(in RequestContext requester, Request.Multi multi)
     {
-        if (multi.Parts.Count > _limits.MultiOperations || multi.Parts.Any(IsMalformed))
+        if (multi.Parts.Count > _limits.MultiOperations)
             return new(ErrorCode.MarshallingError, requester.Zxid);
         var zxid = requester.Zxid;
         _undo = new() { Changes = _changes.Count };
@@ -53,9 +55,6 @@ internal sealed partial class ZnodeModel
         _undo = null;
         return new(ErrorCode.Ok, requester.Zxid) { Parts = results };
     }
-
-    /// <summary>Returns whether an operation makes the whole multi malformed: a create with flags that do not fit its opcode.</summary>
-    private static bool IsMalformed(Request part) => part is Request.Create { Op: not OpCode.CreateTtl, Flags: < 0 or > 4 };
 
     private void RollBack(Undo undo)
     {
@@ -111,12 +110,12 @@ internal sealed partial class ZnodeModel
             : request.Flags is 1 or 3 ? ZnodeKind.Ephemeral : ZnodeKind.Persistent;
         if (!PathRules.HasForm(request.Path))
             return new(ErrorCode.BadArguments, requester.Zxid);
-        if (AccessRules.Stored(request.Acl, requester.Entry.ProvenIdentities, requester.Entry.Rules) is not { } acl)
+        if (Stored(requester, request.Acl) is not { } acl)
             return new(ErrorCode.InvalidAcl, requester.Zxid);
         var above = PathRules.Parent(request.Path);
         if (Current(above) is not { } parent)
             return new(ErrorCode.NoNode, requester.Zxid);
-        if (!requester.May(parent, Permissions.Create))
+        if (!requester.May(above, parent, Permissions.Create))
             return new(ErrorCode.NoAuth, requester.Zxid);
         var isSequential = request.Flags is 2 or 3 or 6;
         var path = isSequential ? request.Path + parent.Creates.ToString(parent.Creates < 0 ? "D9" : "D10", CultureInfo.InvariantCulture)
@@ -127,7 +126,7 @@ internal sealed partial class ZnodeModel
             return new(ErrorCode.NodeExists, requester.Zxid);
         if (parent.Kind == ZnodeKind.Ephemeral)
             return new(ErrorCode.NoChildrenForEphemerals, requester.Zxid);
-        if (!Fits(requester, path, request.Data?.Length ?? 0, kind))
+        if (!Fits(requester, path, request.Data?.Length ?? 0, kind) || !HasRoomFor(acl))
             return new(ErrorCode.QuotaExceeded, requester.Zxid);
 
         var znode = new Znode
@@ -148,13 +147,26 @@ internal sealed partial class ZnodeModel
             parent with { Creates = parent.Creates + 1, Pzxid = requester.Zxid, Children = parent.Children.Add(PathRules.Name(path)) });
         if (kind == ZnodeKind.Ephemeral && Current(requester.Entry.Session) is { } session)
             Put(requester.Entry.Session, session with { Ephemerals = session.Ephemerals.Add(path) });
+        InitializeStats(path);
+        Charge(path, 1, znode.DataLength);
         _changes.Add(new(ZnodeChangeKind.Created, path, requester.Zxid, acl, parent.Acl));
-        return new(ErrorCode.Ok, requester.Zxid) { Path = path, Stat = op != OpCode.Create ? znode.Stat : null };
+        return new(ErrorCode.Ok, requester.Zxid) { Path = path, Stat = op != OpCode.Create ? Current(path)!.Stat : null };
     }
 
     private bool Fits(in RequestContext requester, string path, int length, ZnodeKind kind) =>
         path.Count('/') <= _limits.PathDepth && _count < _limits.Znodes && _bytes + Utf8(path) + length <= _limits.DataBytes
-        && (kind != ZnodeKind.Ephemeral || Current(requester.Entry.Session)!.Ephemerals.Count < _limits.EphemeralsPerSession);
+        && (kind != ZnodeKind.Ephemeral || Current(requester.Entry.Session)!.Ephemerals.Count < _limits.EphemeralsPerSession)
+        && !ExceedsQuota(requester, path, 1, length);
+
+    /// <summary>Returns a list as the server stores it, or null if it is not valid or too large.</summary>
+    private Acl? Stored(in RequestContext requester, Acl? given) =>
+        AccessRules.Stored(given, requester.Entry.ProvenIdentities, requester.Entry.Rules) is { } acl
+        && (acl == Acl.Open || acl.Bytes <= _limits.BytesPerAcl) && Math.Max(given!.Items.Count, acl.Items.Count) <= _limits.AclEntries
+            ? acl
+            : null;
+
+    private bool HasRoomFor(Acl acl) => acl == Acl.Open || _aclUses.ContainsKey(acl)
+        || Acl.Open.Bytes + _aclUses.Keys.Sum(static used => used.Bytes) + acl.Bytes <= _limits.AclBytes;
 
     private Answer Delete(in RequestContext requester, Request.Delete request)
     {
@@ -162,7 +174,7 @@ internal sealed partial class ZnodeModel
             return new(ErrorCode.BadArguments, requester.Zxid);
         if (Current(PathRules.Parent(request.Path)) is not { } parent)
             return new(ErrorCode.NoNode, requester.Zxid);
-        if (!requester.May(parent, Permissions.Delete))
+        if (!requester.May(PathRules.Parent(request.Path), parent, Permissions.Delete))
             return new(ErrorCode.NoAuth, requester.Zxid);
         if (Current(request.Path) is not { } znode)
             return new(ErrorCode.NoNode, requester.Zxid);
@@ -180,7 +192,7 @@ internal sealed partial class ZnodeModel
             return new(ErrorCode.BadArguments, requester.Zxid);
         if (Current(request.Path) is not { } znode)
             return new(ErrorCode.NoNode, requester.Zxid);
-        if (!requester.May(Current(PathRules.Parent(request.Path))!, Permissions.Delete))
+        if (!requester.May(PathRules.Parent(request.Path), Current(PathRules.Parent(request.Path))!, Permissions.Delete))
             return new(ErrorCode.NoAuth, requester.Zxid);
         if (znode.Children.Count > 0)
             return new(ErrorCode.NotEmpty, requester.Zxid);
@@ -196,10 +208,10 @@ internal sealed partial class ZnodeModel
             return new(ErrorCode.BadArguments, requester.Zxid);
         if (Current(request.Path) is not { } znode)
             return new(ErrorCode.NoNode, requester.Zxid);
-        if (!requester.May(znode, Permissions.Write))
+        if (!requester.May(request.Path, znode, Permissions.Write))
             return new(ErrorCode.NoAuth, requester.Zxid);
         var growth = (request.Data?.Length ?? 0) - znode.DataLength;
-        if (growth > 0 && _bytes + growth > _limits.DataBytes)
+        if ((growth > 0 && _bytes + growth > _limits.DataBytes) || ExceedsQuota(requester, request.Path, 0, growth))
             return new(ErrorCode.QuotaExceeded, requester.Zxid);
         if (!Matches(request.Version, znode.Version))
             return new(ErrorCode.BadVersion, requester.Zxid);
@@ -211,6 +223,7 @@ internal sealed partial class ZnodeModel
             Mtime = requester.Entry.Time.Milliseconds,
         };
         Put(request.Path, set);
+        Charge(request.Path, 0, growth);
         _changes.Add(new(ZnodeChangeKind.DataSet, request.Path, requester.Zxid, znode.Acl, Acl.Open));
         return new(ErrorCode.Ok, requester.Zxid) { Stat = set.Stat };
     }
@@ -219,14 +232,16 @@ internal sealed partial class ZnodeModel
     {
         if (!PathRules.IsValid(request.Path))
             return new(ErrorCode.BadArguments, requester.Zxid);
-        if (AccessRules.Stored(request.Acl, requester.Entry.ProvenIdentities, requester.Entry.Rules) is not { } acl)
+        if (Stored(requester, request.Acl) is not { } acl)
             return new(ErrorCode.InvalidAcl, requester.Zxid);
         if (Current(request.Path) is not { } znode)
             return new(ErrorCode.NoNode, requester.Zxid);
-        if (!requester.May(znode, Permissions.Admin))
+        if (!requester.May(request.Path, znode, Permissions.Admin))
             return new(ErrorCode.NoAuth, requester.Zxid);
         if (!Matches(request.Version, znode.Aversion))
             return new(ErrorCode.BadVersion, requester.Zxid);
+        if (!HasRoomFor(acl))
+            return new(ErrorCode.QuotaExceeded, requester.Zxid);
         var set = znode with { Acl = acl, Aversion = unchecked(znode.Aversion + 1) };
         Put(request.Path, set);
         return new(ErrorCode.Ok, requester.Zxid) { Stat = set.Stat };
@@ -238,7 +253,7 @@ internal sealed partial class ZnodeModel
             return new(ErrorCode.BadArguments, requester.Zxid);
         if (Current(request.Path) is not { } znode)
             return new(ErrorCode.NoNode, requester.Zxid);
-        if (!requester.May(znode, Permissions.Read))
+        if (!requester.May(request.Path, znode, Permissions.Read))
             return new(ErrorCode.NoAuth, requester.Zxid);
         return new(Matches(request.Version, znode.Version) ? ErrorCode.Ok : ErrorCode.BadVersion, requester.Zxid);
     }
@@ -251,6 +266,7 @@ internal sealed partial class ZnodeModel
         Put(above, parent with { Pzxid = zxid, Children = parent.Children.Remove(PathRules.Name(path)) });
         if (znode.Owner != SessionId.None && Current(znode.Owner) is { } owner)
             Put(znode.Owner, owner with { Ephemerals = owner.Ephemerals.Remove(path) });
+        Charge(path, -1, -znode.DataLength);
         _changes.Add(new(ZnodeChangeKind.Deleted, path, zxid, znode.Acl, parent.Acl));
     }
 

@@ -11,14 +11,14 @@ namespace Quorate.Simulation.Checking;
 /// </summary>
 /// <remarks>
 /// The model has no members, connections or elections, and shares no code with the kernel's tree and state machine. It returns null for
-/// data that the servers write themselves: the configuration and the statistics under /zookeeper/quota. It ignores the limits on access
-/// control lists, which no workload reaches.
+/// /zookeeper/config, whose data the servers write themselves.
 /// </remarks>
 internal sealed partial class ZnodeModel
 {
     private readonly Dictionary<string, VersionChain<Znode>> _znodes = [];
     private readonly Dictionary<SessionId, VersionChain<ModelSession>> _sessions = [];
     private readonly List<ZnodeChange> _changes = [];
+    private readonly Dictionary<Acl, int> _aclUses = [];   // a list without uses takes space until the end of its transaction
     private ReplicatedLimits _limits = new(int.MaxValue, int.MaxValue, int.MaxValue, int.MaxValue, long.MaxValue,
         int.MaxValue, int.MaxValue, long.MaxValue, int.MaxValue);   // until the log sets them
     private int _openSessions, _count;
@@ -27,8 +27,8 @@ internal sealed partial class ZnodeModel
     public ZnodeModel()
     {
         Put(PathRules.Root, new() { Data = [], Children = Znode.NoNames.Add("zookeeper") });
-        Put(PathRules.System, new() { Children = Znode.NoNames.Add("config").Add("quota") });
-        Put(PathRules.Quota, new());
+        Put(PathRules.System, new() { Data = [], Children = Znode.NoNames.Add("config").Add("quota") });
+        Put(PathRules.Quota, new() { Data = [] });
         Put(PathRules.Config, new() { Aversion = -1, Acl = new([new(Permissions.Read, "world", "anyone")]) });
     }
 
@@ -48,6 +48,9 @@ internal sealed partial class ZnodeModel
     /// <returns>The expected reply, or null if there is none or the model expects none in particular.</returns>
     public Answer? Apply(CommittedEntry entry)
     {
+        foreach (var (acl, uses) in _aclUses)
+            if (uses == 0)
+                _aclUses.Remove(acl);
         switch (entry.Kind)
         {
             case CommandKind.Open:
@@ -181,6 +184,8 @@ internal sealed partial class ZnodeModel
         if (znode is null)
             return;
         _count += sign;
+        if (znode.Acl != Acl.Open)
+            CollectionsMarshal.GetValueRefOrAddDefault(_aclUses, znode.Acl, out _) += sign;
         _bytes += sign * (Utf8(path) + znode.DataLength);
     }
 

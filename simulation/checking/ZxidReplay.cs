@@ -11,11 +11,11 @@ namespace Quorate.Simulation.Checking;
 /// if reads are linearizable. This is the linearizability that ZooKeeper guarantees, checked in linear time, and a violation names the
 /// exact operation. The zxids themselves are trusted here, but not by <see cref="WingGong"/>.
 /// </remarks>
-internal sealed class ZxidReplay(CommittedHistory history, bool readsAreLinearizable = false, bool skipAcl = false)
+internal sealed class ZxidReplay(CommittedHistory history, bool readsAreLinearizable, ServiceRules rules)
     : CommittedHistoryChecker(history)
 {
     private readonly Dictionary<Operation, Zxid> _lowestZxids = [];
-    private readonly ConnectionIdentities _identities = new();
+    private readonly ConnectionIdentities _identities = new(rules);
     private Zxid _seen;
 
     /// <inheritdoc/>
@@ -28,12 +28,17 @@ internal sealed class ZxidReplay(CommittedHistory history, bool readsAreLineariz
     /// <inheritdoc/>
     public override void Returned(Operation operation)
     {
-        var hasFloor = _lowestZxids.Remove(operation, out var lowest);
+        var hasFloor = _lowestZxids.Remove(operation, out var lowest) && !operation.IsReadOnly;
         if (operation.Answer is not { } answer)
             return;
-        _identities.Returned(operation);
-        if (answer.Zxid <= Zxid.Zero)
-            return;   // auth and unknown requests have no zxid
+        if (ReplyWithoutZxid(operation) is { } expected)
+        {
+            if ((expected.Error, expected.Zxid) != (answer.Error, answer.Zxid))
+                Report($"The reply to {operation} is {answer} instead of {expected}.");
+            return;
+        }
+        if (operation.IsReadOnly && answer.Zxid == Zxid.Zero)
+            return;   // the member has applied no entry since its start
         _seen = answer.Zxid > _seen ? answer.Zxid : _seen;
         if (CommittedHistory.Find(answer.Zxid) is not { } entry)
             Report($"The reply to {operation} shows zxid {answer.Zxid}, which no entry has.");
@@ -60,12 +65,23 @@ internal sealed class ZxidReplay(CommittedHistory history, bool readsAreLineariz
     private bool IsOrdered(Request request) =>
         request.IsWrite || request is Request.Sync || (readsAreLinearizable && request is Request.Read or Request.MultiRead);
 
+    /// <summary>Returns the reply of authentication, or to an unknown type. Returns null for all other requests.</summary>
+    private Answer? ReplyWithoutZxid(Operation operation) =>
+        _identities.Apply(operation) is { } result ? new(result, Zxid.Zero)
+        : operation.Request is { Op: OpCode.Check } or Request.Plain { Op: not (OpCode.Ping or OpCode.CloseSession or OpCode.WhoAmI) }
+            ? new(ErrorCode.Unimplemented, new(-1))
+            : null;
+
     private void Compare(Operation operation, Answer answer, CommittedEntry entry)
     {
-        var expected = operation.Request.IsWrite
-            ? entry.Request is not null && entry.Session == operation.Session ? entry.Expected : null
-            : CommittedHistory.Model.Read(
-                operation.Request, answer.Zxid, operation.Session, _identities.Of(operation.Client, operation.Connection), skipAcl);
+        var expected = operation.Request switch
+        {
+            { Op: OpCode.CloseSession } when operation.IsReadOnly => new(ErrorCode.Ok, answer.Zxid),
+            { HasWriteOp: true } or { Op: OpCode.Sync } when operation.IsReadOnly => new(ErrorCode.NotReadOnly, answer.Zxid),
+            { IsWrite: true } => entry.Request is not null && entry.Session == operation.Session ? entry.Expected : null,
+            _ => CommittedHistory.Model.Read(
+                operation.Request, answer.Zxid, operation.Session, _identities.Of(operation.Client, operation.Connection), rules),
+        };
         if (expected is not null && AnswerComparison.Difference(expected, answer) is { } difference)
             Report($"The reply to {operation} at zxid {answer.Zxid}: {difference}.");
     }

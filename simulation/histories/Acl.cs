@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Quorate.Simulation.Histories;
 
 /// <summary>An entry of an access control list.</summary>
@@ -12,8 +14,11 @@ internal sealed record Acl(IReadOnlyList<AclItem> Items)
     /// <summary>The list that grants everything to world:anyone.</summary>
     public static readonly Acl Open = new([new(Permissions.All, "world", "anyone")]);
 
+    /// <summary>The size of the list in the protocol.</summary>
+    public int Bytes => sizeof(int) + Items.Sum(static item => 3 * sizeof(int) + Encoding.UTF8.GetByteCount(item.Scheme + item.Id));
+
     /// <summary>Returns whether both lists have the same entries in the same order.</summary>
-    public bool Equals(Acl? other) => other is not null && Items.SequenceEqual(other.Items);
+    public bool Equals(Acl? other) => ReferenceEquals(this, other) || (other is not null && Items.SequenceEqual(other.Items));
 
     /// <inheritdoc/>
     public override int GetHashCode() => Items.Count;

@@ -28,6 +28,7 @@ internal static class AnswerReader
         OpCode.GetChildren => new(ErrorCode.Ok, zxid) { Names = Names(ref reader) },
         OpCode.GetChildren2 => new(ErrorCode.Ok, zxid) { Names = Names(ref reader), Stat = Stat.Read(ref reader) },
         OpCode.GetEphemerals => new(ErrorCode.Ok, zxid) { Names = Names(ref reader) },
+        OpCode.WhoAmI => new(ErrorCode.Ok, zxid) { Names = Names(ref reader, hasSchemes: true) },
         OpCode.GetAllChildrenNumber => new(ErrorCode.Ok, zxid) { Count = reader.Int() },
         OpCode.GetAcl => new(ErrorCode.Ok, zxid) { Acl = RequestReader.Read(AclList.Read(ref reader)), Stat = Stat.Read(ref reader) },
         OpCode.Sync => new(ErrorCode.Ok, zxid) { Path = RequestReader.Text(reader.Buffer(out _)) },
@@ -41,11 +42,11 @@ internal static class AnswerReader
         return new(ErrorCode.Ok, zxid) { Data = isNull ? null : data.ToArray(), Stat = Stat.Read(ref reader) };
     }
 
-    private static List<string> Names(scoped ref JuteReader reader)
+    private static List<string> Names(scoped ref JuteReader reader, bool hasSchemes = false)
     {
         var names = new List<string>();
         for (var left = reader.Count(out _); left > 0 && !reader.Failed; left--)
-            names.Add(RequestReader.Text(reader.NonNull()));
+            names.Add((hasSchemes ? RequestReader.Text(reader.NonNull()) + ":" : "") + RequestReader.Text(reader.NonNull()));
         return names;
     }
 

@@ -17,7 +17,7 @@ internal sealed class ClientTap(History history, int client, Func<TrueTime> now)
     private ServerId _server;
     private SessionId _session;
     private TrueTime _asked;
-    private bool _isOpen, _isUp;
+    private bool _isOpen, _isUp, _isReadOnly;
 
     /// <summary>A violation of the protocol by a server, or null if there was none.</summary>
     public string? ProtocolError { get; private set; }
@@ -95,9 +95,9 @@ internal sealed class ClientTap(History history, int client, Func<TrueTime> now)
             return;
         }
         reader.Buffer(out _);
-        var isReadOnly = !reader.Rest.IsEmpty && reader.Bool();
+        _isReadOnly = !reader.Rest.IsEmpty && reader.Bool();
         (_session, _isUp) = (session, true);
-        Observe(isReadOnly ? SessionChange.ReadOnly : SessionChange.Connected, session, timeout);
+        Observe(_isReadOnly ? SessionChange.ReadOnly : SessionChange.Connected, session, timeout);
     }
 
     private void Send(ReadOnlySpan<byte> frame)
@@ -132,7 +132,7 @@ internal sealed class ClientTap(History history, int client, Func<TrueTime> now)
         _waiting.RemoveAt(place);
         if (!AnswerReader.TryRead(operation.Request, zxid, error, reader.Rest, out var answer))
             ProtocolError ??= $"a reply to {operation} that cannot be read";
-        history.Return(now(), operation, answer);
+        history.Return(now(), operation, answer, _isReadOnly);
         if (operation.Request.Op == OpCode.CloseSession)
             Observe(SessionChange.Closed, _session);
     }

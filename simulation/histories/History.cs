@@ -47,8 +47,9 @@ internal sealed class History(params IReadOnlyList<HistoryChecker> checkers)
     }
 
     /// <summary>Records the reply to an operation.</summary>
-    public void Return(TrueTime now, Operation operation, Answer answer)
+    public void Return(TrueTime now, Operation operation, Answer answer, bool isReadOnly = false)
     {
+        operation.IsReadOnly = isReadOnly;
         (operation.Outcome, operation.Answer, operation.Returned) = (OperationOutcome.Answered, answer, now);
         foreach (var checker in _checkers)
             checker.Returned(operation);

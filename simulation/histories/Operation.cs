@@ -56,6 +56,12 @@ internal sealed class Operation
     /// <summary>When the outcome became known.</summary>
     public TrueTime Returned { get; internal set; } = TrueTime.Never;
 
+    /// <summary>Whether the reply came from a server in read-only mode.</summary>
+    public bool IsReadOnly { get; internal set; }
+
+    /// <summary>Whether the member answered without a leader, also if the request is a write, a sync or a ping.</summary>
+    public bool IsLocal => IsReadOnly || Answer?.Error == ErrorCode.SessionClosedRequireSaslAuth;
+
     /// <summary>Whether the request was sent.</summary>
     public bool WasSent => Connection != 0;
 

@@ -54,19 +54,25 @@ internal abstract record Request(OpCode Op, string Path)
     /// <summary>An auth. From its reply on, the connection has the identity.</summary>
     public sealed record Auth(string Scheme, byte[] Credentials) : Request(OpCode.Auth, "");
 
+    /// <summary>A sasl packet.</summary>
+    public sealed record Sasl(string Token) : Request(OpCode.Sasl, "");
+
     /// <summary>A reconfig.</summary>
     public sealed record Reconfig(string? Joining, string? Leaving, string? Members, long Version) : Request(OpCode.Reconfig, "");
 
-    /// <summary>A request with only an opcode: ping, closeSession, whoAmI.</summary>
+    /// <summary>A request with only an opcode: ping, closeSession, whoAmI, or an unknown type.</summary>
     public sealed record Plain(OpCode Op) : Request(Op, "");
 
-    /// <summary>A request that cannot be parsed, or whose opcode is unknown.</summary>
-    public sealed record Malformed(OpCode Op) : Request(Op, "");
+    /// <summary>A request that is refused for its form, in any state (kernel/docs/protocol.md#malformed-input).</summary>
+    public sealed record Malformed(OpCode Op, bool TakesZxid = false, ErrorCode Error = ErrorCode.MarshallingError) : Request(Op, "");
 
     /// <summary>
     /// Whether the request goes through the log and, if it is next in its session's sequence, uses a zxid even when it fails.
     /// </summary>
-    public bool IsWrite => Op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl or OpCode.Delete
+    public bool IsWrite => HasWriteOp && this is not Malformed { TakesZxid: false };
+
+    /// <summary>Whether the opcode is that of a write.</summary>
+    public bool HasWriteOp => Op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl or OpCode.Delete
         or OpCode.DeleteContainer or OpCode.SetData or OpCode.SetAcl or OpCode.Multi or OpCode.Reconfig or OpCode.CloseSession;
 
     /// <summary>Returns whether both requests have the same record.</summary>

@@ -11,7 +11,7 @@ internal static class RequestReader
     {
         var reader = new JuteReader(record);
         var request = Read(op, ref reader);
-        return reader.Failed ? new Request.Malformed(op) : request;
+        return reader.Failed ? new Request.Malformed(op, TakesZxid: op == OpCode.Multi) : request;
     }
 
     /// <summary>Parses an access control list. All open lists are the same object.</summary>
@@ -45,26 +45,28 @@ internal static class RequestReader
         OpCode.SetData => SetData(ref reader),
         OpCode.SetAcl => SetAcl(ref reader),
         OpCode.Delete or OpCode.Check or OpCode.RemoveWatches or OpCode.CheckWatches or OpCode.AddWatch => PathAndNumber(op, ref reader),
-        OpCode.DeleteContainer => new Request.DeleteContainer(Text(reader.NonNull())),
+        OpCode.DeleteContainer => Text(reader.Buffer(out var isNull)) is var path && isNull
+            ? new Request.Malformed(op, TakesZxid: true)
+            : new Request.DeleteContainer(path),
         OpCode.Exists or OpCode.GetData or OpCode.GetChildren or OpCode.GetChildren2 =>
             new Request.Read(op, Text(reader.NonNull()), reader.Bool()),
         OpCode.GetAcl or OpCode.GetAllChildrenNumber => new Request.Read(op, Text(reader.NonNull())),
         OpCode.GetEphemerals => new Request.Read(op, Text(reader.Buffer(out _))),
         OpCode.Sync => new Request.Sync(Text(reader.Buffer(out _))),
-        OpCode.Multi => new Request.Multi(Parts(op, ref reader)),
-        OpCode.MultiRead => new Request.MultiRead([.. Parts(op, ref reader).OfType<Request.Read>()]),
+        OpCode.Multi or OpCode.MultiRead => Multi(op, ref reader),
+        OpCode.Sasl => new Request.Sasl(Text(reader.Buffer(out _))),
         OpCode.SetWatches or OpCode.SetWatches2 => SetWatches(op, ref reader),
         OpCode.Auth => Auth(ref reader),
         OpCode.Reconfig => Reconfig(ref reader),
         _ => new Request.Plain(op),
     };
 
-    private static Request.Create Create(OpCode op, scoped ref JuteReader reader)
+    private static Request Create(OpCode op, scoped ref JuteReader reader)
     {
         var create = CreateRequest.Read(ref reader, op);
         if (create.PathIsNull)
-            reader.Fail();
-        return new(op, Text(create.Path), Bytes(create.Data, create.DataIsNull), Read(create.Acl), create.Flags, create.Ttl);
+            return new Request.Malformed(op, TakesZxid: true);
+        return new Request.Create(op, Text(create.Path), Bytes(create.Data, create.DataIsNull), Read(create.Acl), create.Flags, create.Ttl);
     }
 
     private static Request.SetData SetData(scoped ref JuteReader reader)
@@ -82,22 +84,24 @@ internal static class RequestReader
     private static Request PathAndNumber(OpCode op, scoped ref JuteReader reader)
     {
         var request = PathIntRequest.Read(ref reader);
-        if (op == OpCode.Delete && request.PathIsNull)
-            reader.Fail();
         var path = Text(request.Path);
         return op switch
         {
+            OpCode.Delete when request.PathIsNull => new Request.Malformed(op, TakesZxid: true),
             OpCode.Delete => new Request.Delete(path, request.Value),
             OpCode.Check => new Request.Check(path, request.Value),
+            OpCode.AddWatch when request.PathIsNull || request.Value is not (0 or 1) => new Request.Malformed(op),
             OpCode.AddWatch => new Request.AddWatch(path, request.Value == 1),
+            _ when request.Value is < 1 or > 5 => new Request.Malformed(op),
+            _ when request.PathIsNull => new Request.Malformed(op, Error: ErrorCode.NoWatcher),
             _ => new Request.Watches(op, path, request.Value),
         };
     }
 
     /// <summary>
-    /// Parses the operations of a multi or multiRead. If an operation has a wrong kind or a null path, the whole request is malformed.
+    /// Parses a multi or multiRead. The first fault decides whether a multi takes a zxid (kernel/docs/protocol.md#malformed-multis).
     /// </summary>
-    private static List<Request> Parts(OpCode whole, scoped ref JuteReader reader)
+    private static Request Multi(OpCode whole, scoped ref JuteReader reader)
     {
         var parts = new List<Request>();
         for (var header = MultiHeader.Read(ref reader); !header.Done && !reader.Failed; header = MultiHeader.Read(ref reader))
@@ -108,12 +112,22 @@ internal static class RequestReader
                     or OpCode.CreateTtl or OpCode.Delete or OpCode.SetData
                     or OpCode.Check;
             var start = reader.Rest;
+            if (fits && header.Op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer
+                && FaultOfCreate(header.Op, reader) is { } malformed)
+                return malformed;
             if (!fits || (start.Length >= sizeof(int) && new JuteReader(start).Int() == -1))
                 reader.Fail();
             else
                 parts.Add(Read(header.Op, ref reader));
         }
-        return parts;
+        return whole == OpCode.Multi ? new Request.Multi(parts) : new Request.MultiRead([.. parts.OfType<Request.Read>()]);
+    }
+
+    private static Request.Malformed? FaultOfCreate(OpCode op, JuteReader ahead)
+    {
+        var create = CreateRequest.Read(ref ahead, op);
+        return ahead.Failed || create.Flags is < 0 or > 4 ? new(OpCode.Multi, TakesZxid: true)
+            : create.Acl.IsNull ? new(OpCode.Multi) : null;
     }
 
     private static Request.SetWatches SetWatches(OpCode op, scoped ref JuteReader reader)

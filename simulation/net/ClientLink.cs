@@ -288,9 +288,13 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
                 return;
             }
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
-            member.Post(new(
-                (int)(kind == FrameKind.FourLetterWord ? InputKind.ClientFourLetterWord : InputKind.ClientFrame), id.Value, default,
-                world.Pool.Copy(_unread.AsSpan(done + start, length))));
+            var frame = _unread.AsSpan(done + start, length);
+            if (world.Scenario.Settings.SaslEnabled && Session != SessionId.None && SimSasl.Evaluate(frame) is { } step)
+                member.Post(new((int)InputKind.ClientSasl, id.Value, default, world.Pool.Copy(step.Written)));
+            else
+                member.Post(new(
+                    (int)(kind == FrameKind.FourLetterWord ? InputKind.ClientFourLetterWord : InputKind.ClientFrame), id.Value, default,
+                    world.Pool.Copy(frame)));
             done += consumed;
         }
         _unread.AsSpan(done, _unreadLength - done).CopyTo(_unread);

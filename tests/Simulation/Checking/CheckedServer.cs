@@ -35,12 +35,12 @@ internal sealed class CheckedServer : ITrace
     public CheckedServer(ulong seed, Corruption lie = Corruption.None, int after = 0)
     {
         _expiry = new(_committedHistory,
-            new(() => Now, ReadsAreLinearizable: true, SkipAcl: false, DriftPartsPerMillion: 0, TimeSpan.FromSeconds(5)));
+            new(() => Now, ReadsAreLinearizable: true, DriftPartsPerMillion: 0, TimeSpan.FromSeconds(5)));
         _checkers =
         [
-            new Durability(_committedHistory), new ZxidReplay(_committedHistory, readsAreLinearizable: true), new MonotonicReads(),
-            new SessionOrder(_committedHistory),
-            new WatchOrder(_committedHistory), new EphemeralOwnership(_committedHistory), _expiry, _search, _registry,
+            new Durability(_committedHistory), new ZxidReplay(_committedHistory, readsAreLinearizable: true, ServiceRules.Default),
+            new MonotonicReads(), new SessionOrder(_committedHistory),
+            new WatchOrder(_committedHistory, ServiceRules.Default), new EphemeralOwnership(_committedHistory), _expiry, _search, _registry,
         ];
         _corruptor = new(lie, after, [.. _checkers.Where(checker => checker != _registry)]);
         _history = new(_corruptor, _registry);

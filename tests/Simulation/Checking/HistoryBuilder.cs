@@ -20,7 +20,7 @@ internal sealed class HistoryBuilder
 
     public HistoryBuilder(bool readsAreLinearizable = false)
     {
-        HistoryCheckers = new(new(() => Now, readsAreLinearizable, SkipAcl: false, DriftPartsPerMillion: 0, TimeSpan.FromSeconds(1))
+        HistoryCheckers = new(new(() => Now, readsAreLinearizable, DriftPartsPerMillion: 0, TimeSpan.FromSeconds(1))
         {
             HeldSince = _ => HeldSince,
             TouchTime = TimeSpan.FromSeconds(1),
@@ -33,6 +33,9 @@ internal sealed class HistoryBuilder
 
     /// <summary>The time since when the servers do not read from any connection, or null.</summary>
     public TrueTime? HeldSince { get; set; }
+
+    /// <summary>The identities in the next entries.</summary>
+    public IReadOnlyList<ProvenIdentity> Identities { get; set; } = [new("ip", "127.0.0.1")];
 
     public History History => HistoryCheckers.History;
 
@@ -92,6 +95,7 @@ internal sealed class HistoryBuilder
             Attachment = attachment,
             Sequence = sequence,
             Request = request,
+            ProvenIdentities = Identities,
             Rules = ReplicatedSettings.ExtendedTypes,
             Timeout = TimeSpan.FromMilliseconds(timeout),
             Answer = answer,
@@ -107,7 +111,7 @@ internal sealed class HistoryBuilder
     /// <summary>Returns the correct result of a read at a zxid.</summary>
     public Answer ExpectedAnswer(Request request, Zxid at, SessionId session) =>
         request is Request.Read or Request.Sync
-            ? _model.Read(request, at, session, AccessRules.NoIdentities, skipAcl: false)!
+            ? _model.Read(request, at, session, AccessRules.NoIdentities, ServiceRules.Default)!
             : new(ErrorCode.Ok, at);
 }
 

@@ -1,0 +1,131 @@
+using Quorate.Simulation.Actors;
+using static Quorate.Simulation.Swarm;
+
+namespace Quorate.Simulation;
+
+/// <summary>
+/// The part of the swarm that varies what clients ask, and the settings and limits that decide the replies. It replaces workloads and adds
+/// no clients. So the faults stay valid, and a seed costs no more.
+/// </summary>
+internal static class SwarmClients
+{
+    /// <summary>The number of ordinary clients above which a world is about their load, and is left as it is.</summary>
+    private const int OrdinaryMax = 6;
+
+    /// <summary>Varies two in five scenarios.</summary>
+    public static Scenario Vary(Scenario scenario)
+    {
+        var chance = new RandomStream(scenario.Seed, "swarm requests");
+        if (chance.Below(5) >= 2 || scenario.Clients.Count(IsOrdinary) > OrdinaryMax)
+            return scenario;
+        if (scenario.HasQueues && chance.Below(2) == 0)
+            return WithObstructedQueues(scenario);
+        var workloads = Pick<string[]>(
+            ref chance, ["registers"], ["acls"], ["quotas"], ["extremes"], [RawClient.Name, RawClient.Name, "acls"],
+            [RawClient.Name, "watchers"], [RawClient.Name, "acls", "quotas", "extremes"]);
+        scenario = scenario with
+        {
+            Clients = [.. scenario.Clients.Select(plan => IsOrdinary(plan) ? plan with { Workload = Pick(ref chance, workloads) } : plan)],
+        };
+        if (workloads is ["registers"])
+            return scenario;
+        scenario = WithFeatures(scenario);
+        return scenario.Clients.All(ToleratesRefusals) ? WithSmallLimits(WithRestrictions(scenario)) : scenario;
+    }
+
+    private static bool IsOrdinary(ClientPlan plan) => plan.Workload == "probe" || Workload.Names.Contains(plan.Workload);
+
+    private static bool ToleratesRefusals(ClientPlan plan) =>
+        plan.Workload == RawClient.Name || Workload.Names.Concat(Workload.Special).Contains(plan.Workload);
+
+    /// <summary>Lets both the service and their own clients refuse requests of contenders.</summary>
+    private static Scenario WithObstructedQueues(Scenario scenario)
+    {
+        var chance = new RandomStream(scenario.Seed, "swarm obstructions");
+        // Refused contenders try again at once. With a short zxid counter, no leader would stay until the obstructor's session expires.
+        var limits = scenario.Limits with { ZxidCounter = uint.MaxValue };
+        return scenario with { Limits = limits, Clients = [.. scenario.Clients.Select(Obstructed)] };
+
+        ClientPlan Obstructed(ClientPlan plan) =>
+            plan.Number == 1 && IsOrdinary(plan) ? plan with { Workload = Obstructor.Name, ThinkTime = TimeSpan.FromMilliseconds(50) }
+            : LockWorkload.Of(plan.Workload) is null ? plan
+            : plan with { OutstandingMax = Pick(ref chance, 1, 1, 2, plan.OutstandingMax) };
+    }
+
+    /// <summary>Draws the settings and limits under which all clients can do their work.</summary>
+    private static Scenario WithFeatures(Scenario scenario)
+    {
+        var chance = new RandomStream(scenario.Seed, "swarm features");
+        var limits = scenario.Limits;
+        return scenario with
+        {
+            Settings = scenario.Settings with
+            {
+                EnforceQuota = chance.Below(4) > 0,
+                ExtendedTypes = chance.Below(8) > 0,
+                X509Enabled = chance.Below(4) > 0,
+                SaslEnabled = chance.Below(4) > 0,
+                ServesAfterFailedSasl = chance.Below(2) == 0,
+                SuperDigest = Operator.SuperDigest,
+                SuperSasl = [RequestGenerator.SaslSuperUser],
+                EnsembleNames = chance.Below(4) > 0 ? [RequestGenerator.EnsembleName] : null,
+                ReadOnlyMode = chance.Below(4) > 0 && scenario.Clients.Any(static plan => plan.Workload == RawClient.Name),
+            },
+            Limits = limits with
+            {
+                AnswerBytesPerBatch = Pick(ref chance, 100, limits.AnswerBytesPerBatch),
+                MultiReadBytes = Pick(ref chance, 80 + chance.Below(40), limits.MultiReadBytes),
+                IdentityBytes = Pick(ref chance, 130 + chance.Below(60), limits.IdentityBytes),
+                PathDepth = Pick(ref chance, 8, limits.PathDepth),
+                AclEntries = Pick(ref chance, 3, 12, limits.AclEntries, limits.AclEntries),
+                BytesPerAcl = Pick(ref chance, 100 + chance.Below(250), limits.BytesPerAcl, limits.BytesPerAcl),
+                AclBytes = Pick(ref chance, 200 + chance.Below(800), limits.AclBytes, limits.AclBytes),
+                AclEntriesPerTransaction = Pick(ref chance, 1, limits.AclEntriesPerTransaction),
+            },
+        };
+    }
+
+    private static Scenario WithRestrictions(Scenario scenario)
+    {
+        var chance = new RandomStream(scenario.Seed, "swarm restrictions");
+        return scenario with
+        {
+            Settings = scenario.Settings with
+            {
+                SkipAcl = chance.Below(10) == 0,
+                ClosedRoot = chance.Below(10) == 0,
+                DigestAlgorithm = Pick(ref chance, "SHA1", "SHA1", "SHA1", "SHA256", "SHA512"),
+                RequiredSchemes = Pick<string[]>(ref chance, [], [], [], ["digest"], ["sasl", "digest"]),
+                ContainerNeverUsed = TimeSpan.FromMilliseconds(Pick(ref chance, 0, 500)),
+                ContainerDeletesPerMinute = Pick(ref chance, 2, 10_000),
+            },
+        };
+    }
+
+    private static Scenario WithSmallLimits(Scenario scenario)
+    {
+        var chance = new RandomStream(scenario.Seed, "swarm small limits");
+        var limits = scenario.Limits;
+        return scenario with
+        {
+            Limits = limits with
+            {
+                Znodes = Sometimes(16 + chance.Below(16), limits.Znodes),
+                // The model does not know the size of the member list, which is empty on a single server.
+                DataBytes = scenario.Servers == 1 ? 300 + chance.Below(3000) : limits.DataBytes,
+                EphemeralsPerSession = Sometimes(1 + chance.Below(3), limits.EphemeralsPerSession),
+                MultiOperations = Sometimes(3, limits.MultiOperations),
+                ListBytes = Sometimes(16 + chance.Below(60), limits.ListBytes),
+                Sessions = Sometimes(scenario.Clients.Count + 2, limits.Sessions),
+                Connections = Sometimes(scenario.Clients.Count + 1, limits.Connections),
+                RequestsOutstanding = Sometimes(limits.RequestsPerConnection, limits.RequestsOutstanding),
+                WatchesPerConnection = Sometimes(4 + chance.Below(20), limits.WatchesPerConnection),
+                WatchBytes = Sometimes(Math.Max(64 << 10, limits.FrameBytes), limits.WatchBytes),
+                NotificationsPerTransaction = Sometimes(3, limits.NotificationsPerTransaction),
+                NotificationBytesPerTransaction = Sometimes(100, limits.NotificationBytesPerTransaction),
+            },
+        };
+
+        T Sometimes<T>(T small, T usual) => chance.Below(3) == 0 ? small : usual;
+    }
+}

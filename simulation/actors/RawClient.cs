@@ -1,0 +1,202 @@
+using System.Buffers.Binary;
+using Quorate.Kernel;
+using Quorate.Kernel.Ground;
+using Quorate.Kernel.Wire;
+using Quorate.Simulation.Histories;
+using Quorate.Simulation.Net;
+using static Quorate.Simulation.Actors.RequestGenerator;
+
+namespace Quorate.Simulation.Actors;
+
+/// <summary>
+/// A client that sends what the real client never does: malformed records, invalid frames and handshakes, sasl packets, requests before its
+/// session is granted, and writes to a read-only server. The checkers of histories judge the replies. The client itself checks that a
+/// server answers nothing after a frame that must end the connection.
+/// </summary>
+internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario scenario, Checkers checkers) : ProtocolClient(plan, ports)
+{
+    /// <summary>The name of the workload.</summary>
+    public const string Name = "raw";
+
+    private const int UnanswerableXid = int.MaxValue, UnansweredMax = 4;
+
+    private readonly RequestGenerator _requests = new(
+        new() { Islands = 1, Schemes = true, Extremes = true }, plan.Number, scenario.Limits.FrameBytes - 64);
+    private readonly Arena _record = new();
+    private int _step;
+    private bool _mustBeRefused;
+
+    /// <inheritdoc/>
+    protected override bool AcceptsReadOnly => true;
+
+    private SeededRandom Random => Ports.Random;
+
+    /// <inheritdoc/>
+    protected override void Act()
+    {
+        Ping(Random.Between(Plan.ThinkTime, 3 * Plan.ThinkTime));
+        while (Unanswered < UnansweredMax && _step < Plan.Operations && Random.Below(4) > 0)
+            TakeStep();
+    }
+
+    /// <inheritdoc/>
+    protected override void Reconnect()
+    {
+        _mustBeRefused = !IsFinishing && Random.Below(6) == 0;
+        if (_mustBeRefused)
+        {
+            SendInvalidHandshake();
+            return;
+        }
+        base.Reconnect();
+        while (!IsFinishing && Session != SessionId.None && Random.Below(2) == 0)
+            Send(_requests.Draw(Random, _step++));
+    }
+
+    /// <inheritdoc/>
+    protected override void Attached(ReadOnlySpan<byte> frame)
+    {
+        if (!_mustBeRefused)
+            base.Attached(frame);
+        else if (BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]) != 0)
+            checkers.Report("Protocol", $"client {Plan.Number} got a session for an invalid handshake.");
+        if (IsUp && (IsFinishing || Random.Below(4) > 0))
+            Send(Login);
+    }
+
+    /// <inheritdoc/>
+    protected override void Answered(ReadOnlySpan<byte> frame)
+    {
+        if (BinaryPrimitives.ReadInt32BigEndian(frame) == UnanswerableXid)
+            checkers.Report("Protocol", $"client {Plan.Number} got a reply after a frame that must end the connection.");
+        base.Answered(frame);
+    }
+
+    private void TakeStep()
+    {
+        var request = _requests.Draw(Random, _step++);
+        switch (Random.Below(200))
+        {
+            case < 3:
+                EndConnection();
+                break;
+            case 3:
+                SendManyWatches();
+                break;
+            case < 9:
+                Send(new Request.Sasl(Any(Random, SimSasl.First, SimSasl.Wrong, "bob", "bob", "super", SaslSuperUser)));
+                break;
+            case < 15:
+                Send(_requests.SetWatches(Random, Seen));
+                break;
+            case < 17:
+                SendDamaged(_requests.SetWatches(Random, Seen));
+                break;
+            case < 80:
+                SendDamaged(request);
+                break;
+            default:
+                Send(request);
+                break;
+        }
+    }
+
+    private void Send(Request request) => SendRequest(request.Op, RecordOf(request));
+
+    private byte[] RecordOf(Request request)
+    {
+        _record.Clear();
+        RequestWriter.Write(new(_record), request);
+        return _record.Written.ToArray();
+    }
+
+    private void SendDamaged(Request request)
+    {
+        const int MultiHeaderBytes = 9;
+        var (op, record) = (request.Op, RecordOf(request));
+        var isMulti = request is Request.Multi { Parts: [{ Path.Length: > 0 }, ..] } or Request.MultiRead;
+        var pathAt = isMulti ? MultiHeaderBytes : 0;
+        switch (Random.Below(8))
+        {
+            case < 2 when isMulti || request.Path.Length > 0:
+                var pathEnd = pathAt + sizeof(int) + BinaryPrimitives.ReadInt32BigEndian(record.AsSpan(pathAt));
+                SendRequest(op, [.. record[..pathAt], .. Int(Any(Random, -1, -1, -1, -2, int.MaxValue)), .. record[pathEnd..]]);
+                break;
+            case < 4 when isMulti:
+                SendRequest(op == OpCode.Multi ? OpCode.MultiRead : OpCode.Multi, record);
+                break;
+            case < 4 when request is Request.AddWatch or Request.Watches:
+                SendRequest(op, [.. record[..^sizeof(int)], .. Int(Any(Random, -1, 0, 6))]);
+                break;
+            case < 4 when request is Request.SetWatches:
+                SendRequest(op, [.. record[..sizeof(long)], .. Int(-1), .. new byte[4 * sizeof(int)]]);
+                break;
+            case 4:
+                SendRequest(op, [.. record, 1, 2, 3]);
+                break;
+            case 5 when record.Length == 0:
+                SendRequest(OpCode.Reconfig, record);
+                break;
+            default:
+                SendRequest(op, record.AsSpan(0, (int)Random.Below((ulong)record.Length + 1)));
+                break;
+        }
+    }
+
+    /// <summary>Exceeds a small limit on the number of watches, or on their bytes.</summary>
+    private void SendManyWatches()
+    {
+        var prefix = "/".PadRight(Any(Random, 2, 3000), 'w');
+        for (var i = 0; i < 32; i++)
+            Send(new Request.AddWatch($"{prefix}{i}", Recursive: false));
+    }
+
+    /// <summary>Sends a frame that must end the connection, and then a request that must get no reply.</summary>
+    private void EndConnection()
+    {
+        var padding = 0;
+        switch (Random.Below(6))
+        {
+            case 0:
+                Ports.Send(Any(Random, Int(0), Int(-1), [.. Int(4), .. Int(1)]));
+                break;
+            case 1:
+                SendRequest(Any(Random, OpCode.Auth, OpCode.Sasl, OpCode.CreateSession, OpCode.Notification, (OpCode)10, (OpCode)108), []);
+                break;
+            case 2:
+                Send(new Request.Auth("ensemble", "another"u8.ToArray()));
+                break;
+            case 3:
+                padding = scenario.Limits.FrameBytes - RequestHeader.Length + 1;
+                break;
+            default:
+                SendRequest(OpCode.CloseSession, []);
+                break;
+        }
+        Send(UnanswerableXid, OpCode.WhoAmI, new byte[padding]);
+    }
+
+    /// <summary>Connects, and sends a wrong password, a frame that is no ConnectRequest, or only a part of a frame.</summary>
+    private void SendInvalidHandshake()
+    {
+        Pause(Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(4)));
+        Ports.Connect(Any<ServerId>(Random, [.. Ports.Members]));
+        // Sessions that begin in read-only mode have negative ids, and no member knows their passwords.
+        if (Session.Value <= 0 || Random.Below(2) == 0)
+        {
+            Ports.Send([.. Int(Any(Random, 4, 4, 44)), .. Int(0)]);
+            return;
+        }
+        _record.Clear();
+        var writer = new JuteWriter(_record);
+        var frame = writer.BeginFrame();
+        writer.Raw(new byte[2 * sizeof(int) + sizeof(long)]);   // version, zxid and timeout
+        writer.Long(Session.Value);
+        writer.Buffer(new byte[Any(Random, 3, ConnectResponse.PasswordLength)]);
+        writer.Bool(AcceptsReadOnly);
+        writer.EndFrame(frame);
+        Ports.Send(_record.Written);
+    }
+
+    private static byte[] Int(int value) => [(byte)(value >> 24), (byte)(value >> 16), (byte)(value >> 8), (byte)value];
+}

@@ -1,0 +1,34 @@
+using Quorate.Kernel.Machines;
+using Quorate.Kernel.Trees;
+using Quorate.Simulation.Histories;
+using Quorate.Simulation.Times;
+
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of the leader's whole tree at the end of a run. Its indexes, sums and allocations are consistent, and each znode is that of
+/// the model. Replies show only the znodes that clients happen to read.
+/// </summary>
+internal sealed class FinalTree(World world) : Checker
+{
+    /// <inheritdoc/>
+    public override void RunEnding(TrueTime now)
+    {
+        if (world.Checkers.Violation is not null || world.Leader?.Server?.Machine is not { } machine)
+            return;
+        machine.Tree.CheckInvariants();
+        Compare(machine, Tree.Root);
+    }
+
+    private void Compare(Machine machine, int slot)
+    {
+        var (tree, path) = (machine.Tree, RequestReader.Text(machine.Tree.PathOf(slot)));
+        if (path == PathRules.Config)
+            return;
+        if (world.HistoryCheckers.CommittedHistory.Model.Find(path, machine.Zxid) is not { } expected || expected.Stat != tree.StatOf(slot)
+            || !tree.DataOf(slot, out _).SequenceEqual(expected.Data) || expected.Acl != RequestReader.Read(tree.Acls[tree.AclOf(slot)]))
+            Report($"At zxid {machine.Zxid} the leader's znode {path} differs from that of the model: {tree.StatOf(slot)}.");
+        for (var child = tree.FirstChild(slot); child != Tree.None; child = tree.NextSibling(child))
+            Compare(machine, child);
+    }
+}

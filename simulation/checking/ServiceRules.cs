@@ -1,0 +1,29 @@
+using System.Globalization;
+using Quorate.Kernel;
+using Quorate.Simulation.Actors;
+
+namespace Quorate.Simulation.Checking;
+
+/// <summary>The facts about servers and clients that decide replies, but are in no log entry.</summary>
+internal sealed record ServiceRules(Settings Settings, Limits Limits)
+{
+    public static readonly ServiceRules Default = new(new(), new());
+
+    /// <summary>Returns the address of a client.</summary>
+    public Func<int, string> AddressOf { get; init; } = static _ => "127.0.0.1";
+
+    /// <summary>Returns whether a client sets its watches again on each new connection.</summary>
+    public Func<int, bool> RestoresWatches { get; init; } = static _ => true;
+
+    public static ServiceRules Of(Scenario scenario)
+    {
+        return new(scenario.SettingsOf(new(1)), scenario.Limits)
+        {
+            AddressOf = client => string.Create(CultureInfo.InvariantCulture, $"10.1.0.{scenario.Servers + IndexOf(client)}"),
+            RestoresWatches = client => scenario.Clients[IndexOf(client)].Workload != RawClient.Name,
+        };
+
+        // A computer with user code has a further number for each client that the code creates.
+        int IndexOf(int client) => (client - 1) % scenario.Clients.Count;
+    }
+}

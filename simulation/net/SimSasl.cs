@@ -1,0 +1,27 @@
+using System.Text;
+using Quorate.Kernel;
+using Quorate.Kernel.Wire;
+using Quorate.Simulation.Histories;
+
+namespace Quorate.Simulation.Net;
+
+/// <summary>The SASL mechanism of simulated hosts. Each token, except for two, proves the identity that it spells.</summary>
+internal static class SimSasl
+{
+    /// <summary>The token that gets a challenge, and the token that fails.</summary>
+    public const string First = "", Wrong = "wrong";
+
+    /// <summary>Returns the <see cref="SaslStep"/> for a frame, or null if the frame is no well-formed sasl packet.</summary>
+    public static Arena? Evaluate(ReadOnlySpan<byte> frame)
+    {
+        if (!RequestHeader.TryRead(frame, out var header, out var record) || header.Op != OpCode.Sasl
+            || RequestReader.Read(header.Op, record) is not Request.Sasl { Token: var token })
+            return null;
+        var step = new Arena(64);
+        if (token == Wrong)
+            SaslStep.WriteFailure(step, header.Xid, "its token is wrong"u8);
+        else
+            SaslStep.Write(step, header.Xid, token == First ? "challenge"u8 : default, Encoding.UTF8.GetBytes(token));
+        return step;
+    }
+}

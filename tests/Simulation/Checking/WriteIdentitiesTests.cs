@@ -1,0 +1,24 @@
+using Quorate.Simulation.Actors;
+using Quorate.Simulation.Checking;
+
+namespace Quorate.Tests.Simulation.Checking;
+
+/// <summary>The checker of the identities in log entries, with artificial histories.</summary>
+public class WriteIdentitiesTests
+{
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void A_write_has_an_identity_exactly_if_its_connection_has_proven_it(bool isProven, bool isLogged)
+    {
+        var builder = new HistoryBuilder();
+        var client = builder.AddClient(1);
+        if (isProven)
+            client.Return(client.Ask(RequestGenerator.Login), new(ErrorCode.Ok, Zxid.Zero));
+        if (isLogged)
+            builder.Identities = [.. builder.Identities, AccessRules.Digest(RequestGenerator.Login.Credentials, "SHA1")];
+        client.Write(Requests.Create("/a"));
+        Assert.Equal(isProven == isLogged, builder.Finding<WriteIdentities>() is null);
+    }
+}

@@ -1,0 +1,41 @@
+using Quorate.Simulation;
+using Quorate.Simulation.Checking;
+
+namespace Quorate.Tests.Simulation;
+
+/// <summary>The workloads of <see cref="SwarmClients"/> provoke the replies that they exist for, under all checkers.</summary>
+public class UnusualRequestTests
+{
+    [Theory]
+    [InlineData("quotas", "settings enforceQuota=yes", ErrorCode.QuotaExceeded)]
+    [InlineData("acls", "limits aclBytes=500", ErrorCode.QuotaExceeded)]
+    [InlineData("extremes", "limits listBytes=20", ErrorCode.SystemError)]
+    [InlineData("raw", "settings sasl=yes", ErrorCode.MarshallingError)]
+    [InlineData("raw", "settings requiredSchemes=sasl,digest", ErrorCode.SessionClosedRequireSaslAuth)]
+    [InlineData("raw", "settings readOnly=yes\nat 2s kill 1 for 9s\nat 2s kill 2 for 9s", ErrorCode.NotReadOnly)]
+    public void A_workload_gets_its_error(string workload, string lines, ErrorCode error) =>
+        Assert.Contains(Run(workload, lines).HistoryCheckers.History.Operations, operation => operation.Answer?.Error == error);
+
+    [Fact]
+    public void The_search_for_a_linearization_judges_all_subtrees_of_registers() =>
+        Assert.Equal((2, 0), Run("registers", "at 3s kill leader for 1s").ActiveCheckers.OfType<WingGong>().Single().Count);
+
+    [Fact]
+    public void A_znode_that_differs_from_the_model_is_found_without_a_read()
+    {
+        var world = Run("registers", "");
+        var tree = world.Leader!.Server!.Machine.Tree;
+        tree.Overwrite(tree.Find("/zookeeper/quota"u8), "x"u8);
+        var checker = new FinalTree(world);
+        checker.RunEnding(world.Now);
+        Assert.Contains("/zookeeper/quota differs", checker.Finding, StringComparison.Ordinal);
+    }
+
+    private static World Run(string workload, string lines)
+    {
+        var clients = Enumerable.Range(1, 3).Select(number => $"client {number} workload={workload} think=40ms operations=400\n");
+        var world = new World(ScenarioText.Parse($"seed 1\nmembers 3\nwarm-up 2s\nstorm 10s\n{string.Concat(clients)}{lines}\n"));
+        Assert.Null(world.Run().Violation);
+        return world;
+    }
+}
