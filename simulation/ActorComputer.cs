@@ -78,6 +78,8 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
         _tap.Closed();
     }
 
+    public void Relies(SessionId session, Instant fence) => World.HistoryCheckers.Fence.Relies(session, fence - _now.Instant);
+
     public override void Connected(ClientLink link) => PostOf(link, Kind.Connected, default);
 
     public override void Received(ClientLink link, PooledBytes bytes) => PostOf(link, Kind.Received, bytes);

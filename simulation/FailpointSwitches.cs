@@ -11,8 +11,8 @@ internal sealed class FailpointSwitches(MemberComputer member)
     private uint _enabled;
     private uint _taken;   // since they were enabled; a branch counts once for each fault
 
-    /// <summary>Returns whether a branch is enabled.</summary>
-    public bool IsEnabled(Failpoint branch) => (_enabled & Bit(branch)) != 0;
+    /// <summary>Whether the scenario ever takes the room that a leader needs to record a touch.</summary>
+    public bool MayLoseTouches { get; } = member.World.Scenario.Faults.Any(static fault => fault.Branch == Failpoint.UpkeepFull);
 
     /// <summary>Enables a branch from the next batch on.</summary>
     public void Enable(Failpoint branch) => (_enabled, _taken) = (_enabled | Bit(branch), _taken & ~Bit(branch));

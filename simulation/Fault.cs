@@ -195,6 +195,9 @@ public sealed record Fault
     /// <summary>The failpoint that the fault waits for, or null. The fault affects the first target at which it fires.</summary>
     internal Failpoint? Trigger { get; init; }
 
+    /// <summary>Whether rot affects the last sector of the kind of file, instead of a random sector.</summary>
+    internal bool IsAtEnd { get; init; }
+
     /// <summary>Whether the fault can destroy data that a member has acknowledged.</summary>
     public bool IsDamage => Kind is FaultKind.Rot or FaultKind.Misdirect or FaultKind.Lie or FaultKind.Wipe or FaultKind.Revert;
 

@@ -22,6 +22,8 @@ namespace Quorate.Simulation;
 /// </remarks>
 internal sealed class FaultAtlas(World world)
 {
+    private readonly Dictionary<ServerId, LogPosition> _lastBeforeDamage = [];
+
     /// <summary>Whether no disk of the core has ever been damaged.</summary>
     private bool IsCoreUndamaged => !Core.Any(static member => member.Disk.Damage.HasHappened);
 
@@ -65,6 +67,8 @@ internal sealed class FaultAtlas(World world)
     private void CountFlushed(MemberComputer member)
     {
         var last = DurableLog.Of(member.Disk).Last;
+        if (!_lastBeforeDamage.TryGetValue(member.Id, out var before) || (last.Term, last.Index).CompareTo((before.Term, before.Index)) > 0)
+            _lastBeforeDamage[member.Id] = last;
         if (IsMajority(Voters.Count(voter => DurableLog.Of(voter.Disk).Has(last))))
             world.HistoryCheckers.Liveness.Flushed(last);
     }
@@ -76,10 +80,26 @@ internal sealed class FaultAtlas(World world)
             return;
         var witness = world.HistoryCheckers.Liveness;
         var holders = (world.Phase != Phase.Calm || world.Scenario.Others == OthersState.Well ? world.Members : Core).ToList();
+        if (world.Phase == Phase.Calm && world.Leader is null)
+            ReportUndecidable(holders);
         if (holders.Exists(member => HasEntry(member)(witness.LastCommitted)))
             return;
         foreach (var member in holders.Where(static member => member.Disk.Damage.HasHappened))
             witness.Destroyed(member.Id, witness.LastCommitted.Index);
+    }
+
+    /// <summary>
+    /// Reports if each majority needs a member that has lost an entry which no other holder has. The entry may have been committed together
+    /// with a member that is away or damaged, so no leader may be elected without it.
+    /// </summary>
+    private void ReportUndecidable(List<MemberComputer> holders)
+    {
+        var waiting = holders.FindAll(member => member.Server is { Raft.IsIntact: false }
+            && _lastBeforeDamage.TryGetValue(member.Id, out var last) && !holders.Exists(other => HasEntry(other)(last)));
+        if (waiting.Count > 0 && !IsMajority(Voters.Intersect(holders).Except(waiting).Count()))
+            world.HistoryCheckers.Liveness.PossibleLoss =
+                $"Injected damage has destroyed entry {_lastBeforeDamage[waiting[0].Id].Index} on member {waiting[0].Id}. "
+                + "No other reachable member has it, and they cannot tell whether it was committed.";
     }
 
     /// <summary>

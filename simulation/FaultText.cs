@@ -30,7 +30,7 @@ internal static class FaultText
             FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes => " " + ScenarioValueText.PerMillion(fault.Amount),
             FaultKind.Jump => " by " + ScenarioValueText.Span(TimeSpan.FromMilliseconds(fault.Amount)),
             FaultKind.Crash => " " + ScenarioValueText.Name(fault.Mode),
-            FaultKind.Rot or FaultKind.Misdirect => " " + ScenarioValueText.Name(fault.FileKind),
+            FaultKind.Rot or FaultKind.Misdirect => " " + ScenarioValueText.Name(fault.FileKind) + (fault.IsAtEnd ? " end" : ""),
             FaultKind.Reconfig => " " + ScenarioValueText.Name(fault.Change),
             FaultKind.Enable => " " + ScenarioValueText.Name(fault.Branch),
             _ => "",
@@ -77,6 +77,8 @@ internal static class FaultText
                 return fault with { Duration = ScenarioValueText.ParseSpan(Next(words, ref at)) };
             case "by" when fault.Kind == FaultKind.Jump:
                 return fault with { Amount = (int)ScenarioValueText.ParseSpan(Next(words, ref at)).TotalMilliseconds };
+            case "end" when fault.Kind == FaultKind.Rot:
+                return fault with { IsAtEnd = true };
             case "on":
                 return fault with { Trigger = ScenarioValueText.ParseName<Failpoint>(Next(words, ref at, "a failpoint"), "failpoint") };
             case "before" or "after" when fault.StopsProcess:

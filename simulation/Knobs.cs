@@ -124,6 +124,7 @@ internal static class Knobs
         Knob<NetworkPlan>.Of("duplication", n => n.Duplication, (n, v) => n with { Duplication = v }),
         Knob<NetworkPlan>.Of("reordering", n => n.Reordering, (n, v) => n with { Reordering = v }),
         Knob<NetworkPlan>.Of("clientBreaks", n => n.ClientBreaks, (n, v) => n with { ClientBreaks = v }),
+        Knob<NetworkPlan>.Of("eventBreaks", n => n.EventBreaks, (n, v) => n with { EventBreaks = v }),
     ];
 
     public static readonly Knob<DiskPlan>[] Disk =

@@ -199,6 +199,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.Digest.Add(Node, (int)EffectKind.Send, to.Value, 0, frame);
         World.DiskFirst?.Sends(Id, to, frame);
         World.QuorumRule?.Sends(this, to, frame);
+        World.RecoveryRule?.Sends(this, frame);
         World.Network.Between(Node, World.NodeOf(to)).Send(Node, frame);
     }
 

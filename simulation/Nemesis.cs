@@ -265,7 +265,8 @@ internal sealed class Nemesis : IEventTarget
                 member.Disk.FailingFlushes = fault.Amount;
                 break;
             case FaultKind.Rot:
-                member.Disk.Damage.Rot(member.Disk.Files, fault.FileKind, (file, sector) => _world.FaultAtlas.MayRot(member, file, sector));
+                member.Disk.Damage.Rot(
+                    member.Disk.Files, fault.FileKind, (file, sector) => _world.FaultAtlas.MayRot(member, file, sector), fault.IsAtEnd);
                 break;
             case FaultKind.Misdirect:
                 member.Disk.Damage.MisdirectNext(fault.FileKind);

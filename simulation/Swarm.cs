@@ -15,9 +15,7 @@ internal static class Swarm
     /// <summary>Expands a seed to a scenario.</summary>
     /// <param name="seed">The seed. Any number is valid.</param>
     /// <param name="members">The number of voters, or null to let the seed decide.</param>
-    public static Scenario Expand(ulong seed, int? members = null) => SwarmClients.Vary(Draw(seed, members));
-
-    private static Scenario Draw(ulong seed, int? members)
+    public static Scenario Expand(ulong seed, int? members = null)
     {
         var size = new RandomStream(seed, "swarm size");
         var voters = members ?? Weighted(ref size, (1, 10), (3, 60), (5, 30));
@@ -42,12 +40,10 @@ internal static class Swarm
             Core = core,
             Others = voters == 1 ? OthersState.Well : Pick(ref times, Enum.GetValues<OthersState>()),
         };
-        if (new RandomStream(seed, "swarm shipped limits").Below(2000) == 0)
-            return SwarmWorlds.WithShippedLimits(scenario);
-        if (new RandomStream(seed, "swarm crowd").Below(120) == 0)
-            return WithFullLog(scenario);
-        var regular = WithFaults(scenario);
-        return new RandomStream(seed, "swarm regular").Below(8) == 0 ? regular : SwarmWorlds.Vary(regular);
+        if (SpecialWorlds.Draw(scenario) is { } special)
+            return special;
+        var regular = SwarmClients.Vary(WithFaults(scenario));
+        return new RandomStream(seed, "swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular);
     }
 
     /// <summary>Adds special clients and the ordinary faults.</summary>
@@ -119,56 +115,6 @@ internal static class Swarm
 
         void Join(string workload, TimeSpan session, TimeSpan thinkTime) =>
             clients.Add(new() { Number = clients.Count + 1, Workload = workload, SessionTimeout = session, ThinkTime = thinkTime });
-    }
-
-    /// <summary>
-    /// Adds writers that keep a small log full all the time, and clients that pause. Some pause for longer than their session timeout, and
-    /// their sessions must expire in time. Others pause for most of it, and their sessions must survive. There are no other faults.
-    /// </summary>
-    private static Scenario WithFullLog(Scenario scenario)
-    {
-        const int Writers = 24, Others = 6;
-        var chance = new RandomStream(scenario.Seed, "swarm crowd members");
-        var storm = TimeSpan.FromSeconds(16);
-        var clients = new List<ClientPlan>();
-        var faults = new List<Fault>();
-        for (var number = 1; number <= Writers; number++)
-            clients.Add(new()
-            {
-                Number = number,
-                Workload = "pipeline",
-                Operations = 1_000_000,
-                ThinkTime = TimeSpan.FromMilliseconds(1),
-                SessionTimeout = TimeSpan.FromSeconds(8),
-            });
-        for (var number = Writers + 1; number <= Writers + Others; number++)
-        {
-            clients.Add(new()
-            {
-                Number = number,
-                Operations = 1_000_000,
-                ThinkTime = TimeSpan.FromMilliseconds(400),
-                SessionTimeout = TimeSpan.FromSeconds(2),
-            });
-            var isDead = number % 2 == 0;
-            for (var at = 200 + chance.Below(1000); at < storm.TotalMilliseconds; at += isDead ? (int)storm.TotalMilliseconds : 4000)
-                faults.Add(new()
-                {
-                    At = scenario.WarmUp + TimeSpan.FromMilliseconds(at),
-                    Duration = isDead ? storm : TimeSpan.FromMilliseconds(1000 + chance.Below(900)),
-                    Kind = FaultKind.Pause,
-                    Targets = [FaultTarget.Client(number)],
-                });
-        }
-        return scenario with
-        {
-            Storm = storm,
-            Clients = clients,
-            Network = new(),
-            Disk = new() { Flush = TimeSpan.FromMilliseconds(Pick(ref chance, 5, 20, 40)) },
-            Limits = scenario.Limits with { LogRingEntries = 16, ZxidCounter = uint.MaxValue, RequestsPerConnection = 1000 },
-            Faults = [.. faults.OrderBy(static fault => fault.At)],
-        };
     }
 
     /// <summary>

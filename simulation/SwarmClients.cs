@@ -9,14 +9,11 @@ namespace Quorate.Simulation;
 /// </summary>
 internal static class SwarmClients
 {
-    /// <summary>The number of ordinary clients above which a world is about their load, and is left as it is.</summary>
-    private const int OrdinaryMax = 6;
-
     /// <summary>Varies two in five scenarios.</summary>
     public static Scenario Vary(Scenario scenario)
     {
         var chance = new RandomStream(scenario.Seed, "swarm requests");
-        if (chance.Below(5) >= 2 || scenario.Clients.Count(IsOrdinary) > OrdinaryMax)
+        if (chance.Below(5) >= 2)
             return scenario;
         if (scenario.HasQueues && chance.Below(2) == 0)
             return WithObstructedQueues(scenario);

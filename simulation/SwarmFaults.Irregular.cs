@@ -23,9 +23,14 @@ internal sealed partial class SwarmFaults
         if (scenario.NextSettings is not null)
             RestartAll();
         if (scenario.ChangesMembers)
+        {
             DrawSeries("several members", oneIn: 1, ChangeSeveral);
+            DrawSeries("interrupted change", oneIn: 2, InterruptChange);
+        }
         else if (scenario.Members > 1)
             DrawSeries("damage anywhere", oneIn: 10, RotAndRestart);
+        if (scenario.Members > 1)
+            DrawSeries("lost leaders", oneIn: 6, LoseTwoLeaders);
         if (scenario.HasQueues && scenario.Servers > 1)
             DrawSeries("holder in minority", oneIn: 2, IsolateWithHolder);
         return InOrder();
@@ -108,13 +113,50 @@ internal sealed partial class SwarmFaults
         });
     }
 
+    /// <summary>Moves the ensemble to few voters and then to others, and cuts the leader off in the middle of the second change.</summary>
+    private void InterruptChange(TimeSpan at, ref RandomStream chance)
+    {
+        var second = at + TimeSpan.FromMilliseconds(700);
+        foreach (var start in (TimeSpan[])[at, second])
+        {
+            FaultTarget[] voters = [AnyMember(ref chance), AnyMember(ref chance), AnyMember(ref chance)];
+            Add(new() { At = start, Kind = FaultKind.Reconfig, Change = MemberChange.Only, Targets = voters[chance.Below(3)..] });
+        }
+        var cut = For(ForAWhile(ref chance), second, FaultKind.Cut, FaultTarget.Leader) with
+        {
+            Receivers = chance.Below(2) == 0 ? [FaultTarget.Others] : Split(ref chance).Left,
+            BothWays = true,
+            Trigger = Swarm.Pick(ref chance, Failpoint.MembershipAppended, Failpoint.JointLeft),
+        };
+        Add(cut);
+        if (chance.Below(2) == 0)
+            Add(For(Lasting(ref chance), second + TimeSpan.FromMilliseconds(200), FaultKind.Kill, FaultTarget.Leader));
+    }
+
+    /// <summary>
+    /// Cuts a leader off while its clients continue to write, and its successor when the first returns. Their logs diverge. The
+    /// first leader may be asked to stop with entries that it cannot commit.
+    /// </summary>
+    private void LoseTwoLeaders(TimeSpan at, ref RandomStream chance)
+    {
+        var timeout = scenario.Settings.ElectionTimeout;
+        var stops = chance.Below(4) == 0;
+        var away = stops ? TimeSpan.FromSeconds(8) : ToMilliseconds(timeout * (150 + chance.Below(200)) / 100);
+        CutOff(at, away, FaultTarget.Leader);
+        if (stops)
+            Add(At(at + ToMilliseconds(timeout / 2), FaultKind.Restart, FaultTarget.Leader));
+        else
+            CutOff(at + away, 4 * timeout, FaultTarget.Leader);
+    }
+
     /// <summary>Damages any member, as far as <see cref="FaultAtlas"/> allows it, and makes it read its disk.</summary>
     private void RotAndRestart(TimeSpan at, ref RandomStream chance)
     {
         var member = AnyMemberOrLeader(ref chance);
         var file = Swarm.Pick(ref chance, DiskFileKind.Journal, DiskFileKind.Journal, DiskFileKind.Snapshot);
-        Add(At(at, FaultKind.Rot, member) with { FileKind = file });
-        Add(For(Lasting(ref chance), at + Lasting(ref chance), FaultKind.Kill, member));
+        var isAtEnd = chance.Below(2) == 0;
+        Add(At(at, FaultKind.Rot, member) with { FileKind = file, IsAtEnd = isAtEnd });
+        Add(For(Lasting(ref chance), at + (isAtEnd ? TimeSpan.FromMilliseconds(1) : Lasting(ref chance)), FaultKind.Kill, member));
     }
 
     /// <summary>Cuts the holder of a lock off together with a member, which still answers its reads.</summary>

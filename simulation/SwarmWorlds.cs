@@ -11,10 +11,13 @@ internal static class SwarmWorlds
     public static Scenario Vary(Scenario scenario)
     {
         var chance = new RandomStream(scenario.Seed, "swarm worlds");
-        if (chance.Below(8) > 0)
+        if (chance.Below(16) > 0)
             scenario = WithModerateLoad(scenario);
-        if (chance.Below(2) == 0)
-            scenario = WithLatePingers(scenario, 1 + chance.Below(3));
+        if (scenario.Settings.RequiredSchemes.Count == 0 && Math.Min(scenario.Limits.Sessions, scenario.Limits.Connections) > 100)
+        {
+            scenario = WithClients(scenario, LatePinger.Name, Pick(ref chance, 0, 0, 1, 3));
+            scenario = WithClients(scenario, Pick(ref chance, TtlRenewer.Name, Intruder.Name), chance.Below(8) == 0 ? 1 : 0);
+        }
         if (chance.Below(3) > 0 && scenario.ChangesMembers)
             scenario = scenario with { Settings = scenario.Settings with { StandaloneEnabled = false } };
         if (chance.Below(5) == 0)
@@ -22,68 +25,34 @@ internal static class SwarmWorlds
         var habit = Pick(ref chance, Enum.GetValues<HolderHabit>());
         scenario = scenario with
         {
-            Clients = [.. scenario.Clients.Select(plan => LockWorkload.Of(plan.Workload) is null ? plan : plan with { Habit = habit })],
+            Clients = [.. scenario.Clients.Select(plan => LockWorkload.Of(plan.Workload) is not null ? plan with { Habit = habit }
+                : plan.Workload == Registrant.Name && plan.Number % 2 == 0 ? plan with { Workload = Registrant.LeavingName } : plan)],
+            Network = scenario.Network with { EventBreaks = Pick(ref chance, 0, 0, 0, 200_000) },
             // Deep states need time without other faults.
             Faults = chance.Below(3) > 0 ? scenario.Faults : [.. scenario.Faults.Where(static fault => fault.Kind == FaultKind.Reconfig)],
         };
         return scenario with { Faults = new SwarmFaults(scenario).DrawIrregular() };
     }
 
-    /// <summary>
-    /// Returns a world with the limits that ship, and with more outstanding writes than the log holds. Leadership changes while it is full.
-    /// </summary>
-    public static Scenario WithShippedLimits(Scenario scenario)
-    {
-        const int Flooders = 72;
-        var chance = new RandomStream(scenario.Seed, "swarm flood");
-        var limits = new Limits { Connections = Scenario.SmallLimits.Connections };
-        var flooder = new ClientPlan
-        {
-            Number = 0,
-            Workload = Flooder.Name,
-            Operations = limits.RequestsPerConnection,
-            SessionTimeout = TimeSpan.FromSeconds(40),
-        };
-        var flooded = new Scenario
-        {
-            Seed = scenario.Seed,
-            Members = scenario.Members,
-            Limits = limits,
-            Settings = new() { ElectionTimeout = TimeSpan.FromSeconds(1), MinSessionTimeout = TimeSpan.FromSeconds(2) },
-            Disk = new() { Flush = TimeSpan.FromMilliseconds(200) },
-            Clients = [.. Enumerable.Range(1, Flooders).Select(number => flooder with { Number = number })],
-            WarmUp = TimeSpan.FromSeconds(8),
-            Storm = TimeSpan.FromSeconds(6),
-            Faults =
-            [
-                new()
-                {
-                    At = TimeSpan.FromMilliseconds(8100 + chance.Below(600)),
-                    Duration = TimeSpan.FromSeconds(4),
-                    Kind = Pick(ref chance, FaultKind.Pause, FaultKind.Kill),
-                    Targets = [FaultTarget.Leader],
-                },
-            ],
-        };
-        return WithLatePingers(flooded, 3);
-    }
-
     /// <summary>Slows down the busiest clients. They take most of a campaign's time, and hide timeouts behind their own traffic.</summary>
     private static Scenario WithModerateLoad(Scenario scenario) => scenario with
     {
-        Clients = [.. scenario.Clients.Select(plan => plan.Workload != "probe" && !Workload.Names.Contains(plan.Workload) ? plan : plan with
+        Clients = [.. scenario.Clients.Select(plan => plan.Operations <= 1000 || plan.Workload == "sleepers" ? plan : plan with
         {
             ThinkTime = plan.ThinkTime + scenario.Storm / (plan.Workload == "pipeline" ? 20 : 200),
         })],
     };
 
-    private static Scenario WithLatePingers(Scenario scenario, int count) => scenario with
+    /// <summary>Adds clients with short sessions.</summary>
+    public static Scenario WithClients(Scenario scenario, string workload, int count) => scenario with
     {
         Clients =
         [
             .. scenario.Clients,
-            .. Enumerable.Range(scenario.Clients.Count + 1, count).Select(static number =>
-                new ClientPlan { Number = number, Workload = LatePinger.Name, SessionTimeout = TimeSpan.FromSeconds(2) }),
+            .. Enumerable.Range(scenario.Clients.Count + 1, count).Select(number => new ClientPlan
+            {
+                Number = number, Workload = workload, ThinkTime = TimeSpan.FromMilliseconds(60), SessionTimeout = TimeSpan.FromSeconds(2),
+            }),
         ],
     };
 
@@ -92,6 +61,8 @@ internal static class SwarmWorlds
     {
         var chance = new RandomStream(scenario.Seed, "swarm rolling change");
         var (settings, limits) = (DrawSettings(chance.Next()), DrawLimits(chance.Next()));
+        if (limits.FrameBytes != scenario.Limits.FrameBytes && scenario.Settings.SuperDigest is not null)
+            limits = scenario.Limits;   // clients with unusual requests rely on the size of a frame
         // The checkers take their time limits from the first settings, so the next are not slower.
         var faster = settings.ElectionTimeout < scenario.Settings.ElectionTimeout ? settings : scenario.Settings;
         return scenario with

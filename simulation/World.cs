@@ -19,7 +19,7 @@ internal sealed class World : IEventTarget
     /// <summary>The time that the core has to read its disks and to catch up, as a multiple of the calm phase.</summary>
     private const int CatchUpCalms = 10;
 
-    /// <summary>The number of consecutive checks in which the world must be at rest.</summary>
+    /// <summary>The number of checks in which the world must be at rest, without an election or a waiting client in between.</summary>
     private const int CalmChecks = 8;
 
     /// <summary>The time that a ping can wait for the next heartbeat.</summary>
@@ -48,12 +48,14 @@ internal sealed class World : IEventTarget
             new(() => Now, scenario.Settings.LinearizableReads, scenario.Drift, ExpirySlackOf(scenario))
             {
                 HeldSince = HeldSince,
+                HasMajorityAnsweredSince = since => QuorumRule?.HasMajorityAnsweredSince(since) != false,
                 TouchTime = TouchTimeOf(scenario),
                 Service = ServiceRules.Of(scenario),
             });
         QuorumHealth = new(this, HistoryCheckers.Expiry);
         DiskFirst = checkers is null ? new(this) : null;
         QuorumRule = DiskFirst is null ? null : new(this, DiskFirst);
+        RecoveryRule = checkers is null ? new(scenario.Servers) : null;
         FaultAtlas = new(this);
         ReconfigQueue = new(this);
         LockHistory = new(this);
@@ -115,6 +117,9 @@ internal sealed class World : IEventTarget
 
     /// <summary>The checker that counts votes and acknowledgements, or null if other checkers were given.</summary>
     public QuorumRule? QuorumRule { get; }
+
+    /// <summary>The checker of what members know after a restart, or null if other checkers were given.</summary>
+    public RecoveryRule? RecoveryRule { get; }
 
     public Network Network { get; }
 
@@ -245,7 +250,8 @@ internal sealed class World : IEventTarget
                 break;
             case EventKind.CheckCalm:
                 // The checker of session expiry needs time to see whether dead sessions expire.
-                _calmChecks = IsAtRest && !HistoryCheckers.Expiry.AnyIsDead(Now) ? _calmChecks + 1 : 0;
+                // With bad clocks, idle sessions cause entries about their silence for ever. Those may be under way at any check.
+                _calmChecks = !IsSettled || HistoryCheckers.Expiry.AnyIsDead(Now) ? 0 : IsAtRest ? _calmChecks + 1 : _calmChecks;
                 Events.Add(Now + CalmCheckInterval, this, (int)EventKind.CheckCalm);
                 break;
         }
@@ -264,7 +270,9 @@ internal sealed class World : IEventTarget
     /// Whether all clients have finished, and all members of the core follow the same leader and have applied the same entries. A leader
     /// that is transferring leadership does not count.
     /// </summary>
-    public bool IsAtRest
+    public bool IsAtRest => IsSettled && Scenario.Core.All(id => Members[NodeOf(id)].AppliedIndex == Leader!.AppliedIndex);
+
+    private bool IsSettled
     {
         get
         {
@@ -276,8 +284,7 @@ internal sealed class World : IEventTarget
                 return false;
             foreach (var id in Scenario.Core)
                 if (Members[NodeOf(id)] is var member
-                    && (!member.IsUp || member.KnownLeader != leader.Id || member.Term != leader.Term
-                        || member.AppliedIndex != leader.AppliedIndex))
+                    && (!member.IsUp || member.KnownLeader != leader.Id || member.Term != leader.Term))
                     return false;
             return true;
         }

@@ -1,3 +1,5 @@
+using Quorate.Simulation.Histories;
+
 namespace Quorate.Simulation.Actors;
 
 /// <summary>A client that keeps as many small writes outstanding during the storm as a server accepts from a connection.</summary>
@@ -13,6 +15,6 @@ internal sealed class Flooder(ClientPlan plan, IActorPorts ports, World world) :
     {
         Ping(_sent < Plan.Operations ? Plan.ThinkTime : Timeout / 3);
         for (; world.Phase == Phase.Storm && _sent < Plan.Operations && Unanswered < world.Scenario.Limits.RequestsPerConnection; _sent++)
-            SendDelete();
+            SendRequest(new Request.Delete("/absent"));
     }
 }

@@ -76,4 +76,7 @@ internal interface IActorPorts
 
     /// <summary>Closes the connection. No more calls follow for it.</summary>
     void Close();
+
+    /// <summary>Tells the checkers until when the program relies on its session.</summary>
+    void Relies(SessionId session, Instant fence);
 }

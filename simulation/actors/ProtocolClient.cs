@@ -1,5 +1,6 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Wire;
+using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Actors;
 
@@ -12,7 +13,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     private const int PingXid = -2;
 
     private readonly ProtocolSession _session = new(ports, plan);
-    private readonly Arena _arena = new();
+    private readonly Arena _arena = new(), _record = new();
     private readonly FrameAssembler _frames = new();
     private long _zxid;
     private int _xid;
@@ -139,7 +140,15 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     }
 
     /// <summary>Sends an exists request for the root.</summary>
-    protected void SendExists() => SendRequest(OpCode.Exists, "\0\0\0\u0001/\0"u8);
+    protected void SendExists() => SendRequest(new Request.Read(OpCode.Exists, "/"));
+
+    /// <summary>Sends a well-formed request.</summary>
+    protected void SendRequest(Request request)
+    {
+        _record.Clear();
+        RequestWriter.Write(new(_record), request);
+        SendRequest(request.Op, _record.Written);
+    }
 
     /// <summary>Sends a request, and counts it as unanswered.</summary>
     protected void SendRequest(OpCode op, ReadOnlySpan<byte> record)

@@ -36,6 +36,9 @@ internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
         ports.Send(arena.Written);
     }
 
+    /// <summary>Makes further requests for the session carry a wrong password.</summary>
+    public void ForgetPassword() => _password[0]++;
+
     /// <summary>
     /// Reads the reply. Returns false if the session has ended. The connection is then closed, and the next request opens a new session.
     /// </summary>

@@ -50,7 +50,7 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
         }
         base.Reconnect();
         while (!IsFinishing && Session != SessionId.None && Random.Below(2) == 0)
-            Send(_requests.Draw(Random, _step++));
+            SendRequest(_requests.Draw(Random, _step++));
     }
 
     /// <inheritdoc/>
@@ -61,7 +61,7 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
         else if (BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]) != 0)
             checkers.Report("Protocol", $"client {Plan.Number} got a session for an invalid handshake.");
         if (IsUp && (IsFinishing || Random.Below(4) > 0))
-            Send(Login);
+            SendRequest(Login);
     }
 
     /// <inheritdoc/>
@@ -84,10 +84,10 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
                 SendManyWatches();
                 break;
             case < 9:
-                Send(new Request.Sasl(Any(Random, SimSasl.First, SimSasl.Wrong, "bob", "bob", "super", SaslSuperUser)));
+                SendRequest(new Request.Sasl(Any(Random, SimSasl.First, SimSasl.Wrong, "bob", "bob", "super", SaslSuperUser)));
                 break;
             case < 15:
-                Send(_requests.SetWatches(Random, Seen));
+                SendRequest(_requests.SetWatches(Random, Seen));
                 break;
             case < 17:
                 SendDamaged(_requests.SetWatches(Random, Seen));
@@ -96,12 +96,10 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
                 SendDamaged(request);
                 break;
             default:
-                Send(request);
+                SendRequest(request);
                 break;
         }
     }
-
-    private void Send(Request request) => SendRequest(request.Op, RecordOf(request));
 
     private byte[] RecordOf(Request request)
     {
@@ -148,7 +146,7 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
     {
         var prefix = "/".PadRight(Any(Random, 2, 3000), 'w');
         for (var i = 0; i < 32; i++)
-            Send(new Request.AddWatch($"{prefix}{i}", Recursive: false));
+            SendRequest(new Request.AddWatch($"{prefix}{i}", Recursive: false));
     }
 
     /// <summary>Sends a frame that must end the connection, and then a request that must get no reply.</summary>
@@ -164,7 +162,7 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
                 SendRequest(Any(Random, OpCode.Auth, OpCode.Sasl, OpCode.CreateSession, OpCode.Notification, (OpCode)10, (OpCode)108), []);
                 break;
             case 2:
-                Send(new Request.Auth("ensemble", "another"u8.ToArray()));
+                SendRequest(new Request.Auth("ensemble", "another"u8.ToArray()));
                 break;
             case 3:
                 padding = scenario.Limits.FrameBytes - RequestHeader.Length + 1;

@@ -22,6 +22,9 @@ internal sealed class Registrant : ClientActor
     /// <summary>The name of the workload that registers under <see cref="Caller.Service"/> and never drops its connection.</summary>
     public const string SteadyName = "instance";
 
+    /// <summary>The name of the workload that often releases its registration, and then registers again.</summary>
+    public const string LeavingName = "leaver";
+
     private readonly RegistrationConsistency _registrations;
     private readonly ClientSettings _settings;
     private readonly ClientPlan _plan;
@@ -101,9 +104,14 @@ internal sealed class Registrant : ClientActor
             && asked is RegistrationRequest.Exists or RegistrationRequest.GetData;
         var reader = new JuteReader(isRead ? notification.Bytes : []);
         var data = asked == RegistrationRequest.GetData && isRead ? reader.NonNull() : default;
+        if (_plan.Workload == LeavingName && !IsFinishing && Ports.Random.Below(4) == 0)
+            registration.Release();
         registration.Answered(notification.Outcome, notification.Error, isRead ? Stat.Read(ref reader) : default, data);
-        if (registration.State == RegistrationState.Registered && was != RegistrationState.Registered)
+        if (registration.Request == RegistrationRequest.Delete
+            || (registration.State == RegistrationState.Registered && was != RegistrationState.Registered))
             _registrations.BelievedRegistered(_path, Driver.Client!.Session, notification.Zxid);
+        if (registration.State == RegistrationState.Released)
+            _registration = new(Driver.Client!.Session, _data);
         AskNext();
     }
 

@@ -9,7 +9,7 @@ namespace Quorate.Simulation.Checking;
 /// lose. An acknowledged entry has been flushed since the log was last truncated (S-70). Both slots of the superblock hold the term in
 /// which the member votes or leads (kernel/docs/design.md#durable-before-it-counts). Both refer to a received snapshot before it is
 /// installed (S-11), and neither refers to a snapshot that is deleted (S-42). Before the member writes after a truncation, its tail mark
-/// has been lowered (kernel/docs/design.md#truncation).
+/// has been lowered (kernel/docs/design.md#truncation). The journal keeps all entries after the oldest snapshot that is kept.
 /// </summary>
 /// <remarks>
 /// The checker sees disk requests, their results and messages to other members. It knows nothing about data from before a restart until
@@ -35,6 +35,8 @@ internal sealed class DiskFirst(World world) : Checker
         /// <summary>The last flushed entry of the journal. After a start, everything that the server found counts as flushed.</summary>
         public LogIndex Flushed { get; set; } = LogIndex.Max;
         public LogIndex Written { get; set; } = LogIndex.Max;
+        /// <summary>The last entry of each segment that was written since the last start, truncation or received snapshot.</summary>
+        public Dictionary<ulong, LogIndex> SegmentEnds { get; } = [];
         /// <summary>The end of the truncated log, until the member writes after it.</summary>
         public LogIndex? Cut { get; set; }
     }
@@ -58,6 +60,7 @@ internal sealed class DiskFirst(World world) : Checker
         known.Flushed = Earlier(known.Flushed, keep);
         known.Written = Earlier(known.Written, keep);
         known.Cut = Earlier(known.Cut ?? keep, keep);
+        known.SegmentEnds.Clear();
         for (var i = 0; i < known.Batches.Count; i++)
             known.Batches[i] = known.Batches[i] with { Through = Earlier(known.Batches[i].Through, keep) };
     }
@@ -68,6 +71,7 @@ internal sealed class DiskFirst(World world) : Checker
         var known = _members[member.Value]!;
         (known.Flushed, known.Written, known.Cut) = (index, index, null);
         known.Batches.Clear();
+        known.SegmentEnds.Clear();
         foreach (var state in known.States)
             if (state is not null && state.Snapshot.Position.Index < index)
                 Report($"Member {member} has installed a snapshot up to entry {index}, "
@@ -102,12 +106,16 @@ internal sealed class DiskFirst(World world) : Checker
         {
             case (EffectKind.DiskWrite, DiskFileKind.Journal) when request.Place.Offset >= SegmentHeader.RecordsAt:
                 Wrote(member, known, bytes);
+                known.SegmentEnds[request.Place.File.Number] = known.Written;
                 break;
             case (EffectKind.DiskFlush, DiskFileKind.Journal):
                 known.Batches.Add(new(request.Ticket, known.Written, false));
                 break;
             case (EffectKind.DiskWrite, DiskFileKind.Superblock) when SuperblockImage.Read(bytes, 0, out var image) == BlockCondition.Valid:
-                known.WrittenStates[request.Place.Offset / SuperblockImage.SlotBytes] = image!.State;
+                ref var slot = ref known.WrittenStates[request.Place.Offset / SuperblockImage.SlotBytes];
+                if (image!.State.Snapshot.Position.Index < slot?.Snapshot.Position.Index)
+                    Report($"Member {member} replaces its snapshot up to entry {slot.Snapshot.Position.Index} by an older one.");
+                slot = image.State;
                 break;
             case (EffectKind.DiskFlush, DiskFileKind.Superblock):
                 known.StateFlush = request.Ticket;
@@ -117,6 +125,11 @@ internal sealed class DiskFirst(World world) : Checker
                 break;
             case (EffectKind.DiskFlush, DiskFileKind.TailMark):
                 known.MarkFlush = request.Ticket;
+                break;
+            case (EffectKind.DiskDrop, DiskFileKind.Journal) when known.SegmentEnds.Remove(request.Place.File.Number, out var end):
+                foreach (var state in known.States)
+                    if (end > state?.OldestSnapshotIndex)
+                        Report($"Member {member} deletes entry {end}, but keeps a snapshot up to entry {state.OldestSnapshotIndex}.");
                 break;
             case (EffectKind.DiskDrop, DiskFileKind.Snapshot):
                 Drops(member, known, request.Place.File.Number);

@@ -23,6 +23,12 @@ internal sealed record HistoryCheckerSettings(
     /// <summary>The settings, limits and addresses that decide replies.</summary>
     public ServiceRules Service { get; init; } = ServiceRules.Default;
 
+    /// <summary>Returns whether a majority has answered a leader since a time.</summary>
+    public Func<TrueTime, bool> HasMajorityAnsweredSince { get; init; } = static _ => true;
+
+    /// <summary>Returns how far the slowest clock advances in a span of true time.</summary>
+    public TimeSpan OnSlowestClock(TimeSpan span) => TimeSpan.FromTicks(span.Ticks * (1_000_000 - DriftPartsPerMillion) / 1_000_000);
+
     /// <summary>Returns the true time in which the fastest clock advances by a span.</summary>
     public TimeSpan AtFastestClock(TimeSpan span) => TimeSpan.FromTicks(span.Ticks * 1_000_000 / (1_000_000 + DriftPartsPerMillion));
 }
@@ -36,6 +42,7 @@ internal sealed class HistoryCheckers
         CommittedHistory = new();
         Expiry = new(CommittedHistory, rules);
         Liveness = new();
+        Fence = new(rules);
         Registry = new(CommittedHistory);
         Guarded = new(CommittedHistory);
         HistoryChecker[] checkers =
@@ -59,6 +66,9 @@ internal sealed class HistoryCheckers
 
     /// <summary>The checker of session expiry, which must be told about connectivity and touches.</summary>
     public SessionExpiry Expiry { get; }
+
+    /// <summary>The checker of fences, which must be told what clients rely on.</summary>
+    public FenceRule Fence { get; }
 
     /// <summary>The checker of liveness, which must be told about healthy members and destroyed data.</summary>
     public Liveness Liveness { get; }

@@ -38,6 +38,9 @@ internal sealed class Liveness : HistoryChecker
     /// <summary>The last entry that is known to be committed.</summary>
     public LogPosition LastCommitted { get; private set; }
 
+    /// <summary>The proof that damage destroyed an entry which the core must treat as committed, or null.</summary>
+    public string? PossibleLoss { private get; set; }
+
     /// <summary>The proof that damage destroyed committed data, or null. It excuses a core that makes no progress.</summary>
     public string? ProofOfLoss
     {
@@ -53,7 +56,7 @@ internal sealed class Liveness : HistoryChecker
                         + $"injected damage has destroyed it on {Text(targets)}.";
                 }
             }
-            return null;
+            return PossibleLoss;
         }
     }
 

@@ -10,7 +10,7 @@ namespace Quorate.Simulation.Checking;
 /// <remarks>If a session is opened twice, no client can notice it. Only the log shows it.</remarks>
 internal sealed class OwnProposals : Checker
 {
-    private readonly Dictionary<(ServerId Member, Incarnation Life), ulong> _last = [];
+    private readonly Dictionary<(ServerId Member, Incarnation Life), List<ulong>> _tickets = [];
     private LogIndex _reached;
 
     /// <inheritdoc/>
@@ -19,13 +19,21 @@ internal sealed class OwnProposals : Checker
         if (entry.Index <= _reached)
             return;   // the entries were already checked on another member
         _reached = entry.Index;
-        if (entry.Command.Kind is not (CommandKind.CreateSession or CommandKind.Attach) || entry.Answer is null)
+        if (entry.Command.Kind is not (CommandKind.CreateSession or CommandKind.Attach))
             return;
         var life = (entry.Command.Origin, entry.Command.Incarnation);
-        var last = _last.GetValueOrDefault(life);
-        if (entry.Command.Sequence != last + 1)
-            Report($"Entry {entry.Index} ({entry.Command.Kind}) was applied as number {entry.Command.Sequence} "
-                + $"of member {entry.Command.Origin}, whose previous one was number {last}.");
-        _last[life] = entry.Command.Sequence;
+        if (!_tickets.TryGetValue(life, out var applied))
+            _tickets[life] = applied = [];
+        var number = (int)entry.Command.Sequence;
+        if (entry.Answer is not null)
+        {
+            if (number != applied.Count + 1)
+                Report($"Entry {entry.Index} ({entry.Command.Kind}) was applied as number {number} "
+                    + $"of member {entry.Command.Origin}, whose previous one was number {applied.Count}.");
+            applied.Add(entry.Command.Ticket);
+        }
+        else if (number <= applied.Count && applied[number - 1] != entry.Command.Ticket)
+            Report($"Entry {entry.Index} ({entry.Command.Kind}) was skipped as a duplicate, "
+                + $"but member {entry.Command.Origin} has used number {number} for another proposal.");
     }
 }

@@ -1,12 +1,14 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Members;
+using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of majorities. A member votes once in a term. A leader has the votes of a majority, and commits only what a majority has
-/// acknowledged. A joint membership needs both of its majorities. The membership in force is the last in the member's log.
+/// The checker of majorities. A member votes once in a term, for a log that is up to date. A leader has the votes of a majority, and
+/// commits only what a majority has acknowledged. A joint membership needs both of its majorities.
+/// The membership in force is the last in the member's log.
 /// </summary>
 /// <remarks>
 /// A wrong majority loses data only if further faults follow at the right moments. So this checker counts the votes and acknowledgements
@@ -17,6 +19,18 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     private readonly Dictionary<(ulong Birth, Term Term), ServerId> _votes = [];
     private readonly Dictionary<(ulong Birth, Term Term), LogIndex> _acknowledged = [];
     private readonly bool[] _hasNewLog = new bool[byte.MaxValue + 1];
+    private readonly Dictionary<(ServerId Candidate, Term Term), VoteRequest> _requests = [];
+    private readonly TrueTime[] _answeredAt = new TrueTime[world.Scenario.Servers];
+    private readonly int _fixedVoters = world.Scenario.ChangesMembers ? 0 : world.Scenario.Members;
+
+    /// <summary>Returns whether enough voters have answered since a time to be a majority together with a leader.</summary>
+    public bool HasMajorityAnsweredSince(TrueTime since)
+    {
+        var answers = 0;
+        foreach (var at in _answeredAt.AsSpan(0, _fixedVoters))
+            answers += at >= since ? 1 : 0;
+        return answers >= _fixedVoters / 2;
+    }
 
     /// <summary>Records a message to another member.</summary>
     public void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame)
@@ -31,12 +45,14 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
         {
             case PeerKind.Vote:
                 Voted(member, key, member.Id);
+                _requests[(member.Id, message.Term)] = VoteRequest.Read(message.Body);
                 break;
-            case PeerKind.VoteAnswer:
-                if (VoteAnswer.Read(message.Body).Granted)
-                    Voted(member, key, to);
+            case PeerKind.VoteAnswer when VoteAnswer.Read(message.Body).Granted:
+                Voted(member, key, to);
+                CheckLogs(member, to, _requests[(to, message.Term)]);
                 break;
-            default:
+            case PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer:
+                _answeredAt[member.Node] = world.Now;
                 if (FollowerAnswer.Read(message.Body) is { RepairToken: 0 } answer && answer.Matched > _acknowledged.GetValueOrDefault(key))
                     _acknowledged[key] = answer.Matched;
                 break;
@@ -85,11 +101,25 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
         _votes[key] = candidate;
     }
 
+    /// <summary>
+    /// Compares the logs of a voter and a candidate. The voter's log may have grown while its vote was flushed: by entries of the new
+    /// leader, or by a repair.
+    /// </summary>
+    private void CheckLogs(MemberComputer voter, ServerId candidate, VoteRequest request)
+    {
+        var log = voter.Server!.Raft.Log;
+        if (log.LastTerm < request.Term && voter.Term == request.Term && !voter.Disk.HasFailed
+            && (log.LastTerm > request.LastTerm || (log.LastTerm == request.LastTerm && log.Last > request.LastIndex)))
+            Report($"Member {voter.Id}, whose log ends at entry {log.Last} of term {log.LastTerm}, votes for member {candidate}, "
+                + $"whose log ends at entry {request.LastIndex} of term {request.LastTerm}.");
+    }
+
     private void CheckMembership(MemberComputer member)
     {
         _hasNewLog[member.Id.Value] = false;
         var raft = member.Server!.Raft;
-        var last = raft.AppliedMembership;
+        var applied = member.Server.Machine.MembershipIn(raft.Identity.Ensemble);
+        var last = applied.IsEmpty ? raft.AppliedMembership : Membership.Decode(applied);
         for (var index = raft.Applied.Next; index <= raft.Log.Last; index = index.Next)
             last = Reconfigurer.MembershipIn(raft.Log[index].Body) ?? last;
         if (!last.Equals(raft.Membership))

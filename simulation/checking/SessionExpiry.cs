@@ -1,3 +1,4 @@
+using Quorate.Kernel;
 using Quorate.Kernel.Machines;
 using Quorate.Simulation.Histories;
 using Quorate.Simulation.Times;
@@ -40,6 +41,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         public TrueTime LastTouched { get; set; }
         public TrueTime CountsFrom { get; set; }    // when the last leader took over that followed a too short leadership
         public TrueTime Fence { get; set; }
+        public TrueTime PingedUntil { get; set; }   // how long a ping that the leader has not read yet must keep it alive
         public TrueTime Expired { get; set; } = TrueTime.Never;
         public bool IsOpen { get; set; } = true;
     }
@@ -74,6 +76,20 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         if (_sessions.TryGetValue(session, out var watched))
             watched.LastTouched = rules.Now();
     }
+
+    /// <summary>Records a ping in the inbox of a leader. If it came in time, it counts however late the leader reads it.</summary>
+    public void PingArrived(SessionId session, TimeSpan shortestTimeout)
+    {
+        if (_sessions.TryGetValue(session, out var watched) && rules.Now() < watched.Fence)
+            watched.PingedUntil = rules.Now() + rules.AtFastestClock(shortestTimeout);
+    }
+
+    /// <inheritdoc/>
+    public override void Became(ServerId member, Role role, Term term, ServerId leader) =>
+        _open.ForEach(static watched => watched.PingedUntil = default);
+
+    /// <summary>Returns whether a session is open in the committed log.</summary>
+    public bool IsOpen(SessionId session) => _sessions.TryGetValue(session, out var watched) && watched.IsOpen;
 
     /// <summary>Returns whether an open session has been silent for longer than its timeout, so that it should expire soon.</summary>
     public bool AnyIsDead(TrueTime now) => _open.Exists(watched => watched.IsOpen && now - watched.LastTouched > watched.Timeout);
@@ -134,6 +150,8 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
                 closed.Expired = rules.Now();
                 if (closed.Expired < closed.Fence)
                     Report($"Session {entry.Session} was expired at {closed.Expired}; it had to live until {closed.Fence}.");
+                if (closed.Expired < closed.PingedUntil)
+                    Report($"Session {entry.Session} was expired at {closed.Expired}, although its ping had reached the leader in time.");
                 if (rules.HeldSince(entry.Session) is { } kept && closed.Expired - kept > rules.TouchTime)
                     Report($"Session {entry.Session} was expired at {closed.Expired}; since {kept} a server has not read " +
                         "from its connection, so it had to keep the session alive.");

@@ -92,28 +92,25 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
     /// <param name="files">The files of the disk.</param>
     /// <param name="kind">The kind of file.</param>
     /// <param name="may">Returns whether a sector of a file may be damaged. By default all may be.</param>
-    public void Rot(IReadOnlyList<SimFile> files, DiskFileKind kind, Func<SimFile, int, bool>? may = null)
+    /// <param name="isAtEnd">Whether to damage the last sector.</param>
+    public void Rot(IReadOnlyList<SimFile> files, DiskFileKind kind, Func<SimFile, int, bool>? may = null, bool isAtEnd = false)
     {
-        var candidates = 0;
-        foreach (var file in files)
-            candidates += file.Name.Kind == kind ? file.Length / SimFile.SectorBytes : 0;
-        if (candidates == 0)
+        var candidates = files.Where(file => file.Name.Kind == kind && file.Length >= SimFile.SectorBytes).ToList();
+        if (candidates.Count == 0)
             return;
-        var sector = _chance.Below(candidates);
-        foreach (var file in files)
-        {
-            var sectors = file.Name.Kind == kind ? file.Length / SimFile.SectorBytes : 0;
-            if (sector >= sectors)
-                sector -= sectors;
-            else
-            {
-                if (may?.Invoke(file, sector) == false || !file.Rot(sector, ref _chance))
-                    return;
-                Happened(FaultClass.BitRot);
-                IsTailRotten |= IsUnwitnessed(file, sector);
-                return;
-            }
-        }
+        var (file, sector) = isAtEnd ? (candidates[^1], (candidates[^1].Length - 1) / SimFile.SectorBytes) : AnySector(candidates);
+        if (may?.Invoke(file, sector) == false || !file.Rot(sector, ref _chance))
+            return;
+        Happened(FaultClass.BitRot);
+        IsTailRotten |= IsUnwitnessed(file, sector);
+    }
+
+    private (SimFile File, int Sector) AnySector(List<SimFile> files)
+    {
+        var (at, sector) = (0, _chance.Below(files.Sum(static file => file.Length / SimFile.SectorBytes)));
+        for (; sector >= files[at].Length / SimFile.SectorBytes; at++)
+            sector -= files[at].Length / SimFile.SectorBytes;
+        return (files[at], sector);
     }
 
     /// <summary>

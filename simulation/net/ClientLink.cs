@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Quorate.Kernel;
 using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Times;
@@ -28,6 +29,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private enum Segment { Dial, Accept, Data, Close, Reset }
 
     private const int DetectionTimeout = 1000;
+    private const int EventXid = -1, PingXid = -2;
 
     private readonly bool[] _open = [true, false];
     private readonly TrueTime[] _lastArrival = new TrueTime[2];
@@ -88,6 +90,13 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         if (_pendingToClient > OutputBytes)
         {
             world.Counts.Fired(FaultClass.Overflow);
+            HangUp();
+        }
+        else if (frames.Length > sizeof(int) && HasXid(frames[sizeof(int)..], EventXid)
+            && network.Happens(member.Node, client.Node, world.Scenario.Network.EventBreaks))
+        {
+            world.Counts.Fired(FaultClass.Break);
+            Send(1, Segment.Data, world.Pool.Copy(frames[..(sizeof(int) + BinaryPrimitives.ReadInt32BigEndian(frames))]));
             HangUp();
         }
         else
@@ -289,6 +298,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             }
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
             var frame = _unread.AsSpan(done + start, length);
+            if (world.Members.Length == 1 && member.Server!.Leads && !member.Switches.MayLoseTouches && HasXid(frame, PingXid))
+                world.HistoryCheckers.Expiry.PingArrived(Session, member.Settings.MinSessionTimeout);
             if (world.Scenario.Settings.SaslEnabled && Session != SessionId.None && SimSasl.Evaluate(frame) is { } step)
                 member.Post(new((int)InputKind.ClientSasl, id.Value, default, world.Pool.Copy(step.Written)));
             else
@@ -365,6 +376,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         route.Sent(bytes.Span, kind != Segment.Data ? kind.ToString() : _hasSent[to] ? null : "first");
         _hasSent[to] |= kind == Segment.Data;
     }
+
+    private static bool HasXid(ReadOnlySpan<byte> frame, int xid) =>
+        BinaryPrimitives.TryReadInt32BigEndian(frame, out var found) && found == xid;
 
     private int Node(int side) => side == 0 ? client.Node : member.Node;
 }

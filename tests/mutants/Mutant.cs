@@ -352,7 +352,7 @@ internal enum Mutants
     [Planted("Members without a leader", 3, "A member that is asked to stop waits until its uncommitted entries are applied.")]
     StopWaitsForUncommitted,
 
-    [Planted("Reconfigurations", 1, "Recovery treats the whole journal as committed after voters have joined a single member.")]
+    [Planted("Reconfigurations", 3, "Recovery treats the whole journal as committed after voters have joined a single member.")]
     RecoversAsIfAlone,
 
     [Planted("Fault model", 1, "The journal is deleted up to the newest snapshot instead of the oldest that is kept.")]
@@ -361,7 +361,7 @@ internal enum Mutants
     [Planted("Snapshots", 1, "The superblock names a snapshot that is written and not flushed.")]
     SnapshotNotFlushed,
 
-    [Planted("Torn tail or damage", 1, "Recovery does not count the tail mark as a witness.")]
+    [Planted("Torn tail or damage", 3, "Recovery does not count the tail mark as a witness.")]
     TailMarkIgnored,
 
     [Planted("Torn tail or damage", 1, "A record says how far the log was written instead of how far it was flushed.")]
@@ -429,6 +429,9 @@ internal enum Mutants
 
     [Planted("Recipes", 3, "A client that releases its registration deletes the znode even if another session owns it.")]
     ForeignRegistrationDeleted,
+
+    [Planted("The fence", 3, "A reply to an earlier request brings the fence back after a close was sent.")]
+    FenceReturnsAfterClose,
 }
 
 /// <summary>The description of a planted bug.</summary>

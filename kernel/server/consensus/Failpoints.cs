@@ -28,6 +28,8 @@ internal enum Failpoint : byte
     EvictEntries,
     /// <summary>The leader does not end a joint membership yet.</summary>
     StayJoint,
+    /// <summary>A follower writes a snapshot of its own while it receives another.</summary>
+    TwoSnapshots,
 
     // Branches that are taken once for each time that they are enabled.
 
@@ -56,6 +58,8 @@ internal enum Failpoint : byte
     Truncated,
     /// <summary>The member has appended a membership.</summary>
     MembershipAppended,
+    /// <summary>The leader has appended the end of a joint membership.</summary>
+    JointLeft,
     /// <summary>The member has begun a snapshot.</summary>
     SnapshotBegun,
     /// <summary>The member is about to name a received snapshot in its superblock.</summary>

@@ -85,7 +85,7 @@ internal sealed partial class Raft
     public void Adopt(LogIndex index, Membership membership, ClockReading now)
     {
         Invariant.Holds(index > Applied && index <= Log.Last && (_unapplied.Count == 0 || _unapplied[^1].Index < index));
-        Failpoints?.Pass(Failpoint.MembershipAppended);
+        Failpoints?.Pass(Role == Role.Leader && Membership.IsJoint ? Failpoint.JointLeft : Failpoint.MembershipAppended);
         _unapplied.Add((index, membership));
         SwitchTo(membership, now);
         Commit();

@@ -128,7 +128,7 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
             if (Role == Role.Leader && Takes(Failpoint.TransferNow))
                 Transfer(now);
         }
-        else if (Leader != default && Takes(Failpoint.CampaignNow))
+        else if (Role == Role.Follower && Takes(Failpoint.CampaignNow))
             OnTimeoutNow(now);
         else if ((_isLeaderGone ? now.Instant : _horizon.Advance(now.Instant)) >= _electionAt)
             StartPreVote(now, effects);

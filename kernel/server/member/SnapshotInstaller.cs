@@ -40,6 +40,8 @@ internal sealed class SnapshotInstaller(
             if (!Begin(from, portion, effects))
                 return;
         }
+        if (_raft.Takes(Failpoint.TwoSnapshots))
+            checkpointer.Request();
         var result = _receiver!.Take(portion.Offset, message.Body[SnapshotPortion.HeaderBytes..], effects);
         if (result == SnapshotReceiveResult.Abandoned)
         {

@@ -1,0 +1,147 @@
+using Quorate.Kernel;
+using Quorate.Simulation.Actors;
+using static Quorate.Simulation.Swarm;
+using static Quorate.Simulation.SwarmWorlds;
+
+namespace Quorate.Simulation;
+
+/// <summary>The worlds of the swarm that have a single purpose. Random faults would destroy the state that they need.</summary>
+internal static class SpecialWorlds
+{
+    /// <summary>Returns a special world with the members of a scenario without faults. Returns null for most seeds.</summary>
+    public static Scenario? Draw(Scenario scenario) => new RandomStream(scenario.Seed, "swarm special").Below(3000) switch
+    {
+        0 => WithShippedLimits(scenario),
+        <= 25 => WithFullLog(scenario),
+        <= 50 when scenario.Members > 2 => WithRevertedDisk(Quiet(scenario)),
+        <= 75 when scenario.Members > 2 => WithRepairByObserver(Quiet(scenario)),
+        _ => null,
+    };
+
+    /// <summary>
+    /// Returns a world with the limits that ship, and with more outstanding writes than the log holds. Leadership changes while it is full.
+    /// </summary>
+    private static Scenario WithShippedLimits(Scenario scenario)
+    {
+        const int Flooders = 72;
+        var chance = new RandomStream(scenario.Seed, "swarm flood");
+        var limits = new Limits { Connections = Scenario.SmallLimits.Connections };
+        var flooder = new ClientPlan
+        {
+            Number = 0,
+            Workload = Flooder.Name,
+            Operations = limits.RequestsPerConnection,
+            SessionTimeout = TimeSpan.FromSeconds(40),
+        };
+        var flooded = new Scenario
+        {
+            Seed = scenario.Seed,
+            Members = scenario.Members,
+            Limits = limits,
+            Settings = new() { ElectionTimeout = TimeSpan.FromSeconds(1), MinSessionTimeout = TimeSpan.FromSeconds(2) },
+            Disk = new() { Flush = TimeSpan.FromMilliseconds(200) },
+            Clients = [.. Enumerable.Range(1, Flooders).Select(number => flooder with { Number = number })],
+            WarmUp = TimeSpan.FromSeconds(8),
+            Storm = TimeSpan.FromSeconds(6),
+            Faults =
+            [
+                new()
+                {
+                    At = TimeSpan.FromMilliseconds(8100 + chance.Below(600)),
+                    Duration = TimeSpan.FromSeconds(4),
+                    Kind = Pick(ref chance, FaultKind.Pause, FaultKind.Kill),
+                    Targets = [FaultTarget.Leader],
+                },
+            ],
+        };
+        return WithClients(flooded, LatePinger.Name, 3);
+    }
+
+    /// <summary>
+    /// Adds writers that keep a small log full all the time, and clients that pause. Some pause for longer than their session timeout, and
+    /// their sessions must expire in time. Others pause for most of it, and their sessions must survive. There are no other faults.
+    /// </summary>
+    private static Scenario WithFullLog(Scenario scenario)
+    {
+        const int Writers = 12, Others = 6;
+        var chance = new RandomStream(scenario.Seed, "swarm crowd members");
+        var storm = TimeSpan.FromSeconds(16);
+        var clients = new List<ClientPlan>();
+        var faults = new List<Fault>();
+        for (var number = 1; number <= Writers; number++)
+            clients.Add(new()
+            {
+                Number = number,
+                Workload = number == 1 ? "pipeline" : Flooder.Name,
+                Operations = 1_000_000,
+                ThinkTime = TimeSpan.FromMilliseconds(50),
+                SessionTimeout = TimeSpan.FromSeconds(8),
+            });
+        for (var number = Writers + 1; number <= Writers + Others; number++)
+        {
+            clients.Add(new()
+            {
+                Number = number,
+                Operations = 1_000_000,
+                ThinkTime = TimeSpan.FromMilliseconds(400),
+                SessionTimeout = TimeSpan.FromSeconds(2),
+            });
+            var isDead = number % 2 == 0;
+            for (var at = 200 + chance.Below(1000); at < storm.TotalMilliseconds; at += isDead ? (int)storm.TotalMilliseconds : 4000)
+                faults.Add(new()
+                {
+                    At = scenario.WarmUp + TimeSpan.FromMilliseconds(at),
+                    Duration = isDead ? storm : TimeSpan.FromMilliseconds(1000 + chance.Below(900)),
+                    Kind = FaultKind.Pause,
+                    Targets = [FaultTarget.Client(number)],
+                });
+        }
+        return scenario with
+        {
+            Storm = storm,
+            Clients = clients,
+            Settings = scenario.Settings with { SegmentBytes = 262_144, SnapshotEveryEntries = 200 },
+            Network = new(),
+            Disk = new() { Flush = TimeSpan.FromMilliseconds(Pick(ref chance, 20, 40, 40)) },
+            Limits = scenario.Limits with { LogRingEntries = 16, ZxidCounter = uint.MaxValue, RequestsPerConnection = 16 },
+            Faults = [.. faults.OrderBy(static fault => fault.At)],
+        };
+    }
+
+    /// <summary>Returns a healthy world with a steady writer, whose journals keep all entries.</summary>
+    private static Scenario Quiet(Scenario scenario) => new()
+    {
+        Seed = scenario.Seed,
+        Members = scenario.Members,
+        Core = scenario.Core,
+        Limits = scenario.Limits with { ZxidCounter = uint.MaxValue },
+        Disk = scenario.Disk with { Stalls = 0 },
+        Clients = [new() { Number = 1, ThinkTime = TimeSpan.FromMilliseconds(20) }],
+        Storm = TimeSpan.FromSeconds(4),
+    };
+
+    /// <summary>Resets a disk to an older copy. The other members know what it held, so its server must stop.</summary>
+    private static Scenario WithRevertedDisk(Scenario scenario) => scenario with
+    {
+        Faults = [Parse($"at 3s revert {scenario.Ids.Except(scenario.Core).First()} for 2s")],
+        Expectations = [new(ScenarioValueText.Name(RunEvent.Failures), 1)],
+    };
+
+    /// <summary>
+    /// Leaves a damaged voter, a voter that is behind, and an observer. No voter can be elected until the observer has repaired the first.
+    /// </summary>
+    private static Scenario WithRepairByObserver(Scenario scenario) => scenario with
+    {
+        Members = 3,
+        Observers = 1,
+        Core = [new(1), new(2), new(4)],
+        Others = OthersState.Down,
+        Faults =
+        [
+            Parse("at 3s rot 1 journal"), Parse("at 3.1s kill 2 for 4s"),
+            Parse("at 6.5s pause c1 for 1s"), Parse("at 6.9s kill 1,3 for 1s"),
+        ],
+    };
+
+    private static Fault Parse(string line) => FaultText.Parse(line.Split(' '));
+}

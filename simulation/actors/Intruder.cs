@@ -1,0 +1,41 @@
+using Quorate.Kernel;
+using Quorate.Simulation.Checking;
+
+namespace Quorate.Simulation.Actors;
+
+/// <summary>A client that opens a session, and then asks for it with a wrong password until it has expired.</summary>
+internal sealed class Intruder(ClientPlan plan, IActorPorts ports, SessionExpiry expiry) : IActor
+{
+    /// <summary>The name of the workload.</summary>
+    public const string Name = "intruder";
+
+    private readonly ProtocolSession _session = new(ports, plan);
+    private readonly FrameAssembler _frames = new();
+    private readonly Arena _arena = new();
+
+    public Instant NextDeadline { get; private set; }
+
+    public bool IsFinished => true;
+
+    public void Start() => Tick();
+
+    public void Connected() { }
+
+    public void Closed() { }
+
+    public void Finish() { }
+
+    public void Tick()
+    {
+        _frames.Clear();
+        _session.Ask(seen: 0, _arena);
+        NextDeadline = _session.Id == 0 || expiry.IsOpen(new(_session.Id)) ? ports.Now.Instant + plan.SessionTimeout / 4 : Instant.Never;
+    }
+
+    public void Received(ReadOnlySpan<byte> bytes)
+    {
+        _frames.Append(bytes);
+        if (_session.Id == 0 && _frames.TryTake(out var frame) && _session.IsGranted(frame))
+            _session.ForgetPassword();
+    }
+}

@@ -1,0 +1,18 @@
+using Quorate.Simulation.Histories;
+
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of confirmation rounds. A ping or a sync is confirmed only if a majority has answered a leader after the request was sent.
+/// </summary>
+/// <remarks>Worlds whose members change are not checked, since a reply does not tell which membership has confirmed it.</remarks>
+internal sealed class ConfirmationRule(HistoryCheckerSettings rules) : HistoryChecker
+{
+    /// <inheritdoc/>
+    public override void Returned(Operation operation)
+    {
+        if (operation is { Request.Op: OpCode.Ping or OpCode.Sync, Answer.Error: ErrorCode.Ok, IsLocal: false }
+            && !rules.HasMajorityAnsweredSince(operation.Sent))
+            Report($"{operation} was confirmed, but no majority has answered a leader since it was sent at {operation.Sent}.");
+    }
+}

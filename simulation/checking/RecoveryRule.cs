@@ -1,0 +1,32 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of recovery. A member that has lost committed entries which it had acknowledged knows of the loss, and starts no election. A
+/// member whose disk was never damaged finds no loss, however it crashed.
+/// </summary>
+internal sealed class RecoveryRule(int servers) : Checker
+{
+    private readonly LogIndex[] _held = new LogIndex[servers + 1];
+
+    /// <inheritdoc/>
+    public override void Wiped(ServerId member) => _held[member.Value] = LogIndex.Zero;
+
+    /// <summary>Checks a member that sends a message to another.</summary>
+    public void Sends(MemberComputer member, ReadOnlySpan<byte> frame)
+    {
+        var (raft, held, kind) = (member.Server!.Raft, _held[member.Id.Value], PeerCodec.KindOf(frame));
+        if (raft.Log.Last < held && (raft.IsIntact || kind is PeerKind.PreVote or PeerKind.Vote))
+            Report($"Member {member.Id} had acknowledged the committed entry {held}. Its log ends at entry {raft.Log.Last}, and it "
+                + $"{(raft.IsIntact ? "does not know of the loss" : "starts an election")}.");
+        if (held > LogIndex.Zero && !raft.IsIntact && !member.Disk.HasFailed)
+            Report($"Member {member.Id} takes its journal for damaged, although its disk had no errors.");
+        if (kind is PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer && member.Settings.FlushBeforeReply && raft.IsIntact)
+        {
+            var matched = FollowerAnswer.Read(frame[PeerCodec.HeaderBytes..]).Matched;
+            _held[member.Id.Value] = new(Math.Max(held.Value, Math.Min(matched.Value, raft.Committed.Value)));
+        }
+    }
+}
