@@ -37,13 +37,17 @@ internal sealed class FaultAtlas(World world)
     /// <summary>Returns whether a sector of a member's journal or snapshot may rot.</summary>
     public bool MayRot(MemberComputer member, SimFile file, int sector)
     {
+        // No server can detect the loss of entries together with their only witness.
+        var held = DurableLog.Of(member.Disk);
+        if (file.Name.Kind == DiskFileKind.Journal ? !held.IsWitnessed(file.Name.Number, sector)
+            : file.Name.Kind == DiskFileKind.TailMark && member.Disk.Damage.IsUndetected)
+            return false;
         if (IsCoreUndamaged && !IsOfCore(member))
             return true;
         var others = Voters.Where(other => other != member).ToList();
         var keepsGoodCopy = others.Exists(other => IsOfCore(other) && !other.Disk.Damage.HasHappened);
-        if (!keepsGoodCopy || member.Disk.Damage.IsUnwitnessed(file, sector))
+        if (!keepsGoodCopy)
             return false;
-        var held = DurableLog.Of(member.Disk);
         if (file.Name.Kind == DiskFileKind.Snapshot)
             return held.EndOf(file.Name.Number) is not { } end
                 || IsMajority(others.Count(other => DurableLog.Of(other.Disk).HasAllUpTo(end)));

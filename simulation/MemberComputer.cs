@@ -28,10 +28,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         (Settings, Limits, Switches) = (world.Scenario.SettingsOf(id), world.Scenario.Limits, new(this));
         _seeds = new(world.Seed, $"server {id}");
         _crashChance = new(world.Seed, $"fate {id}");
-        var damage = new DiskDamage(world.Events, world.Counts, new(world.Seed, $"damage {id}"))
-        {
-            IsOfCore = world.Scenario.Core.Contains(id),
-        };
+        var damage = new DiskDamage(world.Events, world.Counts, new(world.Seed, $"damage {id}"));
         Disk = new(
             world.Events, world.Pool, world.Scenario.Disk, world.Counts, damage, new(world.Seed, $"disk {id}"),
             new(world.Seed, $"disk fate {id}"), this);
@@ -106,7 +103,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>Starts a server on the current disk, unless an active fault keeps the computer down.</summary>
     public void Start()
     {
-        IsGivenUp |= !IsUp && Disk.Damage.IsTailRotten;
         if (IsUp || _downFaults > 0 || IsGivenUp)
             return;
         (Role, Term, KnownLeader, _hasRecovered) = (Role.Follower, default, default, false);

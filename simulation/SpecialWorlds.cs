@@ -116,7 +116,7 @@ internal static class SpecialWorlds
         Core = scenario.Core,
         Limits = scenario.Limits with { ZxidCounter = uint.MaxValue },
         Disk = scenario.Disk with { Stalls = 0 },
-        Clients = [new() { Number = 1, ThinkTime = TimeSpan.FromMilliseconds(20) }],
+        Clients = [new() { Number = 1, Workload = Writer.Name, ThinkTime = TimeSpan.FromMilliseconds(20) }],
         Storm = TimeSpan.FromSeconds(4),
     };
 

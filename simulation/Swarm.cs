@@ -36,7 +36,7 @@ internal static class Swarm
             Disk = Disk(seed),
             Clients = Clients(seed),
             WarmUp = TimeSpan.FromSeconds(2),
-            Storm = TimeSpan.FromSeconds(Pick(ref times, 4, 8, 8, 16, 30)),
+            Storm = TimeSpan.FromSeconds(Weighted(ref times, (4, 60), (8, 33), (16, 5), (30, 2))),
             Core = core,
             Others = voters == 1 ? OthersState.Well : Pick(ref times, Enum.GetValues<OthersState>()),
         };
@@ -54,9 +54,9 @@ internal static class Swarm
         scenario = hasQueues ? WithQueues(scenario) : WithUnusualClients(scenario);
         if (voters > 1 && new RandomStream(seed, "swarm operator").Below(4) == 0)
             scenario = WithOperator(scenario);
-        else if (voters > 1 && new RandomStream(seed, "swarm succession").Below(18) is var succession and < 2)
+        else if (voters > 1 && new RandomStream(seed, "swarm succession").Below(80) is var succession and < 4)
         {
-            scenario = scenario with { Storm = TimeSpan.FromSeconds(succession == 0 ? 45 : 15) };
+            scenario = scenario with { Storm = TimeSpan.FromSeconds(succession == 0 ? 45 : 8) };
             var faults = new SwarmFaults(scenario);
             return scenario with { Faults = succession == 0 ? faults.DrawFailOver() : faults.DrawStaleLeaders() };
         }

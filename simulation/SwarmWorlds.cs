@@ -37,9 +37,9 @@ internal static class SwarmWorlds
     /// <summary>Slows down the busiest clients. They take most of a campaign's time, and hide timeouts behind their own traffic.</summary>
     private static Scenario WithModerateLoad(Scenario scenario) => scenario with
     {
-        Clients = [.. scenario.Clients.Select(plan => plan.Operations <= 1000 || plan.Workload == "sleepers" ? plan : plan with
+        Clients = [.. scenario.Clients.Select(plan => plan.Workload == "sleepers" ? plan : plan with
         {
-            ThinkTime = plan.ThinkTime + scenario.Storm / (plan.Workload == "pipeline" ? 20 : 200),
+            ThinkTime = plan.ThinkTime + scenario.Storm / (plan.Workload == "pipeline" ? 10 : plan.Operations > 1000 ? 100 : 200),
         })],
     };
 

@@ -113,7 +113,8 @@ internal sealed class DiskFirst(World world) : Checker
                 break;
             case (EffectKind.DiskWrite, DiskFileKind.Superblock) when SuperblockImage.Read(bytes, 0, out var image) == BlockCondition.Valid:
                 ref var slot = ref known.WrittenStates[request.Place.Offset / SuperblockImage.SlotBytes];
-                if (image!.State.Snapshot.Position.Index < slot?.Snapshot.Position.Index)
+                if (image!.State.Snapshot.Position.Index < slot?.Snapshot.Position.Index
+                    && !world.Members[world.NodeOf(member)].Disk.HasFailed)
                     Report($"Member {member} replaces its snapshot up to entry {slot.Snapshot.Position.Index} by an older one.");
                 slot = image.State;
                 break;

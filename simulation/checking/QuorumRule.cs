@@ -20,14 +20,14 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     private readonly Dictionary<(ulong Birth, Term Term), LogIndex> _acknowledged = [];
     private readonly bool[] _hasNewLog = new bool[byte.MaxValue + 1];
     private readonly Dictionary<(ServerId Candidate, Term Term), VoteRequest> _requests = [];
-    private readonly TrueTime[] _answeredAt = new TrueTime[world.Scenario.Servers];
+    private readonly (TrueTime At, Term Term)[] _answered = new (TrueTime, Term)[world.Scenario.Servers];
     private readonly int _fixedVoters = world.Scenario.ChangesMembers ? 0 : world.Scenario.Members;
 
     /// <summary>Returns whether enough voters have answered since a time to be a majority together with a leader.</summary>
     public bool HasMajorityAnsweredSince(TrueTime since)
     {
         var answers = 0;
-        foreach (var at in _answeredAt.AsSpan(0, _fixedVoters))
+        foreach (var (at, _) in _answered.AsSpan(0, _fixedVoters))
             answers += at >= since ? 1 : 0;
         return answers >= _fixedVoters / 2;
     }
@@ -37,6 +37,9 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     {
         if (_hasNewLog[member.Id.Value])
             CheckMembership(member);
+        if (PeerCodec.KindOf(frame) == PeerKind.Heartbeat && member.Leads && _answered[world.NodeOf(to)].Term < member.Term
+            && Heartbeat.Read(frame[PeerCodec.HeaderBytes..]).Commit > LogIndex.Zero)
+            Report($"Member {member.Id} counts on the log of member {to}, which has not answered in term {member.Term}.");
         if (PeerCodec.KindOf(frame) is not (PeerKind.Vote or PeerKind.VoteAnswer or PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer)
             || !PeerCodec.TryRead(frame, out var message))
             return;
@@ -52,7 +55,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
                 CheckLogs(member, to, _requests[(to, message.Term)]);
                 break;
             case PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer:
-                _answeredAt[member.Node] = world.Now;
+                _answered[member.Node] = (world.Now, new(Math.Max(message.Term.Value, _answered[member.Node].Term.Value)));
                 if (FollowerAnswer.Read(message.Body) is { RepairToken: 0 } answer && answer.Matched > _acknowledged.GetValueOrDefault(key))
                     _acknowledged[key] = answer.Matched;
                 break;

@@ -8,9 +8,8 @@ namespace Quorate.Simulation.Disks;
 /// may suffer it, so that each entry stays intact on a majority.
 /// </summary>
 /// <remarks>
-/// A server cannot detect two kinds of damage by itself: a damaged batch before any later witness covers it, and a flush that lied. A
-/// member that may have lost data in this way must not start again. <see cref="IsUndetectable"/> tells this when it crashes, and
-/// <see cref="IsTailRotten"/> when it starts, since a disk may rot while its server is down, and a paused server writes no witness.
+/// A server cannot detect a flush that lied, or a misdirected batch before any later witness covers it. A member that may have lost data
+/// in this way must not start again. <see cref="IsUndetectable"/> tells this when it crashes.
 /// </remarks>
 internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomStream chance)
 {
@@ -23,14 +22,6 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
     private DiskFileKind? _misdirected;
     private TrueTime _doubtfulUntil;
     private bool _lostToFalseFlushes;
-    private List<(SimFile File, int From, int To)> _tail = [];      // sectors of the last flushed batch in the journal
-    private List<(SimFile File, int From, int To)> _written = [];   // sectors written since then
-    private bool _markIsComing, _isTailMarked;
-
-    /// <summary>
-    /// Whether the disk belongs to a member of the core. Such a disk never gets undetectable damage, so its member may always start again.
-    /// </summary>
-    public bool IsOfCore { get; init; }
 
     /// <summary>Whether flushes currently report success without any effect.</summary>
     public bool IsLying { get; set; }
@@ -44,49 +35,13 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
     public bool IsUndetected { get; private set; }
 
     /// <summary>Whether a crash now would leave a loss that no server could detect.</summary>
-    public bool IsUndetectable => _lostToFalseFlushes || IsTailRotten || events.Now < _doubtfulUntil;
-
-    /// <summary>Whether the last batch of the journal is damaged, and no later witness shows that it existed.</summary>
-    public bool IsTailRotten { get; private set; }
+    public bool IsUndetectable => _lostToFalseFlushes || events.Now < _doubtfulUntil;
 
     /// <summary>Records that a server started and read the disk.</summary>
     public void Detected() => IsUndetected = false;
 
-    /// <summary>Records a write.</summary>
-    public void Written(SimFile file, long offset, int length)
-    {
-        if (file.Name.Kind == DiskFileKind.TailMark)
-            _markIsComing = _written.Count == 0;
-        if (file.Name.Kind != DiskFileKind.Journal)
-            return;
-        _markIsComing = false;
-        _written.Add((file, (int)(offset / SimFile.SectorBytes), (int)((offset + length - 1) / SimFile.SectorBytes)));
-    }
-
-    /// <summary>
-    /// Records a flush. Each batch of the journal is a witness for the one before it, and a tail mark for all batches flushed before it was
-    /// written.
-    /// </summary>
-    public void Flushed(DiskFileKind kind)
-    {
-        if (kind == DiskFileKind.Journal && _written.Count > 0)
-        {
-            (_tail, _written) = (_written, _tail);
-            _written.Clear();
-            _isTailMarked = IsTailRotten = false;
-        }
-        else if (kind == DiskFileKind.TailMark && _markIsComing)
-            (_isTailMarked, IsTailRotten) = (true, false);
-    }
-
     /// <summary>Misdirects the next write to a kind of file.</summary>
     public void MisdirectNext(DiskFileKind kind) => _misdirected = kind;
-
-    /// <summary>
-    /// Returns whether a sector belongs to the last batch of the journal, and no later witness shows that the batch existed.
-    /// </summary>
-    public bool IsUnwitnessed(SimFile file, int sector) =>
-        !_isTailMarked && _tail.Exists(part => part.File == file && part.From <= sector && sector <= part.To);
 
     /// <summary>Flips a random bit in the flushed sectors of a kind of file, if there are any.</summary>
     /// <param name="files">The files of the disk.</param>
@@ -102,7 +57,6 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
         if (may?.Invoke(file, sector) == false || !file.Rot(sector, ref _chance))
             return;
         Happened(FaultClass.BitRot);
-        IsTailRotten |= IsUnwitnessed(file, sector);
     }
 
     private (SimFile File, int Sector) AnySector(List<SimFile> files)
@@ -125,6 +79,7 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
         if (offset == place.Offset)
             return offset;
         Happened(FaultClass.Misdirection);
+        _doubtfulUntil = events.Now + Unwitnessed;
         return offset;
     }
 
@@ -148,19 +103,11 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
     }
 
     /// <summary>Resets the damage after the disk was emptied.</summary>
-    public void Wiped()
-    {
-        (_doubtfulUntil, _lostToFalseFlushes, _misdirected) = (default, false, null);
-        (_markIsComing, _isTailMarked, IsTailRotten) = (false, false, false);
-        _tail.Clear();
-        _written.Clear();
-    }
+    public void Wiped() => (_doubtfulUntil, _lostToFalseFlushes, _misdirected) = (default, false, null);
 
     private void Happened(FaultClass fault)
     {
         counts.Fired(fault);
         HasHappened = IsUndetected = true;
-        if (!IsOfCore)
-            _doubtfulUntil = events.Now + Unwitnessed;
     }
 }

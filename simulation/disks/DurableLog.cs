@@ -12,6 +12,7 @@ internal sealed class DurableLog
     private readonly List<(ulong Segment, JournalRecordReport Record)> _records = [];
     private readonly List<(ulong Number, LogPosition Last)> _snapshots = [];
     private LogIndex _snapshot;   // the last entry covered by an intact snapshot
+    private LogIndex _witnessed;  // the last entry whose flush a later record or the tail mark proves
 
     private DurableLog(SimDisk disk)
     {
@@ -26,6 +27,10 @@ internal sealed class DurableLog
             _snapshot = pointer.Position.Index > _snapshot ? pointer.Position.Index : _snapshot;
         }
         ReadJournal(disk, superblock);
+        var marks = disk.Files.Where(static file => file.Name.Kind == DiskFileKind.TailMark)
+            .SelectMany(static file => DataFolderReport.TailMark(file.Flushed()));
+        if (marks.Where(static slot => slot.Condition == BlockCondition.Valid).MaxBy(static slot => slot.Sequence) is { } mark)
+            Witness(mark.Position.Index);
     }
 
     /// <summary>The last entry.</summary>
@@ -55,6 +60,14 @@ internal sealed class DurableLog
             .Select(static one => one.Record.Position);
     }
 
+    /// <summary>Returns whether the disk would still prove that the entries of a sector existed. All depend on the header.</summary>
+    public bool IsWitnessed(ulong segment, int sector)
+    {
+        var entries = sector * SimFile.SectorBytes >= SegmentHeader.RecordsAt ? EntriesIn(segment, sector)
+            : _records.Where(one => one.Segment == segment).Select(static one => one.Record.Position);
+        return entries.Any() && entries.All(entry => entry.Index <= _witnessed);
+    }
+
     /// <summary>Returns the last entry of a snapshot, or null if there is no intact snapshot with this number.</summary>
     public LogPosition? EndOf(ulong snapshot)
     {
@@ -63,6 +76,8 @@ internal sealed class DurableLog
                 return last;
         return null;
     }
+
+    private void Witness(LogIndex flushed) => _witnessed = flushed > _witnessed ? flushed : _witnessed;
 
     private static SuperblockSlotReport? SuperblockOf(SimDisk disk)
     {
@@ -98,6 +113,7 @@ internal sealed class DurableLog
                 {
                     _entries[record.Position.Index.Value] = record.Position;
                     _records.Add((segment.Number, record));
+                    Witness(record.Flushed);
                     Last = record.Position.Index > Last.Index ? record.Position : Last;
                 }
         foreach (var (_, end) in _snapshots)

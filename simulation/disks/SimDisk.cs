@@ -142,7 +142,7 @@ internal sealed class SimDisk(
             var request = OpenAt(_firstOpen);
             if (request.IsHole)
                 continue;
-            if (taken-- > 0 && request.Kind is EffectKind.DiskWrite or EffectKind.DiskDrop)
+            if (taken-- > 0 && request.Kind is EffectKind.DiskWrite or EffectKind.DiskDrop && !(IsFull && Grows(request.Place)))
                 Change(request);
             pool.Return(request.Bytes);
         }
@@ -274,11 +274,9 @@ internal sealed class SimDisk(
                 file ??= Create(request.Place.File);
                 var offset = Damage.OffsetOf(request.Place, file);
                 file.Write(offset, request.Bytes.Span);
-                Damage.Written(file, offset, request.Bytes.Length);
                 break;
             case EffectKind.DiskFlush when !Damage.Lies(file):
                 file?.Flush();
-                Damage.Flushed(request.Place.File.Kind);
                 Snapshots += request.Place.File.Kind == DiskFileKind.Snapshot ? 1 : 0;
                 TriggerCue(FaultCue.After, request.Place.File.Kind);
                 break;
