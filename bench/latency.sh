@@ -49,7 +49,7 @@ start() {
         "$QUORATE" ensemble --dir "$work/q" --members "$1" --port "$port" >"$work/log" 2>&1 </dev/null &
     fi
     pids[q]=$! servers[q]=$(seq -f '127.0.0.1:%g' -s, "$port" $((port + $1 - 1)))
-    "$ZOOKEEPER" start "$work/z" "$1" $((port + 100)) >/dev/null
+    "$ZOOKEEPER" start "$work/z" "$1" $((port + 300)) >/dev/null
     pids[z]=$("$ZOOKEEPER" pids "$work/z") servers[z]=$("$ZOOKEEPER" servers "$work/z")
     for which in q z; do load $which wait --seconds 60 >/dev/null; done
 }
