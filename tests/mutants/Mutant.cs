@@ -432,6 +432,36 @@ internal enum Mutants
 
     [Planted("The fence", 3, "A reply to an earlier request brings the fence back after a close was sent.")]
     FenceReturnsAfterClose,
+
+    [Planted("Elections", 3, "In a transfer of leadership, members vote for the target without comparing logs.")]
+    ForcedVoteIgnoresLog,
+
+    [Planted("Room in the log", 3, "Applied entries are dropped from memory before the member has flushed them.")]
+    UnflushedEntriesDropped,
+
+    [Planted("Confirmed pongs", 3, "The leader confirms a touch report although it had to postpone a touch in it.")]
+    IncompleteReportConfirmed,
+
+    [Planted("Installed snapshots", 3, "A member deletes its snapshots while the superblock for a received one is written.")]
+    TrimsDuringInstall,
+
+    [Planted("Group commit", 1, "Of a batch that spans segments, only the last segment is flushed.")]
+    FullSegmentNotFlushed,
+
+    [Planted("Shorter timeouts", 3, "A longer session timeout applies only from the first request after the attach.")]
+    LongerTimeoutDeferred,
+
+    [Planted("Watch events", 3, "An event removes both the data watch and the child watch of a connection on its path.")]
+    EventClearsOtherWatch,
+
+    [Planted("The tree", 3, "An undone setData stays in the byte totals of the tree.")]
+    UndoKeepsGrowth,
+
+    [Planted("Watch events", 3, "A client takes a reply as proof of no missed events while it still sets its watches.")]
+    ResumePointMovesEarly,
+
+    [Planted("Recipes", 3, "A waiting client does not list the queue again when the reply to its listing is lost.")]
+    LostListingNotRepeated,
 }
 
 /// <summary>The description of a planted bug.</summary>
