@@ -13,7 +13,7 @@ namespace Quorate.Simulation.Checking;
 /// each connection and applies the history to it: before the reply at a zxid, all events up to this zxid must have been sent
 /// (kernel/docs/protocol.md#watch-events). A setWatches must name exactly the watches of the earlier connections. The events that it
 /// returns are checked against the replies that the session received, not against the zxid that the client sends. Events of
-/// /zookeeper/config are not checked.
+/// /zookeeper/config are not checked. A client that does not restore its watches may name any watches and any zxid.
 /// </remarks>
 internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) : CommittedHistoryChecker(history)
 {

@@ -81,15 +81,7 @@ public class ScenarioTextTests
             Limits = parsed.Limits,
         },
             parsed with { Clients = [], Faults = [], Expectations = [], Core = [] });
-        Assert.Equal(scenario.Settings with
-        {
-            Ensemble = [],
-            RequiredSchemes = [],
-            FourLetterWordsAllowed = [],
-            ConfLines = [],
-            EnviLines = [],
-        },
-            parsed.Settings with { Ensemble = [], RequiredSchemes = [], FourLetterWordsAllowed = [], ConfLines = [], EnviLines = [] });
+        Assert.Equivalent(scenario.Settings, parsed.Settings, strict: true);
         Assert.Equal(scenario.Limits, parsed.Limits);
         Assert.Equal(scenario.Core, parsed.Core);
         Assert.Equal(scenario.Clients, parsed.Clients);
