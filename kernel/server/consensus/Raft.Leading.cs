@@ -45,7 +45,7 @@ internal sealed partial class Raft
             AnswerLeader(now, effects);
             return;
         }
-        if (_peers.Count == 0)
+        if (_isAlone)
             return;
         var hasHeartbeats = now.Instant >= _heartbeatAt;
         if (hasHeartbeats)
