@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Quorate.Kernel.Ground;
 
 namespace Quorate.Simulation;
 
@@ -50,10 +51,10 @@ internal sealed class TraceDigest
         var (a, b, c, d) = (_a, _b, _a ^ Third, _b ^ Fourth);
         foreach (ref readonly var block in blocks)
         {
-            a = Product(block.A0 ^ First, block.A1 ^ a);
-            b = Product(block.B0 ^ Second, block.B1 ^ b);
-            c = Product(block.C0 ^ Third, block.C1 ^ c);
-            d = Product(block.D0 ^ Fourth, block.D1 ^ d);
+            a = Hash64.Fold(block.A0 ^ First, block.A1 ^ a);
+            b = Hash64.Fold(block.B0 ^ Second, block.B1 ^ b);
+            c = Hash64.Fold(block.C0 ^ Third, block.C1 ^ c);
+            d = Hash64.Fold(block.D0 ^ Fourth, block.D1 ^ d);
         }
         Fold(a, b);
         Fold(c, d);
@@ -61,15 +62,8 @@ internal sealed class TraceDigest
 
     private void Fold(ulong low, ulong high)
     {
-        var top = Math.BigMul(_a ^ low, First ^ high, out var bottom);
+        var (top, bottom) = (Math.BigMul(_a ^ low, First ^ high, out _), (_a ^ low) * (First ^ high));
         (_a, _b) = (_b + (top ^ bottom), ulong.RotateLeft(_a, 23) ^ top + low);
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ulong Product(ulong x, ulong y)
-    {
-        var top = Math.BigMul(x, y, out var bottom);
-        return top ^ bottom;
     }
 
     /// <summary>The input of all four lanes for a step.</summary>

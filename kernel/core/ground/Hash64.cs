@@ -61,10 +61,8 @@ internal static class Hash64
         return tail;
     }
 
+    /// <summary>Returns both halves of a product, combined.</summary>
+    /// <remarks>The low half is multiplied separately, because the compiler would pass it through memory.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ulong Fold(ulong a, ulong b)
-    {
-        var high = Math.BigMul(a, b, out var low);
-        return high ^ low;
-    }
+    public static ulong Fold(ulong a, ulong b) => Math.BigMul(a, b, out _) ^ (a * b);
 }

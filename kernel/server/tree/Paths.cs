@@ -56,6 +56,8 @@ internal static class Paths
     {
         if (name.IsEmpty || name.SequenceEqual("."u8) || name.SequenceEqual(".."u8))
             return false;
+        while (name is [>= 0x20 and < 0x7F, ..])   // most names need no decoding
+            name = name[1..];
         while (!name.IsEmpty)
         {
             if (Rune.DecodeFromUtf8(name, out var rune, out var length) != OperationStatus.Done || !IsAllowed(rune.Value))
