@@ -1,7 +1,6 @@
 using Quorate.Kernel;
 using Quorate.Simulation.Actors;
 using static Quorate.Simulation.Swarm;
-using static Quorate.Simulation.SwarmWorlds;
 
 namespace Quorate.Simulation;
 
@@ -33,14 +32,18 @@ internal static class SpecialWorlds
             Operations = limits.RequestsPerConnection,
             SessionTimeout = TimeSpan.FromSeconds(40),
         };
-        var flooded = new Scenario
+        return new()
         {
             Seed = scenario.Seed,
             Members = scenario.Members,
             Limits = limits,
-            Settings = new() { ElectionTimeout = TimeSpan.FromSeconds(1), MinSessionTimeout = TimeSpan.FromSeconds(2) },
+            Settings = new() { ElectionTimeout = TimeSpan.FromSeconds(1) },
             Disk = new() { Flush = TimeSpan.FromMilliseconds(200) },
-            Clients = [.. Enumerable.Range(1, Flooders).Select(number => flooder with { Number = number })],
+            Clients =
+            [
+                .. Enumerable.Range(1, Flooders).Select(number => flooder with { Number = number }),
+                new() { Number = Flooders + 1, Workload = LatePinger.Name },
+            ],
             WarmUp = TimeSpan.FromSeconds(8),
             Storm = TimeSpan.FromSeconds(6),
             Faults =
@@ -54,7 +57,6 @@ internal static class SpecialWorlds
                 },
             ],
         };
-        return WithClients(flooded, LatePinger.Name, 3);
     }
 
     /// <summary>
@@ -138,6 +140,7 @@ internal static class SpecialWorlds
         Others = OthersState.Down,
         Faults =
         [
+            Parse($"at 3s enable 4 for {1 + scenario.Seed % 2 * 3000}ms evictEntries"),
             Parse("at 3s rot 1 journal"), Parse("at 3.1s kill 2 for 4s"),
             Parse("at 6.5s pause c1 for 1s"), Parse("at 6.9s kill 1,3 for 1s"),
         ],

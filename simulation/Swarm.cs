@@ -17,12 +17,22 @@ internal static class Swarm
     /// <param name="members">The number of voters, or null to let the seed decide.</param>
     public static Scenario Expand(ulong seed, int? members = null)
     {
+        var scenario = DrawPlain(seed, members);
+        if (SpecialWorlds.Draw(scenario) is { } special)
+            return special;
+        var regular = SwarmClients.Vary(WithFaults(scenario));
+        return new RandomStream(seed, "swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular);
+    }
+
+    /// <summary>Returns the members, settings and ordinary clients of a seed, without faults.</summary>
+    public static Scenario DrawPlain(ulong seed, int? members)
+    {
         var size = new RandomStream(seed, "swarm size");
         var voters = members ?? Weighted(ref size, (1, 10), (3, 60), (5, 30));
         var observers = voters > 1 && size.Below(4) == 0 ? 1 + size.Below(2) : 0;
         var core = Core(seed, voters);
         var times = new RandomStream(seed, "swarm times");
-        var scenario = new Scenario
+        return new()
         {
             Seed = seed,
             Members = voters,
@@ -40,10 +50,6 @@ internal static class Swarm
             Core = core,
             Others = voters == 1 ? OthersState.Well : Pick(ref times, Enum.GetValues<OthersState>()),
         };
-        if (SpecialWorlds.Draw(scenario) is { } special)
-            return special;
-        var regular = SwarmClients.Vary(WithFaults(scenario));
-        return new RandomStream(seed, "swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular);
     }
 
     /// <summary>Adds special clients and the ordinary faults.</summary>

@@ -282,6 +282,8 @@ internal sealed class World : IEventTarget
             // A client that waits for an unhealthy member notices in the end, and has not finished until then.
             if (Leader is not { } leader || HistoryCheckers.Liveness.Waiting(Now + -PingTime) is not null)
                 return false;
+            if (Scenario.Others != OthersState.Well && !Scenario.Core.Contains(leader.Id))
+                return false;   // the leader is about to notice that it is cut off
             foreach (var id in Scenario.Core)
                 if (Members[NodeOf(id)] is var member
                     && (!member.IsUp || member.KnownLeader != leader.Id || member.Term != leader.Term))

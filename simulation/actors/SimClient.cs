@@ -36,7 +36,8 @@ internal sealed class SimClient : ClientActor
             SessionTimeout = workload.SessionTimeout,
             FrameBytes = frameBytes,
             WatchesMax = scenario.Limits.WatchesPerConnection,
-            SetWatchesBytes = workload.Extremes ? 64 : 1024,   // small, so that restoring the watches takes several frames
+            // Small, so that restoring the watches takes several frames.
+            SetWatchesBytes = workload.Extremes || scenario.Network.EventBreaks > 0 ? 64 : 1024,
         };
         _requests = new(workload, number, frameBytes);
         _progress.Begin(ports.Random);

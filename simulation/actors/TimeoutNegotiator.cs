@@ -1,8 +1,8 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
-/// Requests a different session timeout at each reconnect, and reconnects often. Sometimes it disconnects before it receives the granted
-/// timeout, and stays away for nearly as long as the last timeout that it knows. Its session must survive
+/// Requests a different session timeout at each reconnect, and reconnects often. Sometimes it disconnects just before or after it receives
+/// the granted timeout, and stays away for nearly as long as the last timeout that it knows. Its session must survive
 /// (kernel/docs/design.md#shorter-timeouts).
 /// </summary>
 internal sealed class TimeoutNegotiator(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
@@ -17,6 +17,11 @@ internal sealed class TimeoutNegotiator(ClientPlan plan, IActorPorts ports) : Pr
     /// <inheritdoc/>
     protected override void Act()
     {
+        if (Ports.Random.Below(8) == 0)
+        {
+            StayAway();
+            return;
+        }
         Ping(TimeSpan.FromMilliseconds(1 + Ports.Random.Below(LongPauseMax)));
         if (Ports.Random.Below(3) > 0)
             return;
@@ -36,6 +41,11 @@ internal sealed class TimeoutNegotiator(ClientPlan plan, IActorPorts ports) : Pr
             return;
         }
         _leavesEarly = false;
+        StayAway();
+    }
+
+    private void StayAway()
+    {
         Ports.Close();
         Pause(Confirmed + Timeout * (50 + (int)Ports.Random.Below(45)) / 100 - Now);
     }

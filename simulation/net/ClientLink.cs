@@ -29,7 +29,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private enum Segment { Dial, Accept, Data, Close, Reset }
 
     private const int DetectionTimeout = 1000;
-    private const int EventXid = -1, PingXid = -2;
+    private const int EventXid = -1, PingXid = -2, SetWatchesXid = -8;
 
     private readonly bool[] _open = [true, false];
     private readonly TrueTime[] _lastArrival = new TrueTime[2];
@@ -92,7 +92,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             world.Counts.Fired(FaultClass.Overflow);
             HangUp();
         }
-        else if (frames.Length > sizeof(int) && HasXid(frames[sizeof(int)..], EventXid)
+        else if (frames.Length > sizeof(int) && XidOf(frames[sizeof(int)..]) is EventXid or SetWatchesXid
             && network.Happens(member.Node, client.Node, world.Scenario.Network.EventBreaks))
         {
             world.Counts.Fired(FaultClass.Break);
@@ -298,7 +298,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             }
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
             var frame = _unread.AsSpan(done + start, length);
-            if (world.Members.Length == 1 && member.Server!.Leads && !member.Switches.MayLoseTouches && HasXid(frame, PingXid))
+            if (world.Members.Length == 1 && member.Server!.Leads && !member.Switches.MayLoseTouches && XidOf(frame) == PingXid)
                 world.HistoryCheckers.Expiry.PingArrived(Session, member.Settings.MinSessionTimeout);
             if (world.Scenario.Settings.SaslEnabled && Session != SessionId.None && SimSasl.Evaluate(frame) is { } step)
                 member.Post(new((int)InputKind.ClientSasl, id.Value, default, world.Pool.Copy(step.Written)));
@@ -377,8 +377,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         _hasSent[to] |= kind == Segment.Data;
     }
 
-    private static bool HasXid(ReadOnlySpan<byte> frame, int xid) =>
-        BinaryPrimitives.TryReadInt32BigEndian(frame, out var found) && found == xid;
+    private static int? XidOf(ReadOnlySpan<byte> frame) => BinaryPrimitives.TryReadInt32BigEndian(frame, out var xid) ? xid : null;
 
     private int Node(int side) => side == 0 ? client.Node : member.Node;
 }

@@ -35,6 +35,6 @@ internal sealed record NetworkPlan
     /// <summary>The rate of segments on client connections that break the connection, per million.</summary>
     public int ClientBreaks { get; init; }
 
-    /// <summary>The rate at which a client connection breaks directly after a watch event, per million events.</summary>
+    /// <summary>The rate at which a client connection breaks directly after a watch event or a reply to setWatches, per million.</summary>
     public int EventBreaks { get; init; }
 }

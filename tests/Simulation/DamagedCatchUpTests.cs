@@ -49,6 +49,6 @@ public class DamagedCatchUpTests
             world.Events.Add(TrueTime.Start + TimeSpan.FromMilliseconds(milliseconds), decay, 0);
         Assert.Null(world.Run().Violation);
         Assert.True(world.IsAtRest);
-        Assert.Contains(world.Checkers.Log, line => line.Contains(note, StringComparison.Ordinal));
+        Assert.Contains(world.Checkers.Log, line => line.Text.Contains(note, StringComparison.Ordinal));
     }
 }

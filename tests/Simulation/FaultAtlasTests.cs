@@ -30,6 +30,11 @@ public class FaultAtlasTests
         Assert.Equal([1, 2], rotten);
     }
 
+    [Theory]
+    [InlineData("at 4s kill 3 for 2s after journal", 0), InlineData("at 4s cut 3 | others for 2s", 1)]
+    public void The_last_batch_is_damaged_only_if_the_tail_mark_proves_that_it_existed(string end, int rots) =>
+        Assert.Equal(rots, Run($"members 3\ncalm 20s core=1,2\n{end}\nat 5s rot 3 journal end").Faults[FaultClass.BitRot]);
+
     [Fact]
     public void Data_that_no_other_disk_has_is_not_damaged() =>
         Assert.Equal(20, Run("members 1\n" + Rots("1", 20, from: 4000)).IneffectiveFaults.Count);

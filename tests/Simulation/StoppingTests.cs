@@ -33,11 +33,7 @@ public class StoppingTests
     /// <summary>Returns the seconds from a fault to the next end of a server.</summary>
     private static double GoneAfter(Outcome outcome, string fault)
     {
-        var begun = outcome.Log.ToList().FindIndex(line => line.EndsWith(fault, StringComparison.Ordinal));
-        Assert.True(begun >= 0);
-        return At(outcome.Log.Skip(begun).First(line => line.EndsWith("has stopped.", StringComparison.Ordinal))) - At(outcome.Log[begun]);
+        var lines = outcome.Log.SkipWhile(line => !line.Text.EndsWith(fault, StringComparison.Ordinal)).ToList();
+        return (lines.First(static line => line.Text.EndsWith("has stopped.", StringComparison.Ordinal)).At - lines[0].At).TotalSeconds;
     }
-
-    private static double At(string line) =>
-        double.Parse(line[..line.IndexOf('s', StringComparison.Ordinal)], CultureInfo.InvariantCulture);
 }

@@ -1,0 +1,60 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Simulation;
+using Quorate.Simulation.Times;
+
+namespace Quorate.Tests.Simulation;
+
+/// <summary>Faults enable branches of the kernel, and wait for its failpoints.</summary>
+public sealed class FailpointTests
+{
+    [Fact]
+    public void A_branch_that_is_not_enabled_is_named_as_unreached()
+    {
+        var unreached = Run("at 3s enable leader for 1s logFull").Faults.UnreachedFailpoints.ToList();
+        Assert.DoesNotContain("logFull", unreached);
+        Assert.Contains("upkeepFull", unreached);
+    }
+
+    [Fact]
+    public void A_single_branch_is_taken_once_for_each_fault() =>
+        Assert.Equal(1, Run("at 3s enable leader for 3s transferNow\nexpect elections 2..2").Faults[FaultClass.RareBranch]);
+
+    [Fact]
+    public void A_fault_hits_the_member_at_which_its_failpoint_fires_at_that_moment()
+    {
+        var log = Run("at 3s kill 1,2,3 for 1s on elected\nat 4s transfer leader").Log;
+        var elected = log.Where(static line => line.Text.Contains("Elected leader", StringComparison.Ordinal)).ElementAt(1);
+        var stopped = Assert.Single(log, static line => line.Text.EndsWith("has stopped.", StringComparison.Ordinal));
+        Assert.Equal((elected.At, elected.Member), (stopped.At, stopped.Member));
+    }
+
+    [Fact]
+    public void A_moment_cannot_be_enabled() => Assert.Throws<FormatException>(() => Run("at 3s enable 1 for 1s elected"));
+
+    [Fact]
+    public void Each_failpoint_has_a_bit() => Assert.InRange(Enum.GetValues<Failpoint>().Length, 1, 8 * sizeof(uint));
+
+    [Fact]
+    public void A_learned_scenario_repeats_its_origin_up_to_its_new_faults_and_survives_its_text()
+    {
+        var (corpus, origin) = (new Corpus(), Run("at 4s kill leader for 1s"));
+        corpus.Learn(origin);
+        var pairs = corpus.Count;
+        corpus.Learn(origin);
+        Assert.Equal(pairs, corpus.Count);
+
+        var varied = Enumerable.Range(2, 20).Select(seed => corpus.Draw((ulong)seed, 3)).First(static scenario => scenario.Seed == 1);
+        var (outcome, fork) = (Outcome.Of(varied), TrueTime.Start + varied.Faults[1].At);
+        Assert.Equal(origin.Log.Where(line => line.At < fork), outcome.Log.Where(line => line.At < fork));
+        Assert.NotEqual(origin.Digest, outcome.Digest);
+        Assert.Equal(outcome.Digest, Outcome.Of(ScenarioText.Parse(ScenarioText.Print(varied))).Digest);
+    }
+
+    private static Outcome Run(string faults)
+    {
+        var outcome = Outcome.Of(ScenarioText.Parse("members 3\nclient 1 workload=mixed\nstorm 4s\n" + faults));
+        Assert.Null(outcome.Violation);
+        Assert.Empty(outcome.IneffectiveFaults);
+        return outcome;
+    }
+}
