@@ -1,6 +1,7 @@
 using Quorate.Kernel;
 using Quorate.Simulation.Actors;
 using static Quorate.Simulation.Swarm;
+using static Quorate.Simulation.SwarmWorlds;
 
 namespace Quorate.Simulation;
 
@@ -12,8 +13,12 @@ internal static class SpecialWorlds
     {
         0 => WithShippedLimits(scenario),
         <= 25 => WithFullLog(scenario),
-        <= 50 when scenario.Members > 2 => WithRevertedDisk(Quiet(scenario)),
-        <= 75 when scenario.Members > 2 => WithRepairByObserver(Quiet(scenario)),
+        _ when scenario.Members < 3 => null,
+        <= 75 => WithRevertedDisk(Quiet(scenario)),
+        <= 100 => WithRepairByObserver(Quiet(scenario)),
+        <= 115 => WithOnlyHeartbeats(Quiet(scenario)),
+        <= 130 => WithTransfersBeforeExpiry(Quiet(scenario)),
+        <= 200 => WithLateClientsAndTransfers(scenario),
         _ => null,
     };
 
@@ -145,6 +150,39 @@ internal static class SpecialWorlds
             Parse("at 6.5s pause c1 for 1s"), Parse("at 6.9s kill 1,3 for 1s"),
         ],
     };
+
+    /// <summary>Drops the entries of a leader, and not its heartbeats, for much longer than it may lead like that (S-25).</summary>
+    private static Scenario WithOnlyHeartbeats(Scenario scenario) => scenario with
+    {
+        Storm = TimeSpan.FromSeconds(8),
+        Network = new() { Datagrams = true },
+        Faults = [Parse("at 3s drop leader -> others for 8s append")],
+    };
+
+    /// <summary>Moves leadership each time before a dead session can time out. The session must expire all the same (S-73).</summary>
+    private static Scenario WithTransfersBeforeExpiry(Scenario scenario) => WithClients(scenario with
+    {
+        Storm = TimeSpan.FromSeconds(40),
+        Clients = [],
+        Faults = [.. Enumerable.Range(0, 12).Select(static turn => Parse($"at {3400 + turn * 3400}ms transfer leader"))],
+    }, Intruder.Name, 1);
+
+    /// <summary>Moves leadership often, while many clients are at the edge of their timeouts.</summary>
+    private static Scenario WithLateClientsAndTransfers(Scenario scenario)
+    {
+        var chance = new RandomStream(scenario.Seed, "swarm late clients");
+        return WithClients(scenario with
+        {
+            Storm = TimeSpan.FromSeconds(12),
+            Clients = [new() { Number = 1, Workload = TimeoutNegotiator.Name }, new() { Number = 2, Workload = TimeoutNegotiator.Name }],
+            Faults =
+            [
+                .. Enumerable.Range(1, 8).Select(turn => Parse(
+                    $"at {500 + turn * 1500}ms {Pick(ref chance, "transfer leader", "cut leader | others for 1s", "pause leader for 1s")} "
+                    + $"on {Pick(ref chance, "silenceAppended", "silenceEnded", "expiryAppended")}")),
+            ],
+        }, LatePinger.Name, 8);
+    }
 
     private static Fault Parse(string line) => FaultText.Parse(line.Split(' '));
 }

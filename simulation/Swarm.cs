@@ -60,12 +60,8 @@ internal static class Swarm
         scenario = hasQueues ? WithQueues(scenario) : WithUnusualClients(scenario);
         if (voters > 1 && new RandomStream(seed, "swarm operator").Below(4) == 0)
             scenario = WithOperator(scenario);
-        else if (voters > 1 && new RandomStream(seed, "swarm succession").Below(80) is var succession and < 4)
-        {
-            scenario = scenario with { Storm = TimeSpan.FromSeconds(succession == 0 ? 45 : 8) };
-            var faults = new SwarmFaults(scenario);
-            return scenario with { Faults = succession == 0 ? faults.DrawFailOver() : faults.DrawStaleLeaders() };
-        }
+        else if (voters > 1 && new RandomStream(seed, "swarm succession").Below(24) == 0)
+            return scenario with { Faults = new SwarmFaults(scenario).DrawStaleLeaders() };
         else if (hasQueues && new RandomStream(seed, "swarm tenures").Below(2) == 0)
             return scenario with { Faults = new SwarmFaults(scenario).DrawForLocks() };
         return scenario with { Faults = new SwarmFaults(scenario).Draw() };

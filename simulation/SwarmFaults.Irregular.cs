@@ -18,6 +18,9 @@ internal sealed partial class SwarmFaults
                 DrawSeries($"{point}", oneIn: 4, (at, ref chance) => Add(Enable(point, at, ref chance)));
             else
                 DrawSeries($"{point}", oneIn: 5, (at, ref chance) => Add(Disturb(at, ref chance) with { Trigger = point }));
+        // Few storms write more entries than the memory holds. Without this, followers would rarely need the journal or a snapshot.
+        if (new RandomStream(scenario.Seed, "swarm evictions").Below(3) == 0)
+            Add(For(scenario.Storm, scenario.WarmUp, FaultKind.Enable, FaultTarget.Others) with { Branch = Failpoint.EvictEntries });
         DrawSeries("crash at flush", oneIn: 4, CrashAtFlush);
         DrawKind(Faults.Pauses, "limping", Limp, rare: true);
         if (scenario.NextSettings is not null)

@@ -47,19 +47,6 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
     }
 
     /// <summary>
-    /// Draws frequent leadership transfers, each after most of the longest session timeout (S-73). Otherwise only clients fail, so that a
-    /// majority is always healthy and must expire dead sessions in time.
-    /// </summary>
-    public IReadOnlyList<Fault> DrawFailOver()
-    {
-        DrawAmongClients();
-        var lockDuration = TimeSpan.FromMilliseconds(900 * scenario.Clients.Max(static client => client.SessionTimeout).TotalSeconds);
-        for (var at = lockDuration; at < scenario.Storm; at += lockDuration)
-            Add(new() { At = scenario.WarmUp + at, Kind = FaultKind.Transfer, Targets = [FaultTarget.Leader] });
-        return InOrder();
-    }
-
-    /// <summary>
     /// Draws leaders that are replaced without noticing at once, and followers that receive messages of their leader late. This reveals
     /// replies that were sent without a confirmation by a majority, or because of an old confirmation (S-35, S-36).
     /// </summary>

@@ -44,7 +44,7 @@ internal static class SwarmWorlds
     };
 
     /// <summary>Adds clients with short sessions.</summary>
-    private static Scenario WithClients(Scenario scenario, string workload, int count) => scenario with
+    public static Scenario WithClients(Scenario scenario, string workload, int count) => scenario with
     {
         Clients =
         [

@@ -1,3 +1,5 @@
+using Quorate.Simulation.Histories;
+
 namespace Quorate.Simulation.Actors;
 
 /// <summary>
@@ -15,6 +17,8 @@ internal sealed class LatePinger(ClientPlan plan, IActorPorts ports) : ProtocolC
     /// <inheritdoc/>
     protected override void Act()
     {
+        if (Ports.Random.Below(4) == 0)
+            SendRequest(new Request.Delete("/absent"));   // a write ends a silence without an entry of the leader
         // The entry of a silence or an expiry needs between a fraction of a millisecond and a tenth of a second to be committed.
         var near = TimeSpan.FromMicroseconds(200 << (int)Ports.Random.Below(10));
         Ping(Ports.Random.Below(4) switch
