@@ -19,6 +19,7 @@ internal static class SpecialWorlds
         <= 115 => WithOnlyHeartbeats(Quiet(scenario)),
         <= 130 => WithTransfersBeforeExpiry(Quiet(scenario)),
         <= 200 => WithLateClientsAndTransfers(scenario),
+        <= 240 => WithRepeatedDamage(Quiet(scenario)),
         _ => null,
     };
 
@@ -148,6 +149,19 @@ internal static class SpecialWorlds
             Parse($"at 3s enable 4 for {1 + scenario.Seed % 2 * 3000}ms evictEntries"),
             Parse("at 3s rot 1 journal"), Parse("at 3.1s kill 2 for 4s"),
             Parse("at 6.5s pause c1 for 1s"), Parse("at 6.9s kill 1,3 for 1s"),
+        ],
+    };
+
+    /// <summary>Damages a member that is cut off, and again before it is repaired. The same leader must send it entries twice.</summary>
+    private static Scenario WithRepeatedDamage(Scenario scenario) => scenario with
+    {
+        Core = [],
+        Limits = scenario.Limits with { InflightFrames = 1 },
+        Faults =
+        [
+            Parse("at 4s cut 1 | others for 2s"), Parse("at 4s enable others for 3s splitAppend"),
+            .. Enumerable.Range(1, 3).SelectMany(static turn =>
+                (Fault[])[Parse($"at {4000 + 400 * turn}ms rot 1 journal"), Parse($"at {4001 + 400 * turn}ms kill 1 for 1ms")]),
         ],
     };
 

@@ -73,11 +73,9 @@ public class BasicWorldTests
         Assert.NotEqual(digest, Outcome.Of(Alone(4, faults)).Digest);
     }
 
-    /// <summary>Seeds that once revealed a bug; see <c>simulation/docs/bugs-found.md</c>.</summary>
+    /// <summary>Seeds that once revealed a bug; see <c>simulation/docs/bugs-found.md</c>. Older seeds draw other worlds now.</summary>
     [Theory]
-    [InlineData(3, 3), InlineData(12, 3), InlineData(18, 3), InlineData(37, 3), InlineData(38, 5), InlineData(41, 3), InlineData(66, 3),
-        InlineData(78, 3)]
-    [InlineData(1631, 3), InlineData(2027, 5), InlineData(500119, 3)]
-    public void A_seed_that_once_revealed_a_bug_breaks_no_property(int seed, int members) =>
+    [InlineData(30000874, 5), InlineData(30006014, null), InlineData(30010376, 3)]
+    public void A_seed_that_once_revealed_a_bug_breaks_no_property(int seed, int? members) =>
         Assert.Null(Outcome.Of(Swarm.Expand((ulong)seed, members)).Violation);
 }

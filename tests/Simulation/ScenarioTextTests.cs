@@ -79,10 +79,14 @@ public class ScenarioTextTests
             Core = [],
             Settings = parsed.Settings,
             Limits = parsed.Limits,
+            NextSettings = parsed.NextSettings,
+            NextLimits = parsed.NextLimits,
         },
             parsed with { Clients = [], Faults = [], Expectations = [], Core = [] });
         Assert.Equivalent(scenario.Settings, parsed.Settings, strict: true);
         Assert.Equal(scenario.Limits, parsed.Limits);
+        Assert.Equivalent(scenario.NextSettings ?? scenario.Settings, parsed.NextSettings ?? parsed.Settings, strict: true);
+        Assert.Equal(scenario.NextLimits ?? scenario.Limits, parsed.NextLimits ?? parsed.Limits);
         Assert.Equal(scenario.Core, parsed.Core);
         Assert.Equal(scenario.Clients, parsed.Clients);
         Assert.Null(scenario.Check());

@@ -25,7 +25,7 @@ internal sealed partial class Raft
     public bool IsIntact => _repairTarget.IsNone;
 
     /// <summary>The end of the log for votes: the repair target as long as the log does not reach it.</summary>
-    private LogPosition VotingPosition =>
+    public LogPosition VotingPosition =>
         IsIntact || _repairTarget.IsReachedAt(Log.LastPosition) ? Log.LastPosition : _repairTarget.Position;
 
     /// <summary>Ends the repair once the flushed log reaches the repair target, or holds what a later leader put in its place.</summary>
