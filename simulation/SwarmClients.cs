@@ -27,6 +27,8 @@ internal static class SwarmClients
         if (workloads is ["registers"])
             return scenario;
         scenario = WithFeatures(scenario);
+        if (workloads is ["extremes"] && scenario.Limits.FrameBytes > RequestGenerator.BulkBytes && chance.Below(2) == 0)
+            return WithLargeTree(scenario);
         return scenario.Clients.All(ToleratesRefusals) ? WithSmallLimits(WithRestrictions(scenario)) : scenario;
     }
 
@@ -34,6 +36,13 @@ internal static class SwarmClients
 
     private static bool ToleratesRefusals(ClientPlan plan) =>
         plan.Workload == RawClient.Name || Workload.Names.Concat(Workload.Special).Contains(plan.Workload);
+
+    /// <summary>Lets clients fill the tree, so that a snapshot has several chunks and takes several reads and frames.</summary>
+    private static Scenario WithLargeTree(Scenario scenario) => scenario with
+    {
+        Settings = scenario.Settings with { SnapshotEveryEntries = 60 },
+        Clients = [.. scenario.Clients.Select(static plan => plan.Workload == "extremes" ? plan with { Workload = "bulk" } : plan)],
+    };
 
     /// <summary>Lets both the service and their own clients refuse requests of contenders.</summary>
     private static Scenario WithObstructedQueues(Scenario scenario)

@@ -11,6 +11,9 @@ internal sealed partial class RequestGenerator
     /// <summary>The name for the auth scheme ensemble, and the sasl identity of the super user.</summary>
     public const string EnsembleName = "simulated", SaslSuperUser = "admin@EXAMPLE.COM";
 
+    /// <summary>The size of the large znodes of <see cref="Workload.Bulk"/>.</summary>
+    public const int BulkBytes = 16_000;
+
     /// <summary>An auth packet that servers accept as long as the connection has room for an identity.</summary>
     public static readonly Request.Auth Login = new("digest", "user0:secret"u8.ToArray());
 
@@ -63,6 +66,8 @@ internal sealed partial class RequestGenerator
                 (80, random => new Request.Multi(Several(random, d => One(d, 2) ? QuotaWrite(d) : Part(d)))),
                 (80, random => new Request.Read(OpCode.GetData, Quota(random) + PathRules.QuotaStats, One(random, 4))),
             ]);
+        if (_workload.Bulk)
+            _kinds.Add((1500, BulkRequest));
         if (_workload.Extremes)
             _kinds.AddRange(
             [
@@ -146,6 +151,19 @@ internal sealed partial class RequestGenerator
         var data = new byte[Any(random, (int)random.Below((ulong)most), most, most + 1)];
         random.Fill(data);
         return new(path, data);
+    }
+
+    /// <summary>Draws the next request of a cycle that creates large znodes, keeps them for a while, and deletes most.</summary>
+    private Request BulkRequest(SeededRandom random)
+    {
+        const int Znodes = 24;
+        var (round, number) = Math.DivRem(_bulkRequests++, Znodes);
+        var path = $"/bulk-{_client}-{number}";
+        if (round % 4 != 0)
+            return round % 4 == 3 && number > 4 ? new Request.Delete(path) : new Request.Read(OpCode.Exists, path);
+        var data = new byte[BulkBytes];
+        random.Fill(data);
+        return new Request.Create(OpCode.Create, path, data, Acl.Open);
     }
 
     private Request.Create DeepCreate(SeededRandom random) =>

@@ -28,7 +28,7 @@ internal sealed partial class RequestGenerator
     private readonly List<(int Weight, Func<SeededRandom, Request> Draw)> _kinds = [];
     private readonly List<string> _sequentialPaths = [];
     private readonly int _weights;
-    private int _nextSequential, _deepCreates;
+    private int _nextSequential, _deepCreates, _bulkRequests;
     private int _step;
     private bool _hasSynced;
 

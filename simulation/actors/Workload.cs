@@ -63,6 +63,9 @@ internal sealed record Workload
     /// <summary>Whether some paths, flags, TTLs and sizes are at or beyond their bounds.</summary>
     public bool Extremes { get; init; }
 
+    /// <summary>Whether the client creates and deletes many large znodes.</summary>
+    public bool Bulk { get; init; }
+
     /// <summary>How often the client drops its connection and connects to the next server.</summary>
     public int Reconnects { get; init; } = 5;
 
@@ -77,7 +80,7 @@ internal sealed record Workload
 
     /// <summary>Workloads for a single purpose.</summary>
     public static IReadOnlyList<string> Special { get; } =
-        ["readers", "syncers", "sleepers", "hoarders", "acls", "quotas", "extremes", "registers"];
+        ["readers", "syncers", "sleepers", "hoarders", "acls", "quotas", "extremes", "bulk", "registers"];
 
     /// <summary>The factor by which the clients that only wait for watch events are slower than others.</summary>
     private const int SleepFactor = 50;
@@ -115,6 +118,7 @@ internal sealed record Workload
             "acls" => workload with { Islands = 1, Schemes = true, Closes = 10 },
             "quotas" => workload with { Islands = 1, Quotas = true, Acls = false },
             "extremes" => workload with { Islands = 1, Extremes = true },
+            "bulk" => workload with { Bulk = true, ThinkTime = plan.ThinkTime + TimeSpan.FromMilliseconds(30) },
             // WingGong leaves out a subtree with other requests than these, and its search is exponential in the concurrent writes.
             "registers" => Of(plan with { Workload = "islands" }) with
             {
