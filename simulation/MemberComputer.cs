@@ -83,6 +83,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>The end of the last stall of the disk that is long enough to cost a leader its majority.</summary>
     public TrueTime DiskStalledUntil { get; private set; }
 
+    /// <summary>Whether the server cannot tell which entries it has lost. It neither votes nor counts until it is repaired.</summary>
+    public bool IsLossUnknown => Server is { Raft.IsIntact: false } server && server.Raft.VotingPosition == default;
+
     /// <summary>Whether the server still reads its disk.</summary>
     public bool IsReading => IsUp && !_hasRecovered;
 

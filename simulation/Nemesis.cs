@@ -82,7 +82,8 @@ internal sealed class Nemesis : IEventTarget
             AwaitCue(number, targets);
             return;
         }
-        if (fault.Kind == FaultKind.Crash && fault.Mode != CrashMode.Keep && _triggeredBy[number] is null && WaitsForWrites(number, targets))
+        if (fault.Kind == FaultKind.Crash && fault.Mode != CrashMode.Keep && _triggeredBy[number] is null
+            && WaitsForWrites(number, targets))
             return;
         _world.Checkers.Write(FaultText.Print(fault));
         _countsBefore[number] = CountOf(fault.Kind);

@@ -63,7 +63,7 @@ internal sealed class QuorumHealth(World world, SessionExpiry expiry)
     /// <summary>
     /// Returns whether a member can help to commit. A member that is far behind cannot until it has caught up.
     /// </summary>
-    private static bool CanVote(MemberComputer member) => member.IsHealthy && !member.IsFarBehind;
+    private static bool CanVote(MemberComputer member) => member.IsHealthy && !member.IsFarBehind && !member.IsLossUnknown;
 
     private static bool IsFullyConnected(uint group, uint[] connected)
     {

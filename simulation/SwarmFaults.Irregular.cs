@@ -34,6 +34,8 @@ internal sealed partial class SwarmFaults
             DrawSeries("damage anywhere", oneIn: 10, RotAndRestart);
         if (scenario.Members > 1)
             DrawSeries("lost leaders", oneIn: 6, LoseTwoLeaders);
+        if (OutsideCore().Count > 0 && new RandomStream(scenario.Seed, "swarm lost mark") is var mark && mark.Below(25) == 0)
+            LoseTailMark(ref mark);
         if (scenario.HasQueues && scenario.Servers > 1)
             DrawSeries("holder in minority", oneIn: 2, IsolateWithHolder);
         return InOrder();
@@ -160,6 +162,17 @@ internal sealed partial class SwarmFaults
         var isAtEnd = chance.Below(2) == 0;
         Add(At(at, FaultKind.Rot, member) with { FileKind = file, IsAtEnd = isAtEnd });
         Add(For(Lasting(ref chance), at + (isAtEnd ? TimeSpan.FromMilliseconds(1) : Lasting(ref chance)), FaultKind.Kill, member));
+    }
+
+    /// <summary>Damages both slots of a tail mark and the journal, so that the member cannot tell how much it has lost.</summary>
+    private void LoseTailMark(ref RandomStream chance)
+    {
+        var (member, at) = (AnyOutsideCore(ref chance), ToMilliseconds(scenario.WarmUp + scenario.Storm * chance.Below(50) / 100));
+        var step = TimeSpan.FromMilliseconds(1);
+        Add(For(3 * step, at, FaultKind.Kill, member));
+        for (var sectors = 0; sectors < 12; sectors++)
+            Add(At(at + step, FaultKind.Rot, member) with { FileKind = DiskFileKind.TailMark, IsAtEnd = sectors == 0 });
+        Add(At(at + 2 * step, FaultKind.Rot, member));
     }
 
     /// <summary>Cuts the holder of a lock off together with a member, which still answers its reads.</summary>

@@ -18,9 +18,10 @@ internal sealed class RecoveryRule(int servers) : Checker
     public void Sends(MemberComputer member, ReadOnlySpan<byte> frame)
     {
         var (raft, held, kind) = (member.Server!.Raft, _held[member.Id.Value], PeerCodec.KindOf(frame));
-        if (raft.Log.Last < held && (ForgetsEntry(raft, held) || kind is PeerKind.PreVote or PeerKind.Vote))
+        var forgets = raft.VotingPosition.Index < held && !member.IsLossUnknown;
+        if (raft.Log.Last < held && (forgets || kind is PeerKind.PreVote or PeerKind.Vote))
             Report($"Member {member.Id} had acknowledged the committed entry {held}. Its log ends at entry {raft.Log.Last}, and it "
-                + $"{(ForgetsEntry(raft, held) ? "does not know the whole loss" : "starts an election")}.");
+                + $"{(forgets ? "does not know the whole loss" : "starts an election")}.");
         if (held > LogIndex.Zero && !raft.IsIntact && !member.Disk.HasFailed)
             Report($"Member {member.Id} takes its journal for damaged, although its disk had no errors.");
         if (kind is PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer && member.Settings.FlushBeforeReply && raft.IsIntact)
@@ -29,8 +30,4 @@ internal sealed class RecoveryRule(int servers) : Checker
             _held[member.Id.Value] = new(Math.Max(held.Value, Math.Min(matched.Value, raft.Committed.Value)));
         }
     }
-
-    /// <summary>Returns whether a member would vote for a log without an entry. A member that cannot tell its loss does not vote.</summary>
-    private static bool ForgetsEntry(Raft raft, LogIndex entry) =>
-        raft.VotingPosition.Index < entry && (raft.IsIntact || raft.VotingPosition != default);
 }

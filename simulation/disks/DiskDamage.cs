@@ -56,7 +56,7 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
         var (file, sector) = isAtEnd ? (candidates[^1], (candidates[^1].Length - 1) / SimFile.SectorBytes) : AnySector(candidates);
         if (may?.Invoke(file, sector) == false || !file.Rot(sector, ref _chance))
             return;
-        Happened(FaultClass.BitRot);
+        Happened(FaultClass.BitRot, kind);
     }
 
     private (SimFile File, int Sector) AnySector(List<SimFile> files)
@@ -78,7 +78,7 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
         var offset = (long)_chance.Below((file.Length - place.Length) / SimFile.SectorBytes) * SimFile.SectorBytes;
         if (offset == place.Offset)
             return offset;
-        Happened(FaultClass.Misdirection);
+        Happened(FaultClass.Misdirection, place.File.Kind);
         _doubtfulUntil = events.Now + Unwitnessed;
         return offset;
     }
@@ -105,9 +105,10 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
     /// <summary>Resets the damage after the disk was emptied.</summary>
     public void Wiped() => (_doubtfulUntil, _lostToFalseFlushes, _misdirected) = (default, false, null);
 
-    private void Happened(FaultClass fault)
+    private void Happened(FaultClass fault, DiskFileKind kind)
     {
         counts.Fired(fault);
-        HasHappened = IsUndetected = true;
+        HasHappened = true;
+        IsUndetected |= kind != DiskFileKind.TailMark;
     }
 }
