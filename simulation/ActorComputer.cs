@@ -78,7 +78,7 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
         _tap.Closed();
     }
 
-    public void Relies(SessionId session, Instant fence) => World.HistoryCheckers.Fence.Relies(session, fence - _now.Instant);
+    public void Relies(SessionId session, Instant fence) => World.HistoryCheckers.Fence.Relies(session, fence - _now.Instant, Clock);
 
     public override void Connected(ClientLink link) => PostOf(link, Kind.Connected, default);
 

@@ -68,13 +68,14 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// </summary>
     public bool IsHealthy => IsUp && _hasRecovered && PausedUntil <= World.Now && Disk.IsHealthy && !IsWiped;
 
-    /// <summary>Whether the member is behind another by more entries than a leader keeps in memory.</summary>
+    /// <summary>Whether the member is behind another by more entries than a leader keeps in memory, or needs a snapshot.</summary>
     public bool IsFarBehind
     {
         get
         {
             foreach (var other in World.Members)
-                if (other.AppliedIndex.Value > AppliedIndex.Value + (ulong)other.Limits.LogRingEntries)
+                if (other.AppliedIndex.Value > AppliedIndex.Value + (ulong)other.Limits.LogRingEntries
+                    || (other.Leads && other.Server!.Raft.AwaitsSnapshot(Id)))
                     return true;
             return false;
         }

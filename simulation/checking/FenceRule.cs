@@ -9,16 +9,18 @@ namespace Quorate.Simulation.Checking;
 /// </summary>
 internal sealed class FenceRule(HistoryCheckerSettings rules) : HistoryChecker
 {
+    private static readonly TimeSpan Rounding = TimeSpan.FromMicroseconds(1);
+
     private readonly Dictionary<SessionId, (TrueTime Sent, TimeSpan Timeout)> _confirmed = [];
 
     /// <summary>Checks the time from now to a client's fence, by the client's clock.</summary>
-    public void Relies(SessionId session, TimeSpan remaining)
+    public void Relies(SessionId session, TimeSpan remaining, DriftingClock clock)
     {
         if (remaining <= TimeSpan.Zero)
             return;
         if (!_confirmed.TryGetValue(session, out var confirmed))
             Report($"A client relies on session {session}, which it has closed.");
-        else if (remaining > confirmed.Timeout - rules.OnSlowestClock(rules.Now() - confirmed.Sent))
+        else if (remaining > confirmed.Timeout - clock.AdvanceAtLeast(rules.Now() - confirmed.Sent) + Rounding)
             Report($"A client relies on session {session} for another {ScenarioValueText.Span(remaining)}. Its timeout is "
                 + $"{ScenarioValueText.Span(confirmed.Timeout)}, and its last confirmed request was sent at {confirmed.Sent}.");
     }

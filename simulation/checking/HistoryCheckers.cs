@@ -26,9 +26,6 @@ internal sealed record HistoryCheckerSettings(
     /// <summary>Returns whether a majority has answered a leader since a time.</summary>
     public Func<TrueTime, bool> HasMajorityAnsweredSince { get; init; } = static _ => true;
 
-    /// <summary>Returns how far the slowest clock advances in a span of true time.</summary>
-    public TimeSpan OnSlowestClock(TimeSpan span) => TimeSpan.FromTicks(span.Ticks * (1_000_000 - DriftPartsPerMillion) / 1_000_000);
-
     /// <summary>Returns the true time in which the fastest clock advances by a span.</summary>
     public TimeSpan AtFastestClock(TimeSpan span) => TimeSpan.FromTicks(span.Ticks * 1_000_000 / (1_000_000 + DriftPartsPerMillion));
 }

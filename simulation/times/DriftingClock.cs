@@ -16,6 +16,7 @@ internal sealed class DriftingClock(Instant begin, WallTime wall, int drift)
     private const long Million = 1_000_000;
 
     private long _trueBase;
+    private int _lowestDrift = drift;
     private long _localBase = begin.Ticks;
     private long _wall = wall.Milliseconds - begin.Ticks / TimeSpan.TicksPerMillisecond;
 
@@ -50,12 +51,15 @@ internal sealed class DriftingClock(Instant begin, WallTime wall, int drift)
         return new(_trueBase + span);
     }
 
+    /// <summary>Returns how far the clock has advanced at least in a span of true time, at its slowest rate so far.</summary>
+    public TimeSpan AdvanceAtLeast(TimeSpan span) => new(span.Ticks + span.Ticks * _lowestDrift / Million);
+
     /// <summary>Changes the drift from now on.</summary>
     public void SetDrift(TrueTime now, int drift)
     {
         _localBase = Read(now).Instant.Ticks;
         _trueBase = now.Ticks;
-        Drift = drift;
+        (Drift, _lowestDrift) = (drift, Math.Min(drift, _lowestDrift));
     }
 
     /// <summary>Moves the wall clock forward or back. The monotonic clock is not affected.</summary>

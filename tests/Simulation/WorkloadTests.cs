@@ -122,6 +122,7 @@ public class WorkloadTests
     {
         var world = new World(Of(9, "mixed") with
         {
+            Storm = TimeSpan.FromSeconds(40),
             Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2) },
             Limits = Scenario.SmallLimits with { RequestsPerConnection = 50 },
             Clients =
