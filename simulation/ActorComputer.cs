@@ -78,7 +78,8 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
         _tap.Closed();
     }
 
-    public void Relies(SessionId session, Instant fence) => World.HistoryCheckers.Fence.Relies(session, fence - _now.Instant, Clock);
+    public void Relies(SessionId session, Instant fence, int drift) =>
+        World.HistoryCheckers.Fence.Relies(session, fence - _now.Instant, Clock, drift);
 
     public override void Connected(ClientLink link) => PostOf(link, Kind.Connected, default);
 

@@ -29,6 +29,7 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
     private readonly Queue<(Kernel.Clients.ClientSession Client, ClientNotification Notification)> _notifications = new();
     private bool _isNotifying;
     private ulong _link;
+    private int _assumedDrift;
 
     /// <summary>The client of the current session, or null.</summary>
     public Kernel.Clients.ClientSession? Client { get; private set; }
@@ -44,7 +45,7 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
     /// <summary>Starts a new session.</summary>
     public void Begin(ClientSettings settings)
     {
-        _link = 0;
+        (_link, _assumedDrift) = (0, settings.ClockDrift);
         Client = new(settings, ports.Random.Next());
     }
 
@@ -66,7 +67,7 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
         while (_frames.TryTake(out var frame))
             Step(new() { Now = Now, Kind = ClientInputKind.Frame, Subject = _link, Bytes = frame });
         if (Client is { State: SessionState.Connected } client)
-            ports.Relies(client.Session, client.FenceAt);
+            ports.Relies(client.Session, client.FenceAt, _assumedDrift);
     }
 
     /// <summary>Handles the end of the connection.</summary>

@@ -77,6 +77,6 @@ internal interface IActorPorts
     /// <summary>Closes the connection. No more calls follow for it.</summary>
     void Close();
 
-    /// <summary>Tells the checkers until when the program relies on its session.</summary>
-    void Relies(SessionId session, Instant fence);
+    /// <summary>Tells the checkers until when the program relies on its session, and which drift it assumes, per million.</summary>
+    void Relies(SessionId session, Instant fence, int drift);
 }
