@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Runtime;
 using Quorate.Simulation;
 
 namespace Quorate.Bench;
@@ -11,8 +12,8 @@ namespace Quorate.Bench;
 /// </remarks>
 internal static class SimulationSpeed
 {
-    /// <summary>The number of warm-up rounds. The second round of a process still takes 1.5 times as long as the fourth.</summary>
-    private const int Unmeasured = 3;
+    /// <summary>The time of JIT compilation in a round below which the warm-up ends.</summary>
+    private static readonly TimeSpan CompilationMax = TimeSpan.FromMilliseconds(100);
 
     public static int Run(string[] arguments)
     {
@@ -28,9 +29,14 @@ internal static class SimulationSpeed
 
     private static void Measure(string name, int rounds, Func<ulong, Scenario> world)
     {
-        for (var round = 0; round < Unmeasured; round++)
+        TimeSpan compiled;
+        do
+        {
+            compiled = JitInfo.GetCompilationTime();
             for (ulong seed = 1; seed <= BenchmarkScenarios.Seeds; seed++)
                 Run(world(seed));
+        }
+        while (JitInfo.GetCompilationTime() - compiled > CompilationMax);
         var spans = new TimeSpan[rounds];
         var (clock, simulated, events, answered) = (TimeSpan.Zero, TimeSpan.Zero, 0L, 0L);
         var allocated = GC.GetTotalAllocatedBytes(precise: true);
