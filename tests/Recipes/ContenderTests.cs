@@ -281,6 +281,15 @@ public sealed class ContenderTests
     }
 
     [Fact]
+    public void A_lost_create_of_a_parent_is_repeated_although_the_znode_above_it_may_not_be_created()
+    {
+        var scripted = new ScriptedContender(path: "/a/b");
+        scripted.Answer(OpCode.Create, ErrorCode.NoNode).Answer(OpCode.CreateContainer, ErrorCode.NoAuth)
+            .Break().Become(SessionState.Connected).Answer(OpCode.Sync).Answer(OpCode.GetChildren, ErrorCode.NoNode).TakeOutput();
+        Assert.Equal("CreateContainer /a/b; Create /a/b/~lock-", scripted.Answer(OpCode.Create, ErrorCode.NoNode).TakeOutput());
+    }
+
+    [Fact]
     public void An_ancestor_that_is_deleted_between_two_creates_is_created_again()
     {
         var scripted = new ScriptedContender(path: "/a/b");

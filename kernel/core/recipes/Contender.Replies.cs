@@ -79,7 +79,7 @@ internal sealed partial class Contender
     private void CreateRefused(in RecipeInput input, RecipeEffects effects)
     {
         var isParentMissing = input is { Outcome: RequestOutcome.Answered, Error: ErrorCode.NoNode };
-        if (isParentMissing && (_parentError == ErrorCode.Ok || _throttledParent is not null))
+        if (isParentMissing && (_parentError == ErrorCode.Ok || _retriedParent is not null))
             CreateParents(effects);
         else
             End(Ending.Refused, effects, isParentMissing ? _parentError : input.Error);
@@ -88,15 +88,18 @@ internal sealed partial class Contender
     private void ParentCreated(in RecipeInput input)
     {
         var level = input.Ticket - _parentsFrom;
-        if (input.Error == ErrorCode.ThrottledOp)
-            _throttledParent ??= level;
+        if (IsRetriable(input))
+        {
+            _retriedParent = Math.Min(_retriedParent ?? level, level);
+            return;
+        }
         if (input.Error == ErrorCode.NoNode && level > 0)
             return;   // the create above has its own error, or its znode was deleted since
         // A client without permission to create an upper znode may still create a lower one. So an error counts only if no later create
         // succeeds, and the first such error is reported.
         if (input.Error is ErrorCode.Ok or ErrorCode.NodeExists)
             _parentError = ErrorCode.Ok;
-        else if (!IsRetriable(input) && _parentError == ErrorCode.Ok)
+        else if (_parentError == ErrorCode.Ok)
             _parentError = input.Error;
     }
 

@@ -38,8 +38,8 @@ internal sealed partial class Contender
     {
         var path = _settings.Path.Span;
         // The client may never have room for all creates at once, so those that it has accepted are not repeated.
-        var skipped = _throttledParent ?? 0;
-        (_parentsFrom, _throttledParent) = (_lastTicket + 1, null);
+        var skipped = _retriedParent ?? 0;
+        (_parentsFrom, _retriedParent) = (_lastTicket + 1, null);
         _lastTicket += skipped;   // a ticket tells the level
         var level = 0UL;
         for (var end = 1; end < path.Length; end++)
@@ -54,7 +54,7 @@ internal sealed partial class Contender
 
     /// <summary>
     /// Searches for the znode of a create whose reply was lost. After an attach, a list shows it if it was ever created. The sync comes
-    /// first because the new server may be behind the former one. It is sent once, since the client may have room for one request only.
+    /// first because the new server may be behind the former one. It is repeated only if it failed, since the client may have room for one request only.
     /// </summary>
     private void Search(RecipeEffects effects)
     {

@@ -30,7 +30,7 @@ internal sealed partial class Contender : Recipe
     private bool _isOverloaded;          // no requests are sent until the pause is over
     private bool _isWaitOver;            // the timeout has passed, but it is not known yet whether the lock is free
     private ErrorCode _parentError;
-    private ulong? _throttledParent;     // the level of the first ancestor whose create the client had no room for
+    private ulong? _retriedParent;       // the level of the first ancestor whose create was lost or throttled
     private Instant _pausesUntil = Instant.Origin;
     private ulong _lastTicket, _creating, _syncing, _searching, _verifying, _listing, _deleting, _parentsFrom, _parentsTo;
 
