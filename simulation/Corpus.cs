@@ -45,7 +45,8 @@ internal sealed class Corpus
     /// <summary>Counts the pairs in the storm of a run, and keeps its scenario for those that are new.</summary>
     public void Learn(Outcome outcome)
     {
-        if (outcome.Violation is not null || outcome.Events > EventsMax)
+        // The expectations of a scenario hold only with its own faults.
+        if (outcome.Violation is not null || outcome.Events > EventsMax || outcome.Scenario.Expectations.Count > 0)
             return;
         var scenario = outcome.Scenario;
         var last = new ulong[scenario.Servers + 1];

@@ -8,6 +8,7 @@ namespace Quorate.Simulation;
 internal sealed class FailpointSwitches(MemberComputer member)
 {
     private readonly List<(Failpoint Point, Action Then)> _awaited = [];
+    private readonly int[] _faults = new int[(int)Failpoints.FirstMoment];   // the active faults of each branch
     private uint _enabled;
     private uint _taken;   // since they were enabled; a branch counts once for each fault
 
@@ -15,10 +16,18 @@ internal sealed class FailpointSwitches(MemberComputer member)
     public bool MayLoseTouches { get; } = member.World.Scenario.Faults.Any(static fault => fault.Branch == Failpoint.UpkeepFull);
 
     /// <summary>Enables a branch from the next batch on.</summary>
-    public void Enable(Failpoint branch) => (_enabled, _taken) = (_enabled | Bit(branch), _taken & ~Bit(branch));
+    public void Enable(Failpoint branch)
+    {
+        _faults[(int)branch]++;
+        (_enabled, _taken) = (_enabled | Bit(branch), _taken & ~Bit(branch));
+    }
 
-    /// <summary>Disables a branch from the next batch on.</summary>
-    public void Disable(Failpoint branch) => _enabled &= ~Bit(branch);
+    /// <summary>Disables a branch from the next batch on, unless another fault still enables it.</summary>
+    public void Disable(Failpoint branch)
+    {
+        if (--_faults[(int)branch] == 0)
+            _enabled &= ~Bit(branch);
+    }
 
     /// <summary>Calls a function once, when the failpoint fires next.</summary>
     public void Await(Failpoint point, Action then) => _awaited.Add((point, then));
@@ -44,7 +53,7 @@ internal sealed class FailpointSwitches(MemberComputer member)
             member.World.Counts.Fired(FaultClass.RareBranch);
             member.World.Checkers.Write($"{member.Name} takes the branch {ScenarioValueText.Name(point)}.", member.Id);
             if (point >= Failpoints.FirstSingle)
-                Disable(point);
+                _enabled &= ~Bit(point);
         }
         var due = _awaited.FindAll(awaited => awaited.Point == point);
         _awaited.RemoveAll(awaited => awaited.Point == point);

@@ -84,6 +84,7 @@ internal sealed class FaultAtlas(World world)
             return;
         var witness = world.HistoryCheckers.Liveness;
         var holders = (world.Phase != Phase.Calm || world.Scenario.Others == OthersState.Well ? world.Members : Core).ToList();
+        witness.PossibleLoss = null;
         if (world.Phase == Phase.Calm && world.Leader is null)
             ReportUndecidable(holders);
         if (holders.Exists(member => HasEntry(member)(witness.LastCommitted)))

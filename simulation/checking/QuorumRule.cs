@@ -98,7 +98,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
 
     private void Voted(MemberComputer member, (ulong Birth, Term Term) key, ServerId candidate)
     {
-        // A disk that went back to an older copy has lost the vote.
+        // Votes are not checked after any failure of the disk, because some failures lose the vote.
         if (_votes.TryGetValue(key, out var first) && first != candidate && !member.Disk.HasFailed)
             Report($"Member {member.Id} votes for members {first} and {candidate} in term {key.Term}.");
         _votes[key] = candidate;

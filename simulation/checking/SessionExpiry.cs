@@ -77,7 +77,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
             watched.LastTouched = rules.Now();
     }
 
-    /// <summary>Records a ping in the inbox of a leader. If it came in time, it counts however late the leader reads it.</summary>
+    /// <summary>Records a ping in the inbox of a server that runs alone. If it came in time, it counts however late it is read.</summary>
     public void PingArrived(SessionId session, TimeSpan shortestTimeout)
     {
         if (_sessions.TryGetValue(session, out var watched) && rules.Now() < watched.Fence)
