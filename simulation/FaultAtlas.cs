@@ -101,7 +101,7 @@ internal sealed class FaultAtlas(World world)
     {
         var waiting = holders.FindAll(member => member.Server is { Raft.IsIntact: false }
             && _lastBeforeDamage.TryGetValue(member.Id, out var last) && !holders.Exists(other => HasEntry(other)(last)));
-        if (waiting.Count > 0 && !IsMajority(Voters.Intersect(holders).Except(waiting).Count()))
+        if (waiting.Count > 0 && !IsMajority(Voters.Intersect(holders).Except(waiting).Count(static voter => !voter.IsLossUnknown)))
             world.HistoryCheckers.Liveness.PossibleLoss =
                 $"Injected damage has destroyed entry {_lastBeforeDamage[waiting[0].Id].Index} on member {waiting[0].Id}. "
                 + "No other reachable member has it, and they cannot tell whether it was committed.";

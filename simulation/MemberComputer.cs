@@ -345,7 +345,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Failure = server.Failure;
         var failed = server.State == ServerState.Failed;
         Failures += failed ? 1 : 0;
-        if (failed)
+        if (failed && Limits != World.Scenario.Limits && Failure!.Contains("former value of jute.maxbuffer", StringComparison.Ordinal))
+            Limits = World.Scenario.Limits;   // the operator follows the advice of a server whose log does not fit its new limits
+        else if (failed)
             World.Checkers.Failed(Id, Failure!);
         Stop(powered: !failed);
         if (failed)

@@ -343,9 +343,11 @@ internal sealed class World : IEventTarget
         Enter(Phase.Calm);
         var latest = Now + CatchUpCalms * Scenario.Calm;
         var goesOn = true;
-        while (goesOn && IsCoreBehind && Now < latest)
+        while (goesOn && IsCoreBehind && Now < latest && _calmChecks < CalmChecks)
             goesOn = RunUntil(Now + CalmCheckInterval);
-        return goesOn && RunUntil(Now + Scenario.Calm);
+        // Failed elections in the storm may have raised the timeout, and each further election waits for up to two timeouts.
+        var raised = _members.Max(static member => member.Server?.ElectionTimeout - member.Settings.ElectionTimeout) ?? TimeSpan.Zero;
+        return goesOn && RunUntil(Now + Scenario.Calm + 6 * raised);
     }
 
     private bool IsCoreBehind

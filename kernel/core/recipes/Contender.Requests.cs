@@ -54,7 +54,8 @@ internal sealed partial class Contender
 
     /// <summary>
     /// Searches for the znode of a create whose reply was lost. After an attach, a list shows it if it was ever created. The sync comes
-    /// first because the new server may be behind the former one. It is repeated only if it failed, since the client may have room for one request only.
+    /// first because the new server may be behind the former one. It is repeated only if it failed, since the client may have room for
+    /// one request only.
     /// </summary>
     private void Search(RecipeEffects effects)
     {
