@@ -49,6 +49,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     private readonly Dictionary<SessionId, TrackedSession> _sessions = [];
     private readonly List<TrackedSession> _open = [];
     private readonly Dictionary<(int Client, int Connection), TimeSpan> _timeouts = [];
+    private readonly Dictionary<int, TrackedSession> _sessionOfClient = [];
     private TrueTime _quorumSince = TrueTime.Never;
 
     /// <summary>Records whether a majority of the voters is running and connected.</summary>
@@ -101,7 +102,17 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
             return;
         _timeouts[(seen.Client, seen.Connection)] = seen.Timeout;
         if (_sessions.TryGetValue(seen.Session, out var watched))
-            watched.Fence = seen.Asked + rules.AtFastestClock(seen.Timeout);
+            (_sessionOfClient[seen.Client] = watched).Fence = seen.Asked + rules.AtFastestClock(seen.Timeout);
+    }
+
+    /// <summary>
+    /// Ends the fence of a client that sends a request before it knows its new timeout. The leader takes that request as proof that the
+    /// client knows it (kernel/docs/design.md#shorter-timeouts).
+    /// </summary>
+    public override void Sent(Operation operation)
+    {
+        if (!_timeouts.ContainsKey((operation.Client, operation.Connection)) && _sessionOfClient.Remove(operation.Client, out var watched))
+            watched.Fence = default;
     }
 
     /// <inheritdoc/>
