@@ -22,8 +22,6 @@ namespace Quorate.Simulation;
 /// </remarks>
 internal sealed class FaultAtlas(World world)
 {
-    private readonly Dictionary<ServerId, LogPosition> _lastBeforeDamage = [];
-
     /// <summary>Whether no disk of the core has ever been damaged.</summary>
     private bool IsCoreUndamaged => !Core.Any(static member => member.Disk.Damage.HasHappened);
 
@@ -71,8 +69,6 @@ internal sealed class FaultAtlas(World world)
     private void CountFlushed(MemberComputer member)
     {
         var last = DurableLog.Of(member.Disk).Last;
-        if (!_lastBeforeDamage.TryGetValue(member.Id, out var before) || (last.Term, last.Index).CompareTo((before.Term, before.Index)) > 0)
-            _lastBeforeDamage[member.Id] = last;
         if (IsMajority(Voters.Count(voter => DurableLog.Of(voter.Disk).Has(last))))
             world.HistoryCheckers.Liveness.Flushed(last);
     }
@@ -95,15 +91,16 @@ internal sealed class FaultAtlas(World world)
 
     /// <summary>
     /// Reports if each majority needs a member that has lost an entry which no other holder has. The entry may have been committed together
-    /// with a member that is away or damaged, so no leader may be elected without it.
+    /// with a member that is away or damaged, so no leader may be elected without it. The member itself tells which entry it has lost.
     /// </summary>
     private void ReportUndecidable(List<MemberComputer> holders)
     {
-        var waiting = holders.FindAll(member => member.Server is { Raft.IsIntact: false }
-            && _lastBeforeDamage.TryGetValue(member.Id, out var last) && !holders.Exists(other => HasEntry(other)(last)));
+        var waiting = holders.FindAll(member => member is { Server.Raft: { IsIntact: false } raft, IsLossUnknown: false }
+            && !holders.Exists(other => other.Server is { } server
+                && RepairTarget.Until(raft.VotingPosition).IsReachedAt(server.Raft.Log.LastPosition)));
         if (waiting.Count > 0 && !IsMajority(Voters.Intersect(holders).Except(waiting).Count(static voter => !voter.IsLossUnknown)))
             world.HistoryCheckers.Liveness.PossibleLoss =
-                $"Injected damage has destroyed entry {_lastBeforeDamage[waiting[0].Id].Index} on member {waiting[0].Id}. "
+                $"Injected damage has destroyed entry {waiting[0].Server!.Raft.VotingPosition.Index} on member {waiting[0].Id}. "
                 + "No other reachable member has it, and they cannot tell whether it was committed.";
     }
 

@@ -87,6 +87,13 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>Whether the server cannot tell which entries it has lost. It neither votes nor counts until it is repaired.</summary>
     public bool IsLossUnknown => Server is { Raft.IsIntact: false } server && server.Raft.VotingPosition == default;
 
+    /// <summary>
+    /// Whether a touch that arrives now must count. A server does not notice a pause that ends within a tenth of a heartbeat interval after
+    /// its deadline.
+    /// </summary>
+    public bool ReadsBeforeExpiry => Server is { Leads: true } && !Switches.MayLoseTouches
+        && (PausedUntil < Clock.When(NextDeadline) || PausedUntil > Clock.When(NextDeadline + Settings.HeartbeatInterval / 10));
+
     /// <summary>Whether the server still reads its disk.</summary>
     public bool IsReading => IsUp && !_hasRecovered;
 

@@ -37,7 +37,7 @@ internal sealed class LeaderlessClients(World world) : Checker
                 _since[member.Node] = now;
         // A leader outside the majority that some members can still hear prevents the others from electing a new one.
         foreach (var member in world.Members)
-            if (member.IsHealthy && member.Server!.Leads && !world.QuorumHealth.IsInMajority(member))
+            if (member.IsHealthy && member.Leads && !world.QuorumHealth.IsInMajority(member))
                 _ledElsewhere = now;
         var majoritySince = TrueTime.Later(world.QuorumHealth.Since, _ledElsewhere);
         foreach (var member in world.Members)
