@@ -10,11 +10,10 @@ namespace Quorate.Simulation;
 /// committed data is lost.
 /// </summary>
 /// <remarks>
-/// As long as no disk of the core is damaged, the core is that majority, and the other members may suffer any damage. Otherwise each sector
-/// that is to rot is checked first: its content must be flushed and intact on a majority without this member. Two more conditions follow
-/// from what servers promise. The last batch must have its witness, since its damage could not be detected otherwise
-/// (kernel/docs/design.md#torn-tail-or-damage). And one voter of the core must stay undamaged, since a damaged server keeps only what lies
-/// before its damage, though more may be intact (kernel/docs/design.md#damaged-members).
+/// No entry rots without a witness, since no server could detect its loss (kernel/docs/design.md#torn-tail-or-damage). Apart from that, the
+/// other members may suffer any damage as long as the core is undamaged, because the core is that majority. Otherwise a sector rots only if
+/// its content is flushed and intact on a majority without this member. And one voter of the core must stay undamaged, since a damaged
+/// server keeps only what lies before its damage, though more may be intact (kernel/docs/design.md#damaged-members).
 /// <para>
 /// These checks hold only for the current state. A member with undetected damage continues to acknowledge entries, and discards all entries
 /// after the damage when it restarts. If the undamaged voter missed those entries, they are lost. Only the disks can prove this.
