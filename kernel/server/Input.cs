@@ -37,6 +37,8 @@ public enum InputKind : byte
     /// it.
     /// </summary>
     ClientSasl,
+    /// <summary>A frame from a client that <see cref="AuthPackets.TryRemovePassword"/> has encoded. Never the bytes of a client.</summary>
+    ClientAuth,
 }
 
 /// <summary>The requests that an operator can send to a running server.</summary>

@@ -221,11 +221,11 @@ public sealed class Server : IReplica
             case InputKind.ClientOpened:
                 front.Opened(connection, input.Bytes, _context.Now, effects);
                 break;
-            case InputKind.ClientFrame or InputKind.ClientSasl when _context.IsNonMember:
+            case InputKind.ClientFrame or InputKind.ClientAuth or InputKind.ClientSasl when _context.IsNonMember:
                 effects.HangUp(connection);
                 break;
-            case InputKind.ClientFrame when State is ServerState.Looking or ServerState.Serving:
-                front!.Frame(connection, input.Bytes, _context.Now, effects);
+            case InputKind.ClientFrame or InputKind.ClientAuth when State is ServerState.Looking or ServerState.Serving:
+                front!.Frame(connection, input.Bytes, _context.Now, effects, isHashed: input.Kind == InputKind.ClientAuth);
                 break;
             case InputKind.ClientSasl when State is ServerState.Looking or ServerState.Serving:
                 front!.Sasl(connection, input.Bytes, _context.Now, effects);

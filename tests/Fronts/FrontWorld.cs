@@ -110,9 +110,9 @@ internal sealed class FrontWorld : IProposer
         return client;
     }
 
-    public void Send(TestClient client, byte[] frame)
+    public void Send(TestClient client, byte[] frame, bool isHashed = false)
     {
-        Front.Frame(client.Id, frame, Now, _effects);
+        Front.Frame(client.Id, frame, Now, _effects, isHashed);
         Perform();
     }
 

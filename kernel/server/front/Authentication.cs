@@ -31,7 +31,7 @@ internal sealed class Authentication(
     }
 
     /// <summary>Handles an auth packet.</summary>
-    public void Authenticate(Connection connection, int xid, ReadOnlySpan<byte> record, Effects effects)
+    public void Authenticate(Connection connection, int xid, ReadOnlySpan<byte> record, bool isHashed, Effects effects)
     {
         var reader = new JuteReader(record);
         var request = AuthRequest.Read(ref reader);
@@ -51,7 +51,7 @@ internal sealed class Authentication(
         }
         _proven.Clear();
         _proven.Append(connection.Identities);
-        var succeeded = _providers.TryAuthenticate(request.Scheme, request.Credentials, connection.Identities, new(_proven));
+        var succeeded = _providers.TryAuthenticate(request.Scheme, request.Credentials, connection.Identities, new(_proven), isHashed);
         if (!succeeded || _proven.Length > limits.IdentityBytes)
         {
             statistics.AuthFailures++;

@@ -37,12 +37,14 @@ internal sealed class AuthenticationProviders
     /// <param name="credentials">The packet's bytes; for digest user:password.</param>
     /// <param name="existing">The connection's identities so far, encoded.</param>
     /// <param name="appendTo">Receives the new identities.</param>
+    /// <param name="isHashed">Whether the host has replaced the credentials for digest by the id that they prove.</param>
     /// <returns>False if the connection must be closed with AuthFailed; then nothing is appended.</returns>
-    public bool TryAuthenticate(ReadOnlySpan<byte> scheme, ReadOnlySpan<byte> credentials, ReadOnlySpan<byte> existing, JuteWriter appendTo)
+    public bool TryAuthenticate(
+        ReadOnlySpan<byte> scheme, ReadOnlySpan<byte> credentials, ReadOnlySpan<byte> existing, JuteWriter appendTo, bool isHashed = false)
     {
         if (scheme.SequenceEqual(Schemes.Digest) && _digestEnabled)
         {
-            AddDigest(credentials, existing, appendTo);
+            AddDigest(credentials, isHashed, existing, appendTo);
             return true;
         }
         if (scheme.SequenceEqual(Schemes.X509))
@@ -72,16 +74,26 @@ internal sealed class AuthenticationProviders
                 Add(Schemes.Super, default, existing, appendTo, start);
     }
 
-    private void AddDigest(ReadOnlySpan<byte> credentials, ReadOnlySpan<byte> existing, JuteWriter appendTo)
+    /// <summary>Appends, as a buffer, the id that user:password proves: the user, a colon and a hash.</summary>
+    public static void WriteDigestId(ReadOnlySpan<byte> credentials, string algorithm, JuteWriter appendTo)
     {
         var colon = credentials.IndexOf((byte)':');
-        var start = appendTo.Position;
-        appendTo.Buffer(Schemes.Digest);
         var length = appendTo.Gap();
         appendTo.Raw(colon < 0 ? credentials : credentials[..colon]);
         appendTo.Raw(":"u8);
-        AppendHash(credentials, appendTo);
+        AppendHash(credentials, algorithm, appendTo);
         appendTo.Patch(length, appendTo.Position - length - sizeof(int));
+    }
+
+    private void AddDigest(ReadOnlySpan<byte> credentials, bool isHashed, ReadOnlySpan<byte> existing, JuteWriter appendTo)
+    {
+        var start = appendTo.Position;
+        appendTo.Buffer(Schemes.Digest);
+        var length = appendTo.Position;
+        if (isHashed)
+            appendTo.Buffer(credentials);
+        else
+            WriteDigestId(credentials, _hash, appendTo);
 
         // The identity can only be compared after it is written. If it is not new, it is removed again.
         var id = appendTo.Arena.Written[(length + sizeof(int))..];
@@ -92,11 +104,11 @@ internal sealed class AuthenticationProviders
             Add(Schemes.Super, default, existing, appendTo, start);
     }
 
-    private void AppendHash(ReadOnlySpan<byte> credentials, JuteWriter appendTo)
+    private static void AppendHash(ReadOnlySpan<byte> credentials, string algorithm, JuteWriter appendTo)
     {
         Span<byte> hash = stackalloc byte[SHA512.HashSizeInBytes];
         Span<byte> base64 = stackalloc byte[(SHA512.HashSizeInBytes + 2) / 3 * 4];
-        Base64.EncodeToUtf8(hash[..CryptographicOperations.HashData(new(_hash), credentials, hash)], base64, out _, out var written);
+        Base64.EncodeToUtf8(hash[..CryptographicOperations.HashData(new(algorithm), credentials, hash)], base64, out _, out var written);
         appendTo.Raw(base64[..written]);
     }
 

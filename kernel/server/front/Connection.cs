@@ -91,7 +91,7 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
 
     /// <summary>Whether the ConnectRequest asked if pongs are confirmed; if so, the response says that they are.</summary>
     public bool AsksForConfirmedPongs { get; set; }
-    /// <summary>Frames received before the session was established, each prefixed with its length; null if there are none.</summary>
+    /// <summary>Frames received before the session was established, each with its length and whether it is hashed; or null.</summary>
     public Arena? EarlyFrames { get; set; }
 
     /// <summary>Unanswered requests, oldest first. Pings, auth and sasl packets are never in this queue.</summary>

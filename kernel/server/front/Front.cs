@@ -94,7 +94,8 @@ internal sealed class Front
     }
 
     /// <summary>Handles a frame of a client. Frames of connections that are closed or closing are dropped.</summary>
-    public void Frame(ConnectionId id, ReadOnlySpan<byte> frame, ClockReading now, Effects effects)
+    /// <remarks><paramref name="isHashed"/> says that the frame comes from <see cref="AuthPackets"/>.</remarks>
+    public void Frame(ConnectionId id, ReadOnlySpan<byte> frame, ClockReading now, Effects effects, bool isHashed = false)
     {
         _connections.Now = now;
         if (_connections.Find(id) is not { } connection)
@@ -104,11 +105,11 @@ internal sealed class Front
             case ConnectionState.Established:
                 _connections.CountReceived(connection, frame.Length);
                 _touches.Heard(connection, now);
-                Dispatch(connection, frame, effects);
+                Dispatch(connection, frame, isHashed, effects);
                 break;
             case ConnectionState.ReadOnly:
                 _connections.CountReceived(connection, frame.Length);
-                Dispatch(connection, frame, effects);
+                Dispatch(connection, frame, isHashed, effects);
                 break;
             case ConnectionState.Fresh:
                 _connections.CountReceived(connection, frame.Length);
@@ -117,7 +118,9 @@ internal sealed class Front
                 break;
             case ConnectionState.Connecting:
                 _connections.CountReceived(connection, frame.Length);
-                new JuteWriter(connection.EarlyFrames ??= new(256)).Buffer(frame);
+                var early = new JuteWriter(connection.EarlyFrames ??= new(256));
+                early.Buffer(frame);
+                early.Bool(isHashed);
                 _throttle.RequestReceived(connection, frame.Length, effects);
                 break;
         }
@@ -376,7 +379,7 @@ internal sealed class Front
     /// <summary>Lists every watch on data, including persistent ones, with its session.</summary>
     public void ListDataWatches(IAdminListing to) => _watches.ListData(to);
 
-    private void Dispatch(Connection connection, ReadOnlySpan<byte> frame, Effects effects)
+    private void Dispatch(Connection connection, ReadOnlySpan<byte> frame, bool isHashed, Effects effects)
     {
         if (!RequestHeader.TryRead(frame, out var header, out var record))
         {
@@ -386,7 +389,7 @@ internal sealed class Front
         switch (header.Op)
         {
             case OpCode.Auth:
-                _authentication.Authenticate(connection, header.Xid, record, effects);
+                _authentication.Authenticate(connection, header.Xid, record, isHashed, effects);
                 break;
             case OpCode.Sasl:
                 _authentication.Sasl(connection, header.Xid, record, effects);
@@ -449,9 +452,10 @@ internal sealed class Front
         while (!reader.Rest.IsEmpty && !connection.IsGone)
         {
             var frame = reader.Buffer(out _);
+            var isHashed = reader.Bool();
             _throttle.Answered(connection, frame.Length, effects);   // it is counted again by its kind
             if (connection.State is ConnectionState.Established or ConnectionState.ReadOnly)
-                Dispatch(connection, frame, effects);
+                Dispatch(connection, frame, isHashed, effects);
         }
     }
 

@@ -1,0 +1,52 @@
+using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Wire;
+
+namespace Quorate.Kernel;
+
+/// <summary>Auth and sasl packets without their passwords: the content of <see cref="InputKind.ClientAuth"/>.</summary>
+/// <remarks>
+/// The server answers such a packet like the original. A host that delivers them keeps passwords out of the inputs and the state of the
+/// server, and so out of recordings.
+/// </remarks>
+public static class AuthPackets
+{
+    /// <summary>Encodes what the server needs of a request, if it is an auth or sasl packet.</summary>
+    /// <param name="frame">A frame of a client other than its first, without the length prefix.</param>
+    /// <param name="settings">The settings of the server.</param>
+    /// <param name="into">Receives the packet.</param>
+    /// <returns>False for all other requests; then nothing is written.</returns>
+    public static bool TryRemovePassword(ReadOnlySpan<byte> frame, Settings settings, Arena into)
+    {
+        if (!RequestHeader.TryRead(frame, out var header, out var record) || header.Op is not (OpCode.Auth or OpCode.Sasl))
+            return false;
+        // Of a packet that cannot be read, only the header remains. That cannot be read either.
+        header.Write(new(into));
+        if (header.Op == OpCode.Auth)
+            WriteAuth(record, settings, new(into));
+        else
+            WriteSasl(record, new(into));
+        return true;
+    }
+
+    private static void WriteAuth(ReadOnlySpan<byte> record, Settings settings, JuteWriter writer)
+    {
+        var reader = new JuteReader(record);
+        var request = AuthRequest.Read(ref reader);
+        if (reader.Failed)
+            return;
+        writer.Int(0);
+        writer.Buffer(request.Scheme);
+        if (request.Scheme.SequenceEqual(Schemes.Digest))
+            AuthenticationProviders.WriteDigestId(request.Credentials, settings.DigestAlgorithm, writer);
+        else
+            writer.Buffer(request.Scheme.SequenceEqual(Schemes.Ensemble) ? request.Credentials : []);
+    }
+
+    private static void WriteSasl(ReadOnlySpan<byte> record, JuteWriter writer)
+    {
+        var reader = new JuteReader(record);
+        reader.Buffer(out _);
+        if (!reader.Failed)
+            writer.Buffer([]);
+    }
+}
