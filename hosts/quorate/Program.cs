@@ -30,6 +30,7 @@ root = new("Quorate: coordination for distributed applications. Speaks ZooKeeper
     Snapshot.Command(),
     Restore.Command(),
     Simulate.Command(),
+    Redact.Command(),
     Play.Command(),
     List.Command(),
     Get.Command(),

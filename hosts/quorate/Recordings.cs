@@ -1,40 +1,75 @@
 using Quorate.Hosts.Tcp;
+using Quorate.Simulation.Incidents;
 
 namespace Quorate.Cli;
 
-/// <summary>A file of a recording.</summary>
-/// <param name="Path">The path.</param>
-/// <param name="Header">What identifies the file.</param>
-internal sealed record RecordedPart(string Path, RecordingHeader Header);
-
-/// <summary>Finds the files of recordings.</summary>
+/// <summary>Finds and opens the files of recordings and their redacted copies.</summary>
 internal static class Recordings
 {
-    /// <summary>Whether a path is a recording or a folder. A scenario is always a file.</summary>
-    public static bool IsRecording(string path) => Directory.Exists(path) || (File.Exists(path) && RecordingFile.IsRecording(path));
+    private const int Differs = 1;
 
-    /// <summary>Returns the files for each member, in the order in which they were recorded.</summary>
+    /// <summary>Skips what cannot be read, such as lost+found in a data folder.</summary>
+    private static readonly EnumerationOptions AtAnyDepth = new() { RecurseSubdirectories = true, IgnoreInaccessible = true };
+
+    /// <summary>Whether a path is a recording, a redacted copy or a folder. A scenario is always a file.</summary>
+    public static bool IsRecording(string path) =>
+        Directory.Exists(path) || IsRedacted(path) || (File.Exists(path) && RecordingFile.IsRecording(path));
+
+    /// <summary>Returns the members, sorted by id. The redacted copy of a member counts only if its recording is not there.</summary>
     /// <param name="paths">Files, or folders that contain them at any depth.</param>
-    /// <exception cref="StartRefusedException">There is no recording.</exception>
-    public static IReadOnlyList<IReadOnlyList<RecordedPart>> Find(IReadOnlyList<string> paths)
+    /// <exception cref="StartRefusedException">There is no recording, or a member has several copies.</exception>
+    public static IReadOnlyList<RecordedMember> Find(IReadOnlyList<string> paths)
     {
-        var files = paths.SelectMany(static path => Directory.Exists(path)
-            ? Directory.EnumerateFiles(path, $"*{RecordingFormat.Extension}", SearchOption.AllDirectories)
-            : [path]);
-        var parts = new List<RecordedPart>();
-        foreach (var path in files.Order(StringComparer.Ordinal))
+        var files = paths.SelectMany(static path => Directory.Exists(path) ? FilesIn(path) : [path])
+            .Distinct().Order(StringComparer.Ordinal).ToLookup(IsRedacted);
+        var parts = new List<(string Path, RecordingHeader Header)>();
+        foreach (var path in files[false])
         {
-            using var file = new RecordingFile(path);
-            parts.Add(new(path, file.Header));
+            using var file = OpenOrSkip(() => new RecordingFile(path));
+            if (file is not null)
+                parts.Add((path, file.Header));
         }
-        if (parts.Count == 0)
-            throw new StartRefusedException(
-                $"{string.Join(", ", paths)}: no recording found. Set quorate.recordingBytes on the members, and name their folders.");
-        return
-        [
-            .. parts.DistinctBy(static part => (part.Header.Member, part.Header.Run, part.Header.Number))
-                .GroupBy(static part => part.Header.Member).OrderBy(static member => member.Key.Value)
-                .Select(static member => member.OrderBy(static part => part.Header.Number).ToList()),
-        ];
+        var members = parts.DistinctBy(static part => part.Header).OrderBy(static part => part.Header.Number)
+            .GroupBy(static part => part.Header.Member, static part => part.Path)
+            .Select(static member => new RecordedMember(member.Key, [.. member])).ToList();
+        foreach (var copies in files[true].GroupBy(RedactedReader.MemberOf))
+            if (!members.Exists(member => member.Id == copies.Key))
+                members.Add(copies.Count() == 1
+                    ? new(copies.Key, [], copies.First())
+                    : throw new StartRefusedException($"{string.Join(", ", copies)} are all of member {copies.Key}. Name one of them."));
+        return members.Count > 0
+            ? [.. members.OrderBy(static member => member.Id.Value)]
+            : throw new StartRefusedException(
+                $"{string.Join(", ", paths)}: no recording found that this user can read. The log of a member names its folder.");
     }
+
+    /// <summary>
+    /// Opens a file, or says why it cannot and returns null. A recording can have files from before an upgrade and a last file that is
+    /// incomplete, and a running member deletes the oldest one.
+    /// </summary>
+    public static T? OpenOrSkip<T>(Func<T> open) where T : class
+    {
+        try
+        {
+            return open();
+        }
+        catch (Exception e) when (e is InvalidDataException or FileNotFoundException)
+        {
+            Console.Error.WriteLine($"quorate: a file is skipped. {e.Message}");
+            return null;
+        }
+    }
+
+    /// <summary>Prints the failures of the replays, and returns the exit code.</summary>
+    public static int Conclude(IEnumerable<RecordedMember> members)
+    {
+        var failures = members.Select(static member => member.Failure).OfType<string>().ToList();
+        failures.ForEach(Console.WriteLine);
+        return failures.Count == 0 ? 0 : Differs;
+    }
+
+    private static bool IsRedacted(string path) => path.EndsWith(RedactedWriter.Extension, StringComparison.Ordinal);
+
+    private static IEnumerable<string> FilesIn(string folder) => Directory.EnumerateFiles(folder, "*", AtAnyDepth)
+        .Where(static path => IsRedacted(path) || path.EndsWith(RecordingFormat.Extension, StringComparison.Ordinal));
 }

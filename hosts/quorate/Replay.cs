@@ -15,22 +15,21 @@ namespace Quorate.Cli;
 /// <param name="options">What to do with the result.</param>
 internal sealed class Replay(IReadOnlyList<string> paths, ReplayOptions options)
 {
-    private const int Differs = 1;
-
     /// <summary>The number of clients on a page.</summary>
     private const int ClientsDrawn = 6;
 
     /// <summary>How long before the longest wait the messages begin, besides a fifth of the wait.</summary>
     private const long LeadInMicroseconds = 300_000;
 
-    private readonly IReadOnlyList<IReadOnlyList<RecordedPart>> _members = Recordings.Find(paths);
-    private string? _failure;
+    private readonly IReadOnlyList<RecordedMember> _members = Recordings.Find(paths);
     private long? _stopAt;
 
     /// <summary>Runs the recordings, and returns the exit code.</summary>
     public int Run()
     {
-        var incident = new Incident([.. _members.Select(parts => Tell(parts, view: null))]);
+        if (options.Until is not null && _members.All(static member => member.RedactedCopy is not null))
+            throw new StartRefusedException("--until needs a recording. A redacted copy does not run the kernel.");
+        var incident = new Incident([.. _members.Select(member => Tell(member, view: null))]);
         Console.WriteLine($"{IncidentText.DateAndTime(incident.Begin)} to {IncidentText.DateAndTime(incident.End)}");
         foreach (var line in options.Log ? WithNotes(incident) : incident.Lines)
             Console.WriteLine($"{IncidentText.Time(line.At)}  {line.Text}");
@@ -42,15 +41,12 @@ internal sealed class Replay(IReadOnlyList<string> paths, ReplayOptions options)
                 ? IncidentText.Parse(time, incident.Begin)
                 : begin - (end - begin) / 5 - LeadInMicroseconds;
             var view = new IncidentView(from, incident.MostDelayed(ClientsDrawn));
-            var drawn = new Incident([.. _members.Select(parts => Tell(parts, view))]);
-            var command = Simulate.ReplayCommand(options.HidesData ? ["RECORDING"] : paths);
+            var drawn = new Incident([.. _members.Select(member => Tell(member, view))]);
+            var command = Simulate.ReplayCommand(paths);
             File.WriteAllText(page, SpaceTimeDiagram.Page(new IncidentJson(drawn, view, command)));
             Console.WriteLine($"Drawn in {page}");
         }
-        if (_failure is null)
-            return 0;
-        Console.WriteLine(_failure);
-        return Differs;
+        return Recordings.Conclude(_members);
     }
 
     private static IEnumerable<IncidentLine> WithNotes(Incident incident) => incident.Lines
@@ -58,39 +54,17 @@ internal sealed class Replay(IReadOnlyList<string> paths, ReplayOptions options)
             .Select(note => new IncidentLine(note.At, LineKind.Note, member.Id, $"Member {member.Id}: {note.Text}"))))
         .OrderBy(static line => line.At);
 
-    /// <summary>Runs the recording of a member.</summary>
-    private MemberStory Tell(IReadOnlyList<RecordedPart> parts, IncidentView? view)
+    private MemberStory Tell(RecordedMember member, IncidentView? view)
     {
-        var story = new MemberStory(parts[0].Header.Member, view, options.HidesData);
-        var inputs = 0L;
-        var clock = Stopwatch.StartNew();
-        RecordingHeader? last = null;
-        foreach (var part in parts)
-        {
-            var continues = part.Header.Continues && last is { } before
-                && (before.Run, before.Number + 1) == (part.Header.Run, part.Header.Number);
-            last = part.Header;
-            using var replay = new RecordingReplay(part.Path, story, story);
-            replay.Receiving = (in Input input) => Receiving(in input, story, replay.Server);
-            story.BeginFile(replay.Server, continues);
-            while (replay.RunBatch())
-                story.EndBatch();
-            inputs += replay.Inputs;
-            _failure ??= replay.Failure;
-            if (replay.Failure is not null)
-                break;
-        }
-        story.End();
+        var story = new MemberStory(member.Id, view);
+        var summary = member.Tell(story, receiving: server => Receiving(story, server));
         if (view is null)
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-                $"member {story.Id}: {inputs:N0} inputs in {clock.ElapsedMilliseconds:N0} ms, ")
-                + (_failure is null ? "with the same effects as recorded" : "NOT with the same effects as recorded"));
+            Console.WriteLine(summary);
         return story;
     }
 
-    private void Receiving(in Input input, MemberStory story, Server server)
+    private void Receiving(MemberStory story, Server server)
     {
-        story.Receiving(in input);
         _stopAt ??= options.Until is { } time ? IncidentText.Parse(time, story.Begin) : long.MaxValue;
         if (story.Now >= _stopAt)
             Stop(story, server);
@@ -118,5 +92,4 @@ internal sealed class Replay(IReadOnlyList<string> paths, ReplayOptions options)
 /// <param name="DrawFrom">The time from which messages are drawn; null for the default.</param>
 /// <param name="Until">The time at which to stop for a debugger; null for never.</param>
 /// <param name="Log">Whether to print all log messages of the members, and not only warnings.</param>
-/// <param name="HidesData">Whether to leave out what clients stored.</param>
-internal sealed record ReplayOptions(string? Draw, string? DrawFrom, string? Until, bool Log, bool HidesData);
+internal sealed record ReplayOptions(string? Draw, string? DrawFrom, string? Until, bool Log);

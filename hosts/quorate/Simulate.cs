@@ -58,7 +58,7 @@ internal static class Simulate
         };
         var replay = new Option<string[]>("--replay")
         {
-            Description = "Runs a scenario from a file instead of seeds, or the recordings of members: files, or folders with them.",
+            Description = "Runs a scenario from a file instead of seeds, or recordings and their redacted copies: files or folders.",
             AllowMultipleArgumentsPerToken = true,
             HelpName = "FILE",
         };
@@ -66,10 +66,6 @@ internal static class Simulate
         {
             Description = "Stops the replay of a recording at this time for a debugger, as in 03:12:04.5 (UTC).",
             HelpName = "TIME",
-        };
-        var withoutData = new Option<bool>("--without-data")
-        {
-            Description = "Leaves out of the story and the page of a recording what clients stored: data, paths and log messages.",
         };
         var save = new Option<string?>("--save")
         {
@@ -101,7 +97,7 @@ internal static class Simulate
 
             Exit code 0: all checks passed. 1: a check failed; the last line is the command that repeats the run. 2: an argument is not
             valid. 130 (128 plus the number of the signal): interrupted; the last line is the command that runs the remaining seeds.
-            """) { seed, seeds, minutes, jobs, shard, members, learn, replay, until, withoutData, save, shrink, draw, drawFrom, log };
+            """) { seed, seeds, minutes, jobs, shard, members, learn, replay, until, save, shrink, draw, drawFrom, log };
         command.SetAction((parsed, _) => Task.FromResult(Guarded(() =>
         {
             var plan = new CampaignPlan(
@@ -117,10 +113,9 @@ internal static class Simulate
             {
                 Refuse(parsed, "--replay runs a recording as it is", seed, seeds, minutes, shard, members, learn, save, shrink);
                 return new Replay(files, new(
-                    parsed.GetValue(draw), parsed.GetValue(drawFrom), parsed.GetValue(until), parsed.GetValue(log),
-                    parsed.GetValue(withoutData))).Run();
+                    parsed.GetValue(draw), parsed.GetValue(drawFrom), parsed.GetValue(until), parsed.GetValue(log))).Run();
             }
-            Refuse(parsed, "This option is for recordings only", until, withoutData);
+            Refuse(parsed, "This option is for recordings only", until);
             var options = new SimulateOptions(
                 parsed.GetValue(save),
                 parsed.GetResult(shrink) is null ? null : parsed.GetValue(shrink) ?? ShrinkingRuns,
@@ -150,7 +145,7 @@ internal static class Simulate
                 throw new StartRefusedException($"{why}. Remove {option.Name}.");
     }
 
-    private static int Guarded(Func<int> run)
+    public static int Guarded(Func<int> run)
     {
         try
         {

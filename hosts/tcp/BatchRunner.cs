@@ -23,6 +23,7 @@ internal sealed class BatchRunner : IBatchRunner
     private const int FramesPerClient = 32;
 
     private readonly Server _server;
+    private readonly Settings _settings;
     private readonly Driver<TcpPorts> _driver;
     private readonly KernelMeters _meters;
     private readonly BackupRequests _backups;
@@ -32,6 +33,7 @@ internal sealed class BatchRunner : IBatchRunner
     private readonly QueueBudget _queues;
     private readonly SaslExchanges? _sasl;
     private readonly Recorder? _recorder;
+    private readonly Arena _authPacket = new(initial: 256, kept: 4096);
     private readonly Clients _clients = new();
     private readonly Peers _peers = new();
     private readonly LoadDetector _load = new();
@@ -44,6 +46,7 @@ internal sealed class BatchRunner : IBatchRunner
 
     /// <summary>Connects a kernel with the parts of the host.</summary>
     /// <param name="server">The kernel.</param>
+    /// <param name="settings">Its settings.</param>
     /// <param name="disk">The disk thread.</param>
     /// <param name="meters">Publishes the counters.</param>
     /// <param name="backups">The operator's backup requests.</param>
@@ -55,10 +58,11 @@ internal sealed class BatchRunner : IBatchRunner
     /// <param name="sasl">The SASL exchanges with clients; null if SASL is not configured.</param>
     /// <param name="recorder">Records the inputs; null for no recording.</param>
     public BatchRunner(
-        Server server, DiskThread disk, KernelMeters meters, BackupRequests backups, KernelQueries queries, PeerLinks? links,
-        ServerListeners listeners, OutputBudget budget, QueueBudget queues, SaslExchanges? sasl, Recorder? recorder)
+        Server server, Settings settings, DiskThread disk, KernelMeters meters, BackupRequests backups, KernelQueries queries,
+        PeerLinks? links, ServerListeners listeners, OutputBudget budget, QueueBudget queues, SaslExchanges? sasl, Recorder? recorder)
     {
         _server = server;
+        _settings = settings;
         _driver = new(server, new TcpPorts(_clients, _unflushed, _peers, disk, budget, recorder?.Effects));
         _meters = meters;
         _backups = backups;
@@ -78,7 +82,9 @@ internal sealed class BatchRunner : IBatchRunner
 
     public bool AllowsInline => _server.State is ServerState.Serving && !_load.IsHigh;
 
-    public Instant NextDeadline => _scheduled.Count > 0 ? Instant.Origin : Instant.Earlier(_server.NextDeadline, _meters.NextPublish);
+    public Instant NextDeadline => _scheduled.Count > 0
+        ? Instant.Origin
+        : Instant.Earlier(Instant.Earlier(_server.NextDeadline, _meters.NextPublish), _recorder?.NextDeadline ?? Instant.Never);
 
     public void Run(ReadOnlySpan<QueuedInput> inputs)
     {
@@ -93,7 +99,7 @@ internal sealed class BatchRunner : IBatchRunner
         ServeScheduled(now);
         _driver.EndBatch();
         Flush();
-        _recorder?.EndBatch(_server);   // after the replies are sent
+        _recorder?.EndBatch(_server, now.Instant);   // after the replies are sent
         UpdateMembers();
         if (served)
             HostMeters.Batch(inputs.Length, SystemClock.Instant() - now.Instant);
@@ -273,12 +279,13 @@ internal sealed class BatchRunner : IBatchRunner
         var queue = client.Queue;
         var frames = 0;
         var lost = IsLost(client);
-        var most = lost ? int.MaxValue : queue.HasDeliveredFirst ? FramesPerClient : 1;
+        var isFirst = !queue.HasDeliveredFirst;
+        var most = lost ? int.MaxValue : isFirst ? 1 : FramesPerClient;
         queue.HasDeliveredFirst = true;
         while (frames < most && (lost || !queue.AwaitsSasl) && queue.Waiting.TryPeek(out var input))
         {
             if (input.Kind == InputKind.ClientFrame)
-                queue.Position = lost ? input.Length : DeliverFrame(client, in input, now);
+                queue.Position = lost ? input.Length : DeliverFrame(client, in input, isFirst, now);
             else
                 DeliverLast(client, in input, now);
             frames++;
@@ -289,7 +296,7 @@ internal sealed class BatchRunner : IBatchRunner
     }
 
     /// <summary>Delivers the next frame of an input, and returns the position of the one after it.</summary>
-    private int DeliverFrame(ClientSocket client, in QueuedInput input, ClockReading now)
+    private int DeliverFrame(ClientSocket client, in QueuedInput input, bool isFirst, ClockReading now)
     {
         var start = client.Queue.Position + sizeof(int);
         var length = BinaryPrimitives.ReadInt32BigEndian(input.Bytes[client.Queue.Position..]);
@@ -297,9 +304,15 @@ internal sealed class BatchRunner : IBatchRunner
         _load.Count(client.Queue.Id);
         foreach (var counts in _queries.Counts)
             counts.Add(client.Remote, frame);
-        // The first frame of a client is a ConnectRequest, even if its bytes look like a sasl packet.
-        if (_sasl is null || !client.Queue.HasReply || !_sasl.TryBegin(client, frame))
+        // The first frame of a client is a ConnectRequest, even if its bytes look like an auth or sasl packet.
+        if (isFirst || !AuthPackets.TryRemovePassword(frame, _settings, _authPacket))
             Deliver(input.Kind, now, client.Queue.Id.Value, frame);
+        else
+        {
+            if (_sasl is null || !client.Queue.HasReply || !_sasl.TryBegin(client, frame))
+                Deliver(InputKind.ClientAuth, now, client.Queue.Id.Value, _authPacket.Written);
+            _authPacket.Clear();
+        }
         return start + length;
     }
 

@@ -129,14 +129,6 @@ internal static partial class HostLog
         71, LogLevel.Debug, "A new file of the recording begins, with an image of {Bytes} bytes that took {Milliseconds:F1} ms.")]
     public static partial void RecordingContinues(ILogger log, long bytes, double milliseconds);
 
-    [LoggerMessage(72, LogLevel.Warning, "The disk of the recording is too slow. Inputs are missing in it until the disk has caught up.")]
-    public static partial void RecordingTooSlow(ILogger log);
-
-    [LoggerMessage(73, LogLevel.Error,
-        "The recording has ended: the data of the server need more than {Bytes} bytes. Set quorate.recordingBytes to at least ten times "
-        + "the size of the data.")]
-    public static partial void RecordingTooSmall(ILogger log, long bytes);
-
-    [LoggerMessage(74, LogLevel.Error, "The recording has ended, and the server continues: {Problem}")]
-    public static partial void RecordingFailed(ILogger log, string problem);
+    [LoggerMessage(72, LogLevel.Warning, "The recording to {Folder} is suspended, and the server continues. {Problem}")]
+    public static partial void RecordingSuspended(ILogger log, string folder, string problem);
 }

@@ -106,7 +106,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         var server = new Server(settings, options.Limits, Seed(), trace);
         Queries = new(_mailbox);
         var queues = new QueueBudget(options.Limits.QueuedRequestBytes);
-        var runner = new BatchRunner(server, _disk, _meters, _backups, Queries, _links, _listeners, _budget, queues, sasl, Record(trace));
+        var runner = new BatchRunner(
+            server, settings, _disk, _meters, _backups, Queries, _links, _listeners, _budget, queues, sasl, Record(trace));
         _kernel = new(runner, _mailbox, log);
         _disk.Start();
         _kernel.Start();
@@ -174,9 +175,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     {
         if (options.Recording is null)
             return null;
-        _recording = new(options.Recording, options.Settings.Id, log);
-        HostLog.RecordingBegins(log, options.Recording.Folder);
-        return new(_recording, options.Settings.Id, run: Seed(), trace, log);
+        _recording = new(options.Recording, options.Settings.Id, run: Seed());
+        return new(_recording, options.Recording, trace, log);
     }
 
     /// <summary>Binds the ports of a member. Its log must have been read, since a reconfig may have changed the ports.</summary>

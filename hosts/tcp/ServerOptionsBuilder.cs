@@ -114,7 +114,10 @@ internal sealed class ServerOptionsBuilder
             AuditsRequests = Audit,
             Recording = RecordingBytes == 0
                 ? null
-                : new(Path.GetFullPath(RecordingDir ?? Path.Combine(dataDir, "recording")), RecordingBytes),
+                : new(Path.GetFullPath(RecordingDir ?? Path.Combine(dataDir, "recording")), RecordingBytes)
+                {
+                    PauseMax = RecordingOptions.PauseFor(settings),
+                },
             SlowFlush = TimeSpan.FromMilliseconds(SlowFlush ?? 1000),
             Http = Http.Build(Note),
             Notes = _notes,

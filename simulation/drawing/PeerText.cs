@@ -19,9 +19,21 @@ internal static class PeerText
     {
         if (!PeerCodec.TryRead(frame, out var message))
             return (Layer.Handshakes, string.Create(CultureInfo.InvariantCulture, $"{frame.Length} bytes that are not a frame"));
-        var (layer, words) = Read(message);
+        var (layer, words) = (LayerOf(message.Kind), Read(message));
         return (layer, string.Create(CultureInfo.InvariantCulture, $"{words}\nin term {message.Term}, {frame.Length} bytes"));
     }
+
+    /// <summary>Returns the layer of a kind of frames.</summary>
+    public static Layer LayerOf(PeerKind kind) => kind switch
+    {
+        PeerKind.PreVote or PeerKind.Vote or PeerKind.PreVoteAnswer or PeerKind.VoteAnswer or PeerKind.TimeoutNow => Layer.Elections,
+        PeerKind.Append or PeerKind.AppendAnswer => Layer.Replication,
+        PeerKind.Heartbeat or PeerKind.HeartbeatAnswer => Layer.Heartbeats,
+        PeerKind.SnapshotChunk or PeerKind.SnapshotAnswer => Layer.Snapshots,
+        PeerKind.Forward or PeerKind.Refused => Layer.Forwarding,
+        PeerKind.TouchReport or PeerKind.Confirmed => Layer.TouchReports,
+        _ => Layer.Handshakes,
+    };
 
     /// <summary>Describes a command.</summary>
     public static string Of(in Command command)
@@ -30,16 +42,15 @@ internal static class PeerText
         return command.Session.Value == 0 ? what : $"{what} of session {command.Session}";
     }
 
-    private static (Layer, string) Read(in PeerMessage message)
+    private static string Read(in PeerMessage message)
     {
         var body = message.Body;
         switch (message.Kind)
         {
             case PeerKind.PreVote or PeerKind.Vote:
                 var ballot = VoteRequest.Read(body);
-                return (Layer.Elections,
-                    $"{(message.Kind == PeerKind.Vote ? "request vote" : "request pre-vote")}, term {ballot.Term}\n"
-                    + $"log ends at {ballot.LastIndex}/{ballot.LastTerm}{(ballot.Forced ? "; leadership transfer" : "")}");
+                return $"{(message.Kind == PeerKind.Vote ? "request vote" : "request pre-vote")}, term {ballot.Term}\n"
+                    + $"log ends at {ballot.LastIndex}/{ballot.LastTerm}{(ballot.Forced ? "; leadership transfer" : "")}";
             case PeerKind.PreVoteAnswer or PeerKind.VoteAnswer:
                 var answer = VoteAnswer.Read(body);
                 var granted = (message.Kind, answer.Granted) switch
@@ -49,45 +60,44 @@ internal static class PeerText
                     (_, true) => "pre-vote granted",
                     _ => "pre-vote refused",
                 };
-                return (Layer.Elections, $"{granted}, term {answer.Term}");
+                return $"{granted}, term {answer.Term}";
             case PeerKind.TimeoutNow:
-                return (Layer.Elections, "start an election now");
+                return "start an election now";
             case PeerKind.Append:
-                return (Layer.Replication, Append(body));
+                return Append(body);
             case PeerKind.AppendAnswer:
-                return (Layer.Replication, Answer(FollowerAnswer.Read(body)));
+                return Answer(FollowerAnswer.Read(body));
             case PeerKind.Heartbeat:
                 var heartbeat = Heartbeat.Read(body);
-                return (Layer.Heartbeats,
-                    $"heartbeat, committed {heartbeat.Commit}\nround "
-                    + $"{heartbeat.Round}{(heartbeat.RepairedToken != 0 ? ", repair complete" : "")}");
+                return $"heartbeat, committed {heartbeat.Commit}\nround "
+                    + $"{heartbeat.Round}{(heartbeat.RepairedToken != 0 ? ", repair complete" : "")}";
             case PeerKind.HeartbeatAnswer:
-                return (Layer.Heartbeats, "heartbeat reply, " + Answer(FollowerAnswer.Read(body)));
+                return "heartbeat reply, " + Answer(FollowerAnswer.Read(body));
             case PeerKind.StateComparison:
                 var evidence = StateComparison.Read(body);
-                return (Layer.Handshakes, evidence.Kind switch
+                return evidence.Kind switch
                 {
                     StateComparisonKind.Contradicted => $"a majority contradicts entry {evidence.Position.Index}",
                     StateComparisonKind.Query => $"compare entry {evidence.Position.Index}",
                     _ => $"state at entry {evidence.Position.Index}",
-                });
+                };
             case PeerKind.Outdated:
                 var held = OutdatedNotice.Read(body).Held.Index;
-                return (Layer.Handshakes, $"stop: your log has lost committed entry {held}");
+                return $"stop: your log has lost committed entry {held}";
             case PeerKind.SnapshotChunk:
-                return (Layer.Snapshots, Portion(body));
+                return Portion(body);
             case PeerKind.SnapshotAnswer:
-                return (Layer.Snapshots, PortionAnswer(body));
+                return PortionAnswer(body);
             case PeerKind.Forward:
-                return (Layer.Forwarding, Forward(body));
+                return Forward(body);
             case PeerKind.Refused:
-                return (Layer.Forwarding, "refused: send it again");
+                return "refused: send it again";
             case PeerKind.TouchReport:
-                return (Layer.TouchReports, TouchReport(body));
+                return TouchReport(body);
             case PeerKind.Confirmed:
-                return (Layer.TouchReports, Confirmed(body));
+                return Confirmed(body);
             default:
-                return (Layer.Handshakes, "greeting");
+                return "greeting";
         }
     }
 
@@ -183,5 +193,5 @@ internal static class PeerText
     }
 
     /// <summary>Returns the part of a number that counts since the last start of a member. The higher bits identify the start.</summary>
-    private static ulong Ordinal(ulong number) => number & ((1UL << 40) - 1);
+    public static ulong Ordinal(ulong number) => number & ((1UL << 40) - 1);
 }

@@ -1,20 +1,19 @@
 using System.Globalization;
 using Quorate.Kernel;
-using Quorate.Kernel.Ground;
 using Quorate.Kernel.Machines;
+using Quorate.Kernel.Wire;
 using Quorate.Simulation.Drawing;
 
 namespace Quorate.Simulation.Incidents;
 
-/// <summary>What a member did, as the replay of its recording shows it.</summary>
+/// <summary>What a member did, as the events from a replay or from a redacted copy show it.</summary>
 /// <remarks>
 /// The times are those of the member's wall clock when a file of the recording begins, and pass like its monotonic clock from then on. So a
 /// clock that jumps does not change the order of events.
 /// </remarks>
 /// <param name="id">The member.</param>
 /// <param name="view">What to keep for a drawing; null without a drawing.</param>
-/// <param name="hidesData">Whether to leave out data and paths of clients, and log messages, which may contain them.</param>
-internal sealed class MemberStory(ServerId id, IncidentView? view = null, bool hidesData = false) : ITrace, IPorts
+internal sealed class MemberStory(ServerId id, IncidentView? view = null)
 {
     /// <summary>The time from which a pause, a disk request or a request of a client counts as long.</summary>
     private const long LongMicroseconds = 200_000;
@@ -22,15 +21,11 @@ internal sealed class MemberStory(ServerId id, IncidentView? view = null, bool h
     private const long ClockStepMilliseconds = 500;
 
     /// <summary>The maximum numbers of items for a page of a few megabytes, and for the whole recording.</summary>
-    private const int FramesMax = 8000, DiskRequestsMax = 4000, CommitsMax = 4000, LastingMax = 100_000;
+    private const int FramesMax = 8000, DiskRequestsMax = 4000, CommitsMax = 4000, DrawnRequestsMax = 4000, LastingMax = 100_000;
 
-    private readonly Dictionary<DiskTicket, (IncidentDiskRequest Request, long PausedBefore)> _diskRequests = [];
-    private readonly ClientStories _clients = new(view, hidesData, LongMicroseconds);
-    private Server _server = null!;
+    private readonly Dictionary<long, (IncidentDiskRequest Request, long PausedBefore)> _diskRequests = [];
     private ClockReading _anchor, _last;
-    private Instant _deadline = Instant.Never;
     private long _paused;     // the sum of all pauses, so that disk requests do not seem to last longer because of them
-    private bool _begins, _hasGap, _isInBatch;
 
     /// <summary>The member.</summary>
     public ServerId Id => id;
@@ -54,13 +49,13 @@ internal sealed class MemberStory(ServerId id, IncidentView? view = null, bool h
     public List<IncidentNote> Notes { get; } = [];
 
     /// <summary>Requests that waited long.</summary>
-    public IReadOnlyList<IncidentRequest> LongRequests => _clients.LongRequests;
+    public List<IncidentRequest> LongRequests { get; } = [];
 
     /// <summary>The requests of the clients that are drawn.</summary>
-    public IReadOnlyList<IncidentRequest> DrawnRequests => _clients.DrawnRequests;
+    public List<IncidentRequest> DrawnRequests { get; } = [];
 
     /// <summary>Sessions that began, ended or changed their connection.</summary>
-    public IReadOnlyList<IncidentSession> Sessions => _clients.Sessions;
+    public List<IncidentSession> Sessions { get; } = [];
 
     /// <summary>Frames to other members, for the drawing.</summary>
     public List<IncidentFrame> Sent { get; } = [];
@@ -74,75 +69,86 @@ internal sealed class MemberStory(ServerId id, IncidentView? view = null, bool h
     /// <summary>Commits, for the drawing.</summary>
     public List<IncidentCommit> Commits { get; } = [];
 
-    private bool IsInView => view is not null && Now >= view.From && Now < Until;
+    /// <summary>The number of inputs, and whether the replay had the same effects as recorded; null until the story has ended.</summary>
+    public (long Inputs, bool IsSame)? Result { get; private set; }
 
-    /// <summary>Begins with a file of the recording.</summary>
-    /// <param name="server">The server with which the file begins.</param>
-    /// <param name="continues">Whether it continues the file before.</param>
-    public void BeginFile(Server server, bool continues)
-    {
-        (_server, _begins, _hasGap) = (server, true, !continues);
-        if (continues)
-            return;
-        _clients.End(Now);
-        _diskRequests.Clear();
-        _deadline = Instant.Never;
-    }
+    /// <summary>Whether what happens now is drawn.</summary>
+    public bool IsInView => view is not null && Now >= view.From && Now < Until;
 
-    /// <summary>Observes an input.</summary>
-    public void Receiving(in Input input)
+    /// <summary>Whether a request that a session sent at a time is drawn.</summary>
+    public bool IsDrawn(SessionId session, long at) =>
+        view is not null && at >= view.From && DrawnRequests.Count < DrawnRequestsMax && view.Clients.Contains(session);
+
+    /// <summary>Whether an entry that is applied now is described in the drawing.</summary>
+    public bool IsDrawn(LogIndex index) =>
+        Commits is [.., var commit] && commit.Texts.Count < RecordedCommit.TextsMax && index >= commit.First && index <= commit.Last;
+
+    /// <summary>Adds the next event.</summary>
+    /// <param name="kind">What happened.</param>
+    /// <param name="numbers">The numbers of that kind.</param>
+    /// <param name="words">Descriptions that may contain data of clients. Without them, the event is described by its numbers.</param>
+    /// <exception cref="InvalidDataException">The kind is unknown, or has other numbers.</exception>
+    public void Add(MemberEvent kind, ReadOnlySpan<long> numbers, EventWords words = default)
     {
-        if (!_isInBatch)
-            BeginBatch(input.Now);
-        switch (input.Kind)
+        switch (kind)
         {
-            case InputKind.PeerFrame when IsInView:
-                Keep(Received, new((byte)input.Subject), input.Bytes);
+            case MemberEvent.File when numbers is [var instant, var wall, var continues, var term]:
+                BeginFile(new(new(instant), new(wall)), continues != 0, new((uint)term));
                 break;
-            case InputKind.PeerConnected:
-                Add(NoteLevel.Information, $"is linked with member {input.Subject}");
+            case MemberEvent.Batch when numbers is [var instant, var wall, var late]:
+                BeginBatch(new(new(instant), new(wall)), late);
                 break;
-            case InputKind.PeerDisconnected:
-                Add(NoteLevel.Information, $"lost the link with member {input.Subject}");
+            case MemberEvent.Role when numbers is [var role, var term, var leader]:
+                RoleChanged((Role)role, new((uint)term), new((byte)leader));
                 break;
-            case InputKind.DiskDone:
-                DiskDone(new(input.Subject), input.Outcome);
+            case MemberEvent.Link when numbers is [var other, var isUp]:
+                Add(NoteLevel.Information, isUp != 0 ? $"is linked with member {other}" : $"lost the link with member {other}");
                 break;
-            case InputKind.ClientOpened:
-                _clients.Opened(input.Subject);
+            case MemberEvent.Sent or MemberEvent.Received when numbers is [var other, .. { Length: PeerNumbers.Count } frame]:
+                Keep(kind == MemberEvent.Sent ? Sent : Received, new((byte)other), frame, words.Text);
                 break;
-            case InputKind.ClientFrame:
-                _clients.Received(input.Subject, input.Bytes, Now);
+            case MemberEvent.DiskRequest when numbers is [var ticket, var effect, var fileKind, var file, var offset, var length]:
+                DiskRequested(ticket, new(Now, (EffectKind)effect, new(new((DiskFileKind)fileKind, (ulong)file), offset, (int)length)));
                 break;
-            case InputKind.ClientClosed:
-                _clients.Closed(input.Subject, Now);
+            case MemberEvent.DiskDone when numbers is [var ticket, var outcome]:
+                DiskDone(ticket, (DiskOutcome)outcome);
                 break;
+            case MemberEvent.Note when numbers is [var level]:
+                Add((NoteLevel)level, words.Text ?? $"a line of the log ({(NoteLevel)level}) is left out.");
+                break;
+            case MemberEvent.Committed when numbers is [var index]:
+                Committed(new((ulong)index));
+                break;
+            case MemberEvent.Applied when numbers is [var index, var command, var op, var isApplied, var error, var zxid]:
+                if (IsDrawn(new((ulong)index)))
+                    Commits[^1].Texts.Add($"{index}: {words.Text ?? NameOf((CommandKind)command, (OpCode)op)}, "
+                        + $"{(isApplied != 0 ? ((ErrorCode)error).ToString() : "not applied")}, zxid {new Zxid(zxid)}");
+                break;
+            case MemberEvent.Installed when numbers is []:
+                Add(NoteLevel.Information, "has installed a snapshot of the leader");
+                break;
+            case MemberEvent.Session when numbers is [var session, var change, var timeout]:
+                if (Sessions.Count < LastingMax)
+                    Sessions.Add(new(Now, new(session), (SessionChange)change, (int)timeout));
+                break;
+            case MemberEvent.Request when numbers is [var session, var op, var wait, var isAnswered, var error]:
+                Waited(new(session), (OpCode)op, wait, isAnswered != 0 ? (ErrorCode)error : null, words);
+                break;
+            case MemberEvent.End when numbers is [var inputs, var isSame]:
+                Result = (inputs, isSame != 0);
+                break;
+            default:
+                throw new InvalidDataException($"The event {kind} with {numbers.Length} numbers is unknown.");
         }
     }
 
-    /// <summary>Observes the end of a batch.</summary>
-    public void EndBatch()
-    {
-        _deadline = _server.NextDeadline;
-        _isInBatch = false;
-    }
+    private static string NameOf(CommandKind kind, OpCode op) => kind == CommandKind.Write ? op.ToString() : kind.ToString();
 
-    /// <summary>Ends the story. Requests without a reply waited until now.</summary>
-    public void End() => _clients.End(Now);
-
-    private void BeginBatch(ClockReading now)
+    private void BeginBatch(ClockReading now, long late)
     {
-        var before = Now;
-        _isInBatch = true;
-        if (_begins)
-            _anchor = now;
-        else
-            CheckClock(now);
-        Now = Math.Max(TimeOf(now), before);
+        CheckClock(now);
+        Now = Math.Max(TimeOf(now), Now);
         _last = now;
-        if (_begins)
-            BeginFileAt(before);
-        var late = _deadline == Instant.Never ? 0 : (now.Instant - _deadline).Ticks / TimeSpan.TicksPerMicrosecond;
         if (late <= 0)
             return;
         _paused += late;
@@ -158,19 +164,19 @@ internal sealed class MemberStory(ServerId id, IncidentView? view = null, bool h
                 CultureInfo.InvariantCulture, $"had a clock that jumped by {step / 1000.0:+0.0;-0.0} s")));
     }
 
-    private void BeginFileAt(long before)
+    private void BeginFile(ClockReading now, bool continues, Term term)
     {
-        _begins = false;
+        var before = Now;
+        _anchor = _last = now;
+        Now = Math.Max(TimeOf(now), before);
         if (Begin == long.MaxValue)
             Begin = Now;
-        else if (_hasGap)
+        else if (!continues)
         {
+            _diskRequests.Clear();
             Add(new(before, Now, "gap", "did not run, or was not recorded"));
-            Roles.Add(new(before, null, _server.Term, default));
+            Roles.Add(new(before, null, term, default));
         }
-        var leader = _server.Leads ? id : _server.Admin.Ensemble?.Leader ?? default;
-        ((ITrace)this).RoleChanged(_server.Leads ? Role.Leader : Role.Follower, _server.Term, leader);
-        _clients.Begin(_server, Now);
     }
 
     private long TimeOf(ClockReading now) =>
@@ -188,15 +194,16 @@ internal sealed class MemberStory(ServerId id, IncidentView? view = null, bool h
             Notes.Add(new(Now, level, text));
     }
 
-    private void Keep(List<IncidentFrame> frames, ServerId other, ReadOnlySpan<byte> frame)
+    private void Keep(List<IncidentFrame> frames, ServerId other, ReadOnlySpan<long> frame, string? text)
     {
-        var (layer, text) = PeerText.Of(frame);
-        frames.Add(new(Now, other, Hash64.Bytes(frame, 0), layer, hidesData ? $"{layer}, {frame.Length} bytes" : text));
+        if (!IsInView)
+            return;
+        frames.Add(new(Now, other, PeerNumbers.HashOf(frame), PeerNumbers.LayerOf(frame), text ?? PeerNumbers.Describe(frame)));
         if (frames.Count == FramesMax)
             Until = Now;
     }
 
-    private void DiskDone(DiskTicket ticket, DiskOutcome outcome)
+    private void DiskDone(long ticket, DiskOutcome outcome)
     {
         if (!_diskRequests.Remove(ticket, out var entry))
             return;
@@ -210,45 +217,20 @@ internal sealed class MemberStory(ServerId id, IncidentView? view = null, bool h
             Add(new(request.From, Now, "disk", $"had a slow disk: a {verb} took {IncidentText.Duration(took)}"));
     }
 
-    void IPorts.Send(ServerId to, ReadOnlySpan<byte> frame)
+    private void DiskRequested(long ticket, IncidentDiskRequest request)
     {
-        if (IsInView)
-            Keep(Sent, to, frame);
-    }
-
-    void IPorts.Reply(ConnectionId to, ReadOnlySpan<byte> frames) => _clients.Replied(to.Value, frames, Now);
-
-    void IPorts.HangUp(ConnectionId connection) { }
-
-    void IPorts.Throttle(ConnectionId connection, bool hold) { }
-
-    void IPorts.Disk(in Effect request, ReadOnlySpan<byte> bytes)
-    {
-        if (request.Kind is not (EffectKind.DiskWrite or EffectKind.DiskFlush))
-            return;
-        var started = new IncidentDiskRequest(Now, request.Kind, request.Place);
-        _diskRequests[request.Ticket] = (started, _paused);
+        _diskRequests[ticket] = (request, _paused);
         if (IsInView && DiskRequests.Count < DiskRequestsMax)
-            DiskRequests.Add(started);
+            DiskRequests.Add(request);
     }
 
-    bool ITrace.SeesEntries => true;
-
-    bool ITrace.SeesCommits => view is not null;
-
-    void ITrace.Note(NoteLevel level, ulong subject, string text)
-    {
-        if (!hidesData && (subject == 0 || level >= NoteLevel.Warning))
-            Add(level, text);
-    }
-
-    void ITrace.RoleChanged(Role role, Term term, ServerId leader)
+    private void RoleChanged(Role role, Term term, ServerId leader)
     {
         if (Roles.Count == 0 || Roles[^1] is var last && (last.Role, last.Term, last.Leader) != (role, term, leader))
             Roles.Add(new(Now, role, term, leader));
     }
 
-    void ITrace.Committed(LogIndex index, Term term, ulong chain)
+    private void Committed(LogIndex index)
     {
         if (!IsInView)
             return;
@@ -258,16 +240,17 @@ internal sealed class MemberStory(ServerId id, IncidentView? view = null, bool h
             Commits.Add(new(Now, index));
     }
 
-    void ITrace.Installed(LogIndex index, Zxid zxid, Digest digest) =>
-        Add(NoteLevel.Information, "has installed a snapshot of the leader");
-
-    void ITrace.Applied(in AppliedEntry entry)
+    private void Waited(SessionId session, OpCode op, long wait, ErrorCode? answer, EventWords words)
     {
-        if (entry.Answer == ErrorCode.Ok && entry.Command.Kind is CommandKind.ExpireSession or CommandKind.CloseSession)
-            _clients.Ended(entry.Command.Session, entry.Command.Kind == CommandKind.ExpireSession, Now);
-        if (hidesData || Commits.Count == 0 || Commits[^1] is not { } commit || commit.Texts.Count == RecordedCommit.TextsMax
-            || entry.Index < commit.First || entry.Index > commit.Last)
+        var (isDrawn, isLong) = (IsDrawn(session, Now - wait), wait >= LongMicroseconds && LongRequests.Count < LastingMax);
+        if (!isDrawn && !isLong)
             return;
-        commit.Texts.Add($"{entry.Index}: {PeerText.Of(entry.Command)}, {entry.Answer?.ToString() ?? "not applied"}, zxid {entry.Zxid}");
+        var request = new IncidentRequest(
+            Now - wait, Now, session, answer is not null, Operations.Of(op).Kind == OperationKind.Write, words.Text ?? op.ToString(),
+            words.Answer is null ? $"{answer}" : $"{answer} · {words.Answer}");
+        if (isDrawn)
+            DrawnRequests.Add(request);
+        if (isLong)
+            LongRequests.Add(request);
     }
 }

@@ -1,6 +1,5 @@
 using System.Text;
 using CsCheck;
-using Microsoft.Extensions.Logging.Abstractions;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Tests.Processes;
@@ -10,7 +9,10 @@ namespace Quorate.Tests.Hosts;
 /// <summary>What a server has recorded runs again with equal digests.</summary>
 public sealed class RecordingTests : IDisposable
 {
+    private const string Begins = "Recording the inputs", Suspended = "is suspended, and the server continues";
+
     private readonly TempFolder _folder = new();
+    private readonly LogLines _log = new();
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -19,7 +21,7 @@ public sealed class RecordingTests : IDisposable
     [Fact]
     public async Task A_recording_of_a_server_runs_again_with_the_same_effects()
     {
-        await Record(64 << 20, async client =>
+        await Record(Options(), async client =>
         {
             for (var i = 0; i < 20; i++)
                 await client.Create($"/znode-{i}", Encoding.ASCII.GetBytes($"data {i}"), i % 2, Cancel);
@@ -35,15 +37,15 @@ public sealed class RecordingTests : IDisposable
     [Fact]
     public async Task The_files_of_a_recording_are_private_and_stay_below_the_limit_and_each_runs_alone()
     {
-        const long limit = 16 << 20;
-        await Record(limit, async client =>
+        const long limit = 4 << 20;
+        await Record(Options(limit), async client =>
         {
             await client.Create("/a", [], 0, Cancel);
-            for (var i = 0; i < 40; i++)
-                await client.Set("/a", new byte[700_000], Cancel);
+            while (Files() is not [var oldest, _, ..] || oldest.EndsWith("-000001.recording", StringComparison.Ordinal))
+                await client.Get("/" + new string('a', 20_000), Cancel);
         });
         var files = Files();
-        Assert.InRange(files.Sum(static file => new FileInfo(file).Length), limit / 2, limit + (2 << 20));
+        Assert.InRange(files.Sum(static file => new FileInfo(file).Length), limit / 8, limit);
         Assert.DoesNotContain("member-1-000001.recording", files.Select(Path.GetFileName));
         if (!OperatingSystem.IsWindows())
             foreach (var file in files)
@@ -54,7 +56,7 @@ public sealed class RecordingTests : IDisposable
     [Fact]
     public async Task A_changed_input_is_found_and_its_place_is_named()
     {
-        await Record(64 << 20, async client =>
+        await Record(Options(), async client =>
         {
             await client.Create("/a", "unchanged"u8.ToArray(), 0, Cancel);
             await client.Get("/a", Cancel);
@@ -70,7 +72,7 @@ public sealed class RecordingTests : IDisposable
     [Fact]
     public async Task A_recording_of_a_build_with_other_fields_is_refused()
     {
-        await Record(64 << 20, static client => Task.CompletedTask);
+        await Record(Options(), static client => Task.CompletedTask);
         var file = Assert.Single(Files());
         var bytes = File.ReadAllBytes(file);
         var name = "Quorate.Kernel.Server, Quorate.Kernel"u8;
@@ -94,32 +96,65 @@ public sealed class RecordingTests : IDisposable
         });
 
     [Fact]
-    public async Task A_device_that_is_almost_full_ends_the_recording_and_not_the_server()
+    public void The_order_of_bytes_changes_the_digest() =>
+        Assert.NotEqual(DigestOf(1, [1, .. new byte[63]]), DigestOf(1, [.. new byte[32], 1, .. new byte[31]]));
+
+    [Theory]
+    [InlineData("are left to other data")]
+    [InlineData("takes more than 0 ms")]
+    [InlineData("more than a quarter of quorate.recordingBytes")]
+    [InlineData("more than its share of the memory")]
+    public async Task At_a_limit_the_recording_is_suspended_and_the_server_continues(string problem)
     {
-        var log = new LogLines();
-        await Record(64 << 20, async client =>
+        var options = problem switch
         {
-            await log.Has("The recording has ended, and the server continues", Cancel);
-            Assert.Equal(0, (await client.Create("/a", [], 0, Cancel)).Error);
-        }, log, freeBytesMin: long.MaxValue);
+            "are left to other data" => Options() with { FreeBytesMin = long.MaxValue },
+            "takes more than 0 ms" => Options() with { PauseMax = TimeSpan.Zero },
+            "more than its share of the memory" => Options() with { ImageMemoryMax = 10_000 },
+            _ => Options(bytes: 40_000),
+        };
+        await Record(options, static async client => Assert.Equal(0, (await client.Create("/a", [], 0, Cancel)).Error), after: Suspended);
+        Assert.Contains(problem, Assert.Single(_log.All, static line => line.Contains(Suspended, StringComparison.Ordinal)));
+        Assert.Empty(Files());
     }
+
+    [Fact]
+    public async Task A_folder_that_cannot_be_used_does_not_prevent_the_start_and_is_used_when_it_can()
+    {
+        var obstacle = _folder.Write("recording", "a file");
+        await Record(Options(), async client =>
+        {
+            await client.Create("/larger-than-expected", new byte[900_000], 0, Cancel);
+            File.Delete(obstacle);
+            await _log.Has(Begins, Cancel);
+        }, after: Suspended);
+        Assert.Null(Assert.Single(ReplayAll()).Failure);
+    }
+
+    [Fact]
+    public void The_command_records_unless_the_size_is_0_and_an_application_does_not()
+    {
+        Assert.Equal(1 << 30, new ZooConfig().RecordByDefault().Build().Recording!.Bytes);
+        Assert.Null(new ZooConfig().RecordByDefault().AddOption("quorate.recordingBytes", "0").Build().Recording);
+        Assert.Null(new ZooConfig().Build().Recording);
+    }
+
+    [Theory]
+    [InlineData("300", 50)]
+    [InlineData("1000", 100)]
+    public void An_image_may_take_only_a_part_of_the_election_timeout(string timeout, int pause) => Assert.Equal(
+        TimeSpan.FromMilliseconds(pause),
+        new ZooConfig().RecordByDefault().AddOption("quorate.electionTimeout", timeout).Build().Recording!.PauseMax);
 
     [Fact]
     public async Task If_the_disk_is_too_slow_inputs_are_missing_and_the_recording_continues_with_a_new_image()
     {
-        var log = new LogLines();
-        var options = new RecordingOptions(_folder["recording"], 64 << 20)
-        {
-            FreeBytesMin = 0,
-            UnwrittenBytesMax = -1,
-            RetryInterval = TimeSpan.Zero,
-        };
-        await Record(options, async client =>
+        await Record(Options() with { UnwrittenBytesMax = 0 }, async client =>
         {
             for (var i = 0; Files().Length < 3; i++)
                 Assert.Equal(0, (await client.Create($"/{i}", [], 0, Cancel)).Error);
-            await log.Has("Inputs are missing in it", Cancel);
-        }, log);
+            await _log.Has("Inputs arrive faster", Cancel);
+        });
         Assert.All(Files(), static path =>
         {
             using var file = new RecordingFile(path);
@@ -131,11 +166,11 @@ public sealed class RecordingTests : IDisposable
     public void The_inputs_of_a_kernel_that_failed_make_it_fail_again()
     {
         var disk = new EmptyDisk();
-        using (var writer = new RecordingWriter(new(_folder["recording"], 64 << 20) { FreeBytesMin = 0 }, new(1), NullLogger.Instance))
+        using (var writer = new RecordingWriter(Options(), new(1), run: 7))
         {
-            var recorder = new Recorder(writer, new(1), 7, NullTrace.Instance, NullLogger.Instance);
+            var recorder = new Recorder(writer, Options(), NullTrace.Instance, _log);
             var driver = new Driver<RecordedPorts>(new(new(), new(), seed: 1, NullTrace.Instance), new(disk, recorder.Effects));
-            for (var time = 1; time < 20; time++)
+            for (var time = 1L; _log.All.Length == 0; time += TimeSpan.TicksPerMillisecond)
                 Batch(recorder, driver, new(time), disk);
             Assert.Equal(ServerState.Serving, driver.Server.State);
             Assert.Throws<BrokenInvariantException>(() => Batch(recorder, driver, new(1), disk));   // the time goes backwards
@@ -156,15 +191,18 @@ public sealed class RecordingTests : IDisposable
             driver.Deliver(in done);
         }
         driver.EndBatch();
-        recorder.EndBatch(driver.Server);
+        recorder.EndBatch(driver.Server, now);
     }
 
-    private Task Record(long bytes, Func<RawClient, Task> work, LogLines? log = null, long freeBytesMin = 0) =>
-        Record(new(_folder["recording"], bytes) { FreeBytesMin = freeBytesMin }, work, log);
+    private RecordingOptions Options(long bytes = 64 << 20) =>
+        new(_folder["recording"], bytes) { FreeBytesMin = 0, PauseMax = TimeSpan.FromMinutes(1), RetryInterval = TimeSpan.Zero };
 
-    private async Task Record(RecordingOptions recording, Func<RawClient, Task> work, LogLines? log)
+    /// <summary>Runs a server, and a client after the log has a text.</summary>
+    private async Task Record(RecordingOptions recording, Func<RawClient, Task> work, string after = Begins)
     {
-        await using var server = await RunningServer.Start(_folder["data"], Cancel, options => options with { Recording = recording }, log);
+        await using var server =
+            await RunningServer.Start(_folder["data"], Cancel, options => options with { Recording = recording }, _log);
+        await _log.Has(after, Cancel);
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
         await work(client);
     }

@@ -12,11 +12,12 @@ public sealed class MemberStoryTests
     public void A_clock_that_jumps_is_told_and_does_not_change_the_order_of_events()
     {
         var story = new MemberStory(new(1));
-        story.BeginFile(new Server(new(), new(), seed: 1, NullTrace.Instance), continues: false);
-        Tick(story, 0, 0);
-        Tick(story, 100, 100);
-        Tick(story, 200, -4800);
-        Tick(story, 300, -4700);
+        var observer = new MemberObserver(story);
+        observer.BeginFile(new Server(new(), new(), seed: 1, NullTrace.Instance), continues: false);
+        Tick(observer, 0, 0);
+        Tick(observer, 100, 100);
+        Tick(observer, 200, -4800);
+        Tick(observer, 300, -4700);
         var jump = Assert.Single(story.Spans);
         Assert.Equal(("clock", "had a clock that jumped by -5.0 s"), (jump.Kind, jump.Text));
         Assert.Equal(300_000, story.Now - story.Begin);
@@ -32,13 +33,13 @@ public sealed class MemberStoryTests
         Assert.Throws<FormatException>(() => IncidentText.Parse("12.5s", begin));
     }
 
-    private static void Tick(MemberStory story, long milliseconds, long wall)
+    private static void Tick(MemberObserver observer, long milliseconds, long wall)
     {
-        story.Receiving(new()
+        observer.Receiving(new()
         {
             Kind = InputKind.Tick,
             Now = new(new(milliseconds * TimeSpan.TicksPerMillisecond), new(Noon.Milliseconds + wall)),
         });
-        story.EndBatch();
+        observer.EndBatch();
     }
 }

@@ -1,9 +1,8 @@
 using System.Buffers;
-using System.Text;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Bytes for the writer of a recording, in blocks from the shared pool. Growth copies nothing.</summary>
+/// <summary>Inputs for the writer of a recording, in blocks from the shared pool. Growth copies nothing.</summary>
 internal sealed class BlockBuffer
 {
     private const int BlockBytes = 256 << 10;
@@ -32,26 +31,11 @@ internal sealed class BlockBuffer
         }
     }
 
-    /// <summary>Appends a number with 7 bits in each byte, as <see cref="BinaryReader.Read7BitEncodedInt64"/> reads it.</summary>
-    public void WriteNumber(ulong number)
+    /// <summary>Returns the bytes between two positions, as far as they are in one block.</summary>
+    public ReadOnlySpan<byte> FirstPart(long from, long to)
     {
-        Span<byte> bytes = stackalloc byte[RecordingFormat.NumberBytesMax];
-        Write(bytes[..RecordingFormat.PutNumber(bytes, number)]);
-    }
-
-    /// <summary>Appends the length of a text and the text, as <see cref="BinaryReader.ReadString"/> reads it.</summary>
-    public void WriteText(string text)
-    {
-        var bytes = Encoding.UTF8.GetBytes(text);
-        WriteNumber((ulong)bytes.Length);
-        Write(bytes);
-    }
-
-    /// <summary>Writes everything to a file.</summary>
-    public void CopyTo(Stream file)
-    {
-        for (var i = 0; i < _blocks.Count; i++)
-            file.Write(_blocks[i], 0, i < _blocks.Count - 1 ? BlockBytes : BlockBytes - _free);
+        var (block, start) = Math.DivRem(from, BlockBytes);
+        return _blocks[(int)block].AsSpan((int)start, (int)Math.Min(to - from, BlockBytes - start));
     }
 
     /// <summary>Removes everything, and returns the blocks to the pool.</summary>

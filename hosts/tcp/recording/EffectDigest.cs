@@ -1,6 +1,6 @@
-using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
+using Quorate.Kernel.Ground;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -9,20 +9,29 @@ namespace Quorate.Hosts.Tcp;
 /// batch.
 /// </summary>
 /// <remarks>
-/// A server computes it for each reply, so it is a sum of products that do not wait for each other. The key changes with each word, so the
-/// order counts. It finds errors, but does not protect against forgery.
+/// A server computes it for each reply, so it takes 32 bytes at a time. As in Fletcher's checksum, one sum is of the bytes, and a second
+/// one of the first makes the order count. It finds errors, but does not protect against forgery.
 /// </remarks>
 internal sealed class EffectDigest : IPorts
 {
-    private const ulong Step = 0x9E3779B97F4A7C15;
+    private const int BlockBytes = 32;
 
-    private ulong _sum, _key;
+    private Vector256<ulong> _sum, _order;
 
     /// <summary>The digest of everything so far.</summary>
-    public ulong Value => _sum;
+    public ulong Value
+    {
+        get
+        {
+            ulong value = 0;
+            for (var lane = 0; lane < Vector256<ulong>.Count; lane++)
+                value = Hash64.Bits(value + Hash64.Bits(_sum[lane]) + _order[lane]);
+            return value;
+        }
+    }
 
     /// <summary>Begins with a new file.</summary>
-    public void Reset() => (_sum, _key) = (0, 0);
+    public void Reset() => (_sum, _order) = (default, default);
 
     public void Send(ServerId to, ReadOnlySpan<byte> frame) => Add(EffectKind.Send, to.Value, 0, frame);
 
@@ -37,33 +46,28 @@ internal sealed class EffectDigest : IPorts
 
     private void Add(EffectKind kind, ulong subject, long place, ReadOnlySpan<byte> bytes)
     {
-        var (sum, key) = (_sum, _key);
-        Mix((ulong)bytes.Length << 8 | (ulong)kind, ref sum, ref key);
-        Mix(subject, ref sum, ref key);
-        Mix((ulong)place, ref sum, ref key);
-        foreach (var word in MemoryMarshal.Cast<byte, ulong>(bytes))
-            Mix(word, ref sum, ref key);
-        if (bytes.Length % sizeof(ulong) != 0)
-            Mix(LastWord(bytes), ref sum, ref key);
-        (_sum, _key) = (sum, key);
+        // The last block may overlap the one before. It is read first, because a later call would keep the sums out of registers.
+        var last = bytes.Length >= BlockBytes ? Vector256.Create(bytes[^BlockBytes..]) : Padded(bytes);
+        var (sum, order) = (_sum, _order);
+        Mix(Vector256.Create((ulong)kind, subject, (ulong)place, (ulong)bytes.Length).AsByte(), ref sum, ref order);
+        for (var rest = bytes; rest.Length > BlockBytes; rest = rest[BlockBytes..])
+            Mix(Vector256.Create(rest), ref sum, ref order);
+        Mix(last, ref sum, ref order);
+        (_sum, _order) = (sum, order);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void Mix(ulong word, ref ulong sum, ref ulong key)
+    private static void Mix(Vector256<byte> block, ref Vector256<ulong> sum, ref Vector256<ulong> order)
     {
-        key += Step;
-        word ^= key;
-        sum += word * ulong.RotateLeft(word, 32);
+        sum += block.AsUInt64();
+        order = (order ^ order >>> 29) + sum;
     }
 
-    /// <summary>Returns the last bytes. They may overlap the last whole word.</summary>
-    private static ulong LastWord(ReadOnlySpan<byte> bytes)
+    private static Vector256<byte> Padded(ReadOnlySpan<byte> bytes)
     {
-        if (bytes.Length > sizeof(ulong))
-            return BinaryPrimitives.ReadUInt64LittleEndian(bytes[^sizeof(ulong)..]);
-        ulong word = 0;
-        foreach (var value in bytes)
-            word = word << 8 | value;
-        return word;
+        Span<byte> block = stackalloc byte[BlockBytes];
+        block.Clear();
+        bytes.CopyTo(block);
+        return Vector256.Create<byte>(block);
     }
 }

@@ -65,10 +65,14 @@ internal sealed class RecordingFile : IDisposable
         {
             return (Server)StateReader.Read(_input, trace);
         }
-        catch (Exception e) when (e is InvalidDataException or EndOfStreamException)
+        catch (EndOfStreamException e)
+        {
+            throw new InvalidDataException($"{Path} ends within its image. The server was killed, or still writes it.", e);
+        }
+        catch (InvalidDataException e)
         {
             throw new InvalidDataException(
-                $"{Path} cannot be replayed: {e.Message} It was recorded by Quorate {Header.Build}, and this is {Recorder.Build}. "
+                $"{Path} cannot be replayed: {e.Message} It was recorded by Quorate {Header.Build}, and this is {RecordingFormat.Build}. "
                 + "Use the version that recorded it.", e);
         }
     }

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Runtime.CompilerServices;
 
 namespace Quorate.Hosts.Tcp;
@@ -13,7 +14,11 @@ namespace Quorate.Hosts.Tcp;
 internal static class RecordingFormat
 {
     /// <summary>The first bytes of each file: a name, and the version of the format.</summary>
-    public static ReadOnlySpan<byte> Magic => "quorate recording 1\n"u8;
+    public static ReadOnlySpan<byte> Magic => "quorate recording 2\n"u8;
+
+    /// <summary>The build of this program.</summary>
+    public static string Build =>
+        field ??= typeof(Server).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
 
     /// <summary>The ending of the names of files.</summary>
     public const string Extension = ".recording";
@@ -65,15 +70,16 @@ internal static class RecordingFormat
 /// <param name="Continues">Whether the file continues the one before. Otherwise the process has started, or inputs are missing.</param>
 internal readonly record struct RecordingHeader(string Build, ServerId Member, ulong Run, ulong Number, bool Continues)
 {
-    /// <summary>Writes the header.</summary>
-    public void Write(BlockBuffer output)
+    /// <summary>Encodes the header.</summary>
+    public byte[] ToBytes()
     {
+        var bytes = new MemoryStream();
+        using var output = new BinaryWriter(bytes);
         output.Write(RecordingFormat.Magic);
-        output.WriteText(Build);
-        output.WriteNumber(Member.Value);
-        output.WriteNumber(Run);
-        output.WriteNumber(Number);
-        output.WriteNumber(Continues ? 1u : 0u);
+        output.Write(Build);
+        foreach (var number in (ReadOnlySpan<ulong>)[Member.Value, Run, Number, Continues ? 1u : 0u])
+            output.Write7BitEncodedInt64((long)number);
+        return bytes.ToArray();
     }
 
     /// <summary>Reads the header.</summary>

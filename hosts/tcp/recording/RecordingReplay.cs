@@ -91,9 +91,9 @@ internal sealed class RecordingReplay : IDisposable
         var at = DateTimeOffset.FromUnixTimeMilliseconds(Now.Wall.Milliseconds);
         var place = string.Create(
             CultureInfo.InvariantCulture, $"{what} in {_file.Path}, inputs {first + 1} to {Inputs}, at {at:yyyy-MM-dd HH:mm:ss.fff}Z");
-        return Header.Build == Recorder.Build
+        return Header.Build == RecordingFormat.Build
             ? place
-            : $"{place}. It was recorded by Quorate {Header.Build}, and this is {Recorder.Build}";
+            : $"{place}. It was recorded by Quorate {Header.Build}, and this is {RecordingFormat.Build}";
     }
 
     private readonly struct ReplayPorts(EffectDigest effects, IPorts observer) : IPorts

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using System.Text;
+using System.Runtime.InteropServices;
 using Quorate.Kernel.Ground;
 
 namespace Quorate.Hosts.Tcp;
@@ -22,6 +22,8 @@ internal sealed class StateType
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
     private static readonly ConcurrentDictionary<Type, StateType> Known = new();
+    private static readonly ConcurrentDictionary<Type, string> Names = new();
+    private static readonly ConcurrentDictionary<Assembly, string> AssemblyNames = new();
 
     private StateType(Type type)
     {
@@ -33,15 +35,16 @@ internal sealed class StateType
         IsPlain = type.IsPrimitive || type.IsEnum || (type.IsValueType && !type.IsAutoLayout
             && Array.TrueForAll(Fields, static field => !field.IsReference && field.Type.IsPlain));
         Size = IsPlain ? RuntimeHelpers.SizeOf(type.TypeHandle) : 0;
-        Name = Unversioned(type.AssemblyQualifiedName ?? throw new NotSupportedException($"{type} has no name."));
-        Fingerprint = Hash64.Bytes(Encoding.UTF8.GetBytes(Description()), 0);
+        Fingerprint = (ulong)Size;
+        foreach (var field in Fields)
+            Fingerprint = Hash(NameOf(field.Info.FieldType), Hash(field.Name, Fingerprint));
     }
 
     /// <summary>The type.</summary>
     public Type Type { get; }
 
     /// <summary>The name by which another process finds the type.</summary>
-    public string Name { get; }
+    public string Name => QualifiedNameOf(Type);
 
     /// <summary>The type of the elements of an array; otherwise null.</summary>
     public StateType? Element { get; }
@@ -62,41 +65,33 @@ internal sealed class StateType
     /// <exception cref="NotSupportedException">A value of the type cannot be in an image.</exception>
     public static StateType Of(Type type) => Known.TryGetValue(type, out var known) ? known : Known.GetOrAdd(type, new StateType(type));
 
-    private string Description()
-    {
-        var text = new StringBuilder().Append(Size);
-        foreach (var field in Fields)
-            text.Append(field.Info.Name).Append(' ').Append(Unversioned(field.Info.FieldType.ToString())).Append(';');
-        return text.ToString();
-    }
+    private static ulong Hash(string text, ulong key) => Hash64.Bytes(MemoryMarshal.AsBytes(text.AsSpan()), key);
 
     private static StateField[] FieldsOf(Type type)
     {
         if (type.IsPointer || type.IsAssignableTo(typeof(Delegate)) || type.IsAssignableTo(typeof(MemberInfo)))
             throw new NotSupportedException($"The state of the kernel contains {type}, which cannot be recorded.");
-        var classes = new Stack<Type>();
-        for (var part = type; part is not null && part != typeof(object) && part != typeof(ValueType); part = part.BaseType)
-            classes.Push(part);
-        var fields = new List<StateField>();
-        foreach (var part in classes)
-            fields.AddRange(part.GetFields(OwnFields).OrderBy(static field => field.Name, StringComparer.Ordinal)
-                .Select(static field => new StateField(field)));
-        return fields.Count > 0 || !type.IsValueType
-            ? [.. fields]
+        var fields = Array.ConvertAll(type.GetFields(OwnFields), static field => new StateField(field));
+        Array.Sort(fields, static (a, b) => string.CompareOrdinal(a.Name, b.Name));
+        if (!type.IsValueType && type.BaseType is { } parent && parent != typeof(object))
+            fields = [.. FieldsOf(parent), .. fields];
+        return fields.Length > 0 || !type.IsValueType
+            ? fields
             : throw new NotSupportedException($"This program cannot record: its build removed the fields of {type}.");
     }
 
-    /// <summary>Removes the versions of assemblies from the name of a type, so that they need not be the same in another process.</summary>
-    private static string Unversioned(string name)
+    /// <summary>Returns the name of a type and of its assembly, without versions: they need not be the same in another process.</summary>
+    /// <remarks>In a native build, <see cref="Type.AssemblyQualifiedName"/> takes several times the time and the memory.</remarks>
+    private static string QualifiedNameOf(Type type) =>
+        $"{NameOf(type)}, {AssemblyNames.GetOrAdd(type.Assembly, static assembly => assembly.GetName().Name!)}";
+
+    private static string NameOf(Type type) => Names.GetOrAdd(type, static type => type switch
     {
-        const string version = ", Version=";
-        while (name.IndexOf(version, StringComparison.Ordinal) is >= 0 and var start)
-        {
-            var end = name.IndexOf(']', start);
-            name = end < 0 ? name[..start] : name.Remove(start, end - start);
-        }
-        return name;
-    }
+        { IsArray: true } => $"{NameOf(type.GetElementType()!)}[]",
+        { IsConstructedGenericType: true } =>
+            $"{NameOf(type.GetGenericTypeDefinition())}[[{string.Join("],[", type.GenericTypeArguments.Select(QualifiedNameOf))}]]",
+        _ => type.FullName ?? throw new NotSupportedException($"{type} has no name."),
+    });
 }
 
 /// <summary>A field in an image.</summary>
@@ -104,6 +99,9 @@ internal sealed class StateType
 internal sealed record StateField(FieldInfo Info)
 {
     private StateType? _type;
+
+    /// <summary>The name of the field.</summary>
+    public string Name { get; } = Info.Name;
 
     /// <summary>Whether the field refers to an object.</summary>
     public bool IsReference { get; } = !Info.FieldType.IsValueType;

@@ -9,38 +9,42 @@ namespace Quorate.Hosts.Tcp;
 /// </summary>
 /// <remarks>
 /// The state is a graph of plain objects: it has no threads, handles or delegates, and does not change between two batches. The kernel
-/// needs no code for this, and a new field is in the image at once. Large arrays are copied as bytes, so the time depends on the number of
-/// objects, mostly of connections, and hardly on the number of znodes.
+/// needs no code for this, and a new field is in the image at once. Large arrays are copied as bytes, so a connection, which consists of
+/// objects, takes much longer than a znode.
 /// </remarks>
 internal sealed class StateWriter
 {
+    /// <summary>The number of bytes of an array that are copied between two readings of the clock.</summary>
+    private const int CopiedBytes = 1 << 20;
+
     private readonly Dictionary<object, int> _numbers = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<Type, (int Number, StateType Type)> _types = [];
     private readonly Queue<object> _unwritten = new();
-    private readonly BlockBuffer _output;
-    private readonly long _limit;
+    private readonly ImageBuffer _output;
+    private readonly Instant _deadline;
 
-    private StateWriter(BlockBuffer output, long limit) => (_output, _limit) = (output, limit);
+    private StateWriter(ImageBuffer output, Instant deadline) => (_output, _deadline) = (output, deadline);
 
     /// <summary>Writes an image.</summary>
     /// <param name="root">The object to begin with.</param>
     /// <param name="outside">An object that does not belong to the state, such as its observer.</param>
     /// <param name="output">Receives the image.</param>
-    /// <param name="limit">The number of bytes at which to give up.</param>
-    /// <returns>Whether the image is complete.</returns>
+    /// <param name="deadline">The time at which to give up.</param>
+    /// <exception cref="TimeoutException">The deadline has passed.</exception>
     /// <exception cref="NotSupportedException">The state contains something that cannot be recorded.</exception>
-    public static bool TryWrite(object root, object outside, BlockBuffer output, long limit)
+    public static void Write(object root, object outside, ImageBuffer output, Instant deadline)
     {
-        var writer = new StateWriter(output, limit);
+        var writer = new StateWriter(output, deadline);
         writer._numbers.Add(outside, 1);
         writer.WriteReference(root);
         while (writer._unwritten.TryDequeue(out var value))
-        {
             writer.WriteContent(value);
-            if (output.Length > limit)
-                return false;
-        }
-        return true;
+    }
+
+    private void CheckTime()
+    {
+        if (SystemClock.Instant() >= _deadline)
+            throw new TimeoutException();
     }
 
     /// <summary>Writes the number of an object; for a new one also its type and length. Its content follows later.</summary>
@@ -57,6 +61,7 @@ internal sealed class StateWriter
         _output.WriteNumber((ulong)number);
         if (isKnown)
             return;
+        CheckTime();
         value = Portable(value);
         WriteType(value.GetType());
         switch (value)
@@ -113,9 +118,12 @@ internal sealed class StateWriter
         {
             ref var first = ref MemoryMarshal.GetArrayDataReference(array);
             var length = (long)array.Length * type.Element.Size;
-            for (long done = 0; done < length && _output.Length <= _limit; done += int.MaxValue)
+            for (long done = 0; done < length; done += CopiedBytes)
+            {
+                CheckTime();
                 _output.Write(MemoryMarshal.CreateReadOnlySpan(
-                    ref Unsafe.AddByteOffset(ref first, (nint)done), (int)Math.Min(length - done, int.MaxValue)));
+                    ref Unsafe.AddByteOffset(ref first, (nint)done), (int)Math.Min(length - done, CopiedBytes)));
+            }
         }
         else if (value is object?[] objects)
             foreach (var item in objects)
@@ -127,6 +135,7 @@ internal sealed class StateWriter
 
     private void WriteFields(object holder, StateType type)
     {
+        CheckTime();
         foreach (var field in type.Fields)
         {
             var value = field.Info.GetValue(holder);

@@ -1,0 +1,44 @@
+using System.Globalization;
+using System.IO.Compression;
+using Quorate.Kernel;
+
+namespace Quorate.Simulation.Incidents;
+
+/// <summary>Reads what <see cref="RedactedWriter"/> has written.</summary>
+internal static class RedactedReader
+{
+    /// <summary>Returns the member of a copy.</summary>
+    /// <exception cref="InvalidDataException">The file is damaged, or has another format.</exception>
+    public static ServerId MemberOf(string path) => Read(path, story: null);
+
+    /// <summary>Adds all events of a copy to a story.</summary>
+    /// <exception cref="InvalidDataException">The file is damaged or incomplete, or has another format.</exception>
+    public static void Tell(string path, MemberStory story) => Read(path, story);
+
+    private static ServerId Read(string path, MemberStory? story)
+    {
+        using var text = new StreamReader(new GZipStream(File.OpenRead(path), CompressionMode.Decompress));
+        try
+        {
+            if (text.ReadLine() is not { } title || !title.StartsWith(RedactedWriter.Title, StringComparison.Ordinal))
+                throw new InvalidDataException("Its format is unknown.");
+            if (story is not null)
+                ReadEvents(text, story);
+            return new(byte.Parse(title.AsSpan(RedactedWriter.Title.Length), CultureInfo.InvariantCulture));
+        }
+        catch (Exception e) when (e is InvalidDataException or FormatException or OverflowException or ArgumentException)
+        {
+            throw new InvalidDataException($"{path} cannot be read: {e.Message} Copy it again, and use the version that made it.", e);
+        }
+    }
+
+    private static void ReadEvents(StreamReader text, MemberStory story)
+    {
+        while (text.ReadLine()?.Split(' ') is [var kind, .. var numbers])
+            story.Add(
+                Enum.Parse<MemberEvent>(kind),
+                Array.ConvertAll(numbers, static number => long.Parse(number, CultureInfo.InvariantCulture)));
+        if (story.Result is null)
+            throw new InvalidDataException("Its end is missing.");
+    }
+}
