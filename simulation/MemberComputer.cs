@@ -88,11 +88,12 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public bool IsLossUnknown => Server is { Raft.IsIntact: false } server && server.Raft.VotingPosition == default;
 
     /// <summary>
-    /// Whether a touch that arrives now must count. A server does not notice a pause that ends within a tenth of a heartbeat interval after
-    /// its deadline.
+    /// Whether a touch that arrives now must count. A server does not notice a pause that begins within a fifth of a heartbeat
+    /// interval before its deadline, and ends within a tenth of an interval after it.
     /// </summary>
     public bool ReadsBeforeExpiry => Server is { Leads: true } && !Switches.MayLoseTouches
-        && (PausedUntil < Clock.When(NextDeadline) || PausedUntil > Clock.When(NextDeadline + Settings.HeartbeatInterval / 10));
+        && (Clock.Read(World.Now).Instant + Settings.HeartbeatInterval / 5 < NextDeadline || PausedUntil < Clock.When(NextDeadline)
+            || PausedUntil > Clock.When(NextDeadline + Settings.HeartbeatInterval / 10));
 
     /// <summary>Whether the server still reads its disk.</summary>
     public bool IsReading => IsUp && !_hasRecovered;

@@ -364,6 +364,8 @@ public sealed class Server : IReplica
             _upkeep.Deadline, _raft.NextDeadline, _bootstrap.HelloAt, _catchUp.Deadline, _leaderless.Deadline, _readIndex.Deadline,
             _forwarder.Deadline, _pendingReconfig.Deadline(now), _checkpointer.Deadline, _context.Journal.Deadline])
             next = Instant.Earlier(next, deadline);
+        if (Leads && State is ServerState.Serving)
+            next = Instant.Earlier(next, _deadline.PauseCheckBefore(_context.Front.Expiry.NextDeadline));
         if (!_raft.IsAlone)
             next = Instant.Earlier(next, now + _context.Settings.HeartbeatInterval);   // so that a follower detects its own pauses
         return next;

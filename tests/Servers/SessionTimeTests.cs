@@ -173,6 +173,18 @@ public class SessionTimeTests
         Assert.Equal(0, world.Server.SessionCount);
     }
 
+    [Theory]
+    [InlineData(2.5)]
+    [InlineData(3.96875)]
+    public void A_pause_that_ends_at_the_deadline_expires_no_session_with_a_pending_ping(double begin)
+    {
+        var world = World.Serving();
+        var client = world.Client(timeout: 4000);
+        world.Wait(begin);
+        world.Sleep(4 - begin);
+        client.Ping().SendAll().Expect("pong");
+    }
+
     [Fact]
     public void A_delay_is_excused_once_for_any_number_of_inputs()
     {

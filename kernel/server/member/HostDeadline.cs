@@ -5,6 +5,9 @@ internal sealed class HostDeadline(ServerContext context)
 {
     private Instant _publishedAt;
 
+    /// <summary>The lateness of an ordinary timer, which does not count as a pause.</summary>
+    private TimeSpan Tolerance => context.Settings.HeartbeatInterval / 10;
+
     /// <summary>When the server needs a tick if no other input comes before.</summary>
     public Instant Next { get; private set; } = Instant.Never;
 
@@ -16,13 +19,20 @@ internal sealed class HostDeadline(ServerContext context)
     }
 
     /// <summary>
+    /// Returns an additional deadline shortly before a session may expire; never if that time has passed. Without it, a pause that ends at
+    /// the session's deadline would look like a punctual call, and the session would expire with its ping unread.
+    /// </summary>
+    public Instant PauseCheckBefore(Instant expiry) =>
+        expiry != Instant.Never && expiry + -2 * Tolerance is var check && check > context.Now.Instant ? check : Instant.Never;
+
+    /// <summary>
     /// Detects that the host calls later than the deadline. Touches may still wait in the host's queue, so sessions are expired only after
     /// they have been processed. A single member may have been paused for long and still be only a little late for its next deadline.
     /// </summary>
     public void CheckLateness()
     {
         var lateness = Next == Instant.Never ? TimeSpan.Zero : context.Now.Instant - Next;
-        if (lateness <= context.Settings.HeartbeatInterval / 10)
+        if (lateness <= Tolerance)
             return;
         context.Raft.Late(lateness, _publishedAt, context.Now);
         context.Front.Expiry.Late(lateness, _publishedAt, context.Now);
