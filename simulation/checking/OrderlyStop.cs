@@ -20,10 +20,7 @@ internal sealed class OrderlyStop(World world) : Checker
         foreach (var member in world.Members)
             if (member is not { IsHealthy: true, Server.State: ServerState.Stopping, Disk.Waiting: 0 })
                 _since[member.Node] = now;
-            else if (now - TrueTime.Later(_since[member.Node], member.PausedUntil) > _limit + ElectionWait(member.Server))
+            else if (now - TrueTime.Later(_since[member.Node], member.PausedUntil) > _limit)
                 Report($"Member {member.Id} has been stopping since {_since[member.Node]}, and its disk is idle.");
     }
-
-    /// <summary>Returns how long a follower that was left as the only member may wait for its election. It commits its log first.</summary>
-    private static TimeSpan ElectionWait(Server server) => server.Raft.IsAlone && !server.Leads ? 4 * server.ElectionTimeout : default;
 }

@@ -61,6 +61,23 @@ public class TransferTests
     }
 
     [Fact]
+    public void A_follower_that_becomes_the_only_member_stops_without_an_election()
+    {
+        var world = World(voters: 2);
+        world.Elect(1);
+        world.Connect("c", 1);
+        world[2].IsDiskSlow = true;
+        world.Client("c").Reconfig(null, "1");
+        for (world.Settle(); !world[2].Server.Raft.IsAlone; world.Settle())
+            world[2].FinishDisk();
+        world.Cut(1, 2);
+        world[2].IsDiskSlow = false;
+        world[2].Step(InputKind.Operator, (ulong)OperatorRequest.Stop, default);
+        world.Run(world.Settings.ElectionTimeout / 2);
+        Assert.Equal(ServerState.Stopped, world[2].Server.State);
+    }
+
+    [Fact]
     public void A_member_that_is_about_to_lose_its_vote_is_not_chosen_as_successor()
     {
         var world = Transferring(World(voters: 3), joining: null, leaving: "2", OperatorRequest.TransferLeadership);

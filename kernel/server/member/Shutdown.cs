@@ -10,9 +10,10 @@ internal sealed class Shutdown(ServerContext context, Checkpointer checkpointer)
 
     /// <summary>
     /// The last entry to apply before the end. A standalone server applies its whole log. A member of an ensemble applies only committed
-    /// entries, because the others may replace the rest.
+    /// entries, because the others may replace the rest. So does a follower that has just become the only member: it would have to wait for
+    /// its election.
     /// </summary>
-    private LogIndex LastToApply => _raft.IsAlone ? _raft.Log.Last : _raft.Committed;
+    private LogIndex LastToApply => _raft.IsAlone && _raft.Role != Role.Follower ? _raft.Log.Last : _raft.Committed;
 
     /// <summary>
     /// Whether the journal is complete enough to stop. A standalone server flushes everything. The journal of a member of an ensemble may
