@@ -347,10 +347,7 @@ internal sealed class World : IEventTarget
             goesOn = RunUntil(Now + CalmCheckInterval);
         // Failed elections in the storm may have raised the timeout, and each further election waits for up to two timeouts.
         var raised = _members.Max(static member => member.Server?.ElectionTimeout - member.Settings.ElectionTimeout) ?? TimeSpan.Zero;
-        goesOn = goesOn && RunUntil(Now + Scenario.Calm / 2);
-        foreach (var member in _members)
-            member.Disk.Stalls = 0;   // stalls can replace leaders so often that no session expires
-        return goesOn && RunUntil(Now + Scenario.Calm / 2 + 6 * raised);
+        return goesOn && RunUntil(Now + Scenario.Calm + 6 * raised);
     }
 
     private bool IsCoreBehind

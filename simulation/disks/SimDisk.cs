@@ -48,9 +48,6 @@ internal sealed class SimDisk(
     /// <summary>The factor by which all requests are slower.</summary>
     public int Slowness { get; set; } = 1;
 
-    /// <summary>The rate of requests that stall, per million.</summary>
-    public int Stalls { get; set; } = plan.Stalls;
-
     /// <summary>Whether the disk is full, so that files cannot grow.</summary>
     public bool IsFull { get; set; }
 
@@ -225,7 +222,7 @@ internal sealed class SimDisk(
         var span = (request.Kind == EffectKind.DiskFlush ? plan.Flush : plan.Access) + _timing.Exponential(plan.Tail)
             + new TimeSpan(request.Place.Length * TimeSpan.TicksPerSecond / plan.BytesPerSecond);
         span = new(span.Ticks * Slowness);
-        if (_timing.Happens(Stalls))
+        if (_timing.Happens(plan.Stalls))
         {
             // A stall affects the whole device and does not depend on its slowness. Otherwise a stall that begins in the storm could last
             // longer than the calm phase.

@@ -150,6 +150,17 @@ public class DamagedLogTests
     }
 
     [Fact]
+    public void Entries_acknowledged_during_a_repair_are_committed_when_it_ends()
+    {
+        var (world, _) = Damaged(member: 3, keep: 1, out var disk);
+        world.Start(3, disk, repairTarget: new(default, IsUnknown: true));
+        world[2].IsDiskSlow = true;
+        world[1].Propose("d");
+        world.Run(world.Settings.HeartbeatInterval * 4);
+        Assert.Contains("d", world[1].Applied);
+    }
+
+    [Fact]
     public void Entries_acknowledged_before_a_second_loss_do_not_repair_it()
     {
         var (world, _) = Damaged(member: 3, keep: 1, out var disk);

@@ -74,6 +74,9 @@ internal sealed class RaftMember : IReplica, ITrace
     /// <summary>Whether the disk completes nothing by itself.</summary>
     public bool IsDiskSlow { get; set; }
 
+    /// <summary>Whether committed entries wait before they are applied.</summary>
+    public bool IsApplySlow { get; set; }
+
     /// <summary>The entries applied since the start, as text.</summary>
     public List<string> Applied { get; } = [];
 
@@ -287,7 +290,7 @@ internal sealed class RaftMember : IReplica, ITrace
 
     private void Follow()
     {
-        while (Raft.Applied < Raft.Committed)
+        while (Raft.Applied < Raft.Committed && !IsApplySlow)
         {
             var entry = Raft.Log[Raft.Applied.Next];
             Applied.Add(Text(entry.Body));

@@ -50,6 +50,60 @@ public class SlowMemberTests
         Assert.InRange(world.Leader.Raft.Term.Value, before, before + 6);
     }
 
+    [Fact]
+    public void Entries_in_transit_on_a_slow_link_are_not_sent_again()
+    {
+        var world = new RaftWorld(3);
+        var leader = world.Elect(1);
+        world.Hold(2, 1);
+        world.Run(4 * Settings.HeartbeatInterval);
+        leader.Propose("a");
+        foreach (var answer in world.Frames.FindAll(static flight => flight.From.Value == 2))
+            world.Deliver(answer);
+        Assert.Single(world.Frames, static flight => flight.To.Value == 2 && PeerCodec.KindOf(flight.Frame) == PeerKind.Append);
+        world.Frames.Clear();
+        world.Heal();
+        world.Run(3 * Settings.HeartbeatInterval);
+        Assert.Contains("a", world[2].Applied);   // entries that are really lost are sent again
+    }
+
+    [Fact]
+    public void A_leader_stays_while_commits_become_slower()
+    {
+        var world = new RaftWorld(3);
+        var term = world.Elect(1).Raft.Term;
+        foreach (var timeouts in (double[])[1.5, 3, 6])
+            StallFollowers(world, timeouts * Settings.ElectionTimeout);
+        Assert.Equal(term, world.Leader.Raft.Term);
+    }
+
+    [Fact]
+    public void A_leader_that_steps_down_without_a_commit_waits_longer_the_next_time()
+    {
+        var world = new RaftWorld(3);
+        var leader = world.Elect(1);
+        StallFollowers(world, 2.1 * Settings.ElectionTimeout);
+        Assert.Equal((Role.Follower, 2 * Settings.ElectionTimeout), (leader.Raft.Role, leader.Raft.ElectionTimeout));
+    }
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(4)]
+    public void The_successor_of_a_removed_leader_takes_over_as_soon_as_it_has_applied_the_change(int members)
+    {
+        var world = new RaftWorld(members);
+        var leader = world.Elect(1);
+        foreach (var member in world.All)
+            member.IsApplySlow = member != leader;
+        leader.Propose(leader.Raft.Membership.EnterJoint(new(RaftWorld.Members(2, members - 1), [])));
+        world.Settle();
+        Assert.False(world.HasLeader);
+        foreach (var member in world.All)
+            member.IsApplySlow = false;
+        world.Run(TimeSpan.FromMilliseconds(1));
+        Assert.True(world.HasLeader);
+    }
+
     /// <summary>A leader must not step down while its followers still wait for it, nor lead much longer than they wait.</summary>
     [Fact]
     public void After_late_replies_leader_and_followers_use_the_same_longer_timeout()
@@ -105,6 +159,15 @@ public class SlowMemberTests
             foreach (var member in world.All.Where(isLate))
                 Late(member, TimeSpan.FromMilliseconds(250));
         }
+    }
+
+    private static void StallFollowers(RaftWorld world, TimeSpan span)
+    {
+        world[2].IsDiskSlow = world[3].IsDiskSlow = true;
+        Assert.True(world[1].Propose("a"));
+        world.Run(span);
+        world[2].IsDiskSlow = world[3].IsDiskSlow = false;
+        world.Settle();
     }
 
     private static void Late(RaftMember member, TimeSpan lateness) =>

@@ -28,7 +28,10 @@ internal sealed class AdaptiveTimeout(Settings settings)
     /// </summary>
     public void ObserveFlush(TimeSpan duration, Instant now) => Extend(4 * duration, now);
 
-    /// <summary>Records that an election ended without a leader, or that its leader was not heard in time.</summary>
+    /// <summary>Records how long entries waited for the next commit. A leader steps down if that takes two timeouts.</summary>
+    public void ObserveCommit(TimeSpan wait, Instant now) => Extend(2 * wait, now);
+
+    /// <summary>Records that an election ended without a leader, or that its leader was not heard or did not commit in time.</summary>
     public void Failed(Instant now) => Extend(2 * Value, now);
 
     private void Extend(TimeSpan timeout, Instant now)

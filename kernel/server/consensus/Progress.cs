@@ -61,6 +61,12 @@ internal sealed class Progress(Member member, Limits limits)
     /// <summary>The newest confirmation round that it has answered in this term.</summary>
     public ulong Round { get; set; }
 
+    /// <summary>The round of the last append to it. When it answers a later round, each append has arrived or is lost.</summary>
+    public ulong AppendRound { get; set; }
+
+    /// <summary>Whether appends are overdue, and the leader waits for that answer.</summary>
+    public bool IsLossSuspected { get; set; }
+
     /// <summary>The time of its last answer in this term.</summary>
     public Instant HeardAt { get; set; }
 

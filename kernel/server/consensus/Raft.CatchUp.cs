@@ -35,6 +35,7 @@ internal sealed partial class Raft
             return;
         }
         effects.Send(to, frame.Seal(effects, PeerKind.Append, Identity, Term, Committed, _round));
+        peer.AppendRound = _round;
         peer.Inflights.Add(frame.Last, frame.EntryBytes);
         peer.Next = frame.Last.Next;
         peer.IsPaused = false;   // more is read as far as the window allows

@@ -26,7 +26,7 @@ internal sealed partial class Raft
     {
         _received = _acknowledged = LogIndex.Zero;
         (_roundHeard, _roundAnswered) = (0, 0);
-        _answerPending = _heartbeatAnswerPending = false;
+        _answerPending = _heartbeatAnswerPending = _isTimeoutNowPending = false;
         _answerFlags = AnswerFlags.None;
     }
 

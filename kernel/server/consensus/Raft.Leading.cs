@@ -14,6 +14,7 @@ internal sealed partial class Raft
     private readonly List<(LogPosition Previous, LogIndex Last, int EntryBytes, Slice Bytes)> _frames = [];   // of the present batch
     private Instant _heartbeatAt = Instant.Never, _checkAt = Instant.Never, _stalledSince = Instant.Never, _resumeAt = Instant.Never;
     private long _framedBytes;
+    private Instant _commitAwaitedSince = Instant.Never;   // of a commit in the present batch
 
     /// <summary>The index of the opening entry of this leader's term. No round is confirmed before it is applied.</summary>
     public LogIndex OpeningIndex { get; private set; } = LogIndex.Max;
@@ -72,7 +73,7 @@ internal sealed partial class Raft
         Leader = Self;
         OpeningIndex = Log.Last.Next;
         _round = _registered;
-        _stalledSince = Instant.Never;
+        _stalledSince = _commitAwaitedSince = Instant.Never;
         ElectionEnded(isWon: true, now);
         _checkAt = now.Instant + ElectionTimeout;
         _heartbeatAt = now.Instant;
@@ -96,6 +97,7 @@ internal sealed partial class Raft
         {
             StepDown("nothing was committed for two election timeouts, although followers respond", now);
             _electionAt += StallTimeout;   // members that may do better start first
+            _timeout.Failed(now.Instant);  // if none does, the disks need more time
         }
         if (Role == Role.Leader && through >= DiskStuckAt)
             TransferForStuckDisk(now);
@@ -129,6 +131,9 @@ internal sealed partial class Raft
 
     private void WatchForStall(ClockReading now)
     {
+        if (_commitAwaitedSince != Instant.Never)
+            _timeout.ObserveCommit(now.Instant - _commitAwaitedSince, now.Instant);
+        _commitAwaitedSince = Instant.Never;
         if (Committed == Log.Last)
             _stalledSince = Instant.Never;
         else if (_stalledSince == Instant.Never)
@@ -167,6 +172,7 @@ internal sealed partial class Raft
             }
             var (last, bytes, frame) = FrameFrom(peer.Next, effects);
             effects.Send(peer.Id, frame);
+            peer.AppendRound = _round;
             peer.LastSent = (last < Committed ? last : Committed, _round);
             if (peer.State == ProgressState.Probe)
             {
@@ -232,6 +238,7 @@ internal sealed partial class Raft
             return;   // impossible as an answer to this leader
         peer.IsUnreliable = (answer.Flags & AnswerFlags.Unreliable) != 0;
         NoteHeard(peer, now);
+        var counted = peer.Counts;
         UpdateRepair(peer, answer);
         peer.IsOutdated &= answer.Matched < peer.Held.Index;
         if (answer.Round > peer.Round)
@@ -247,9 +254,11 @@ internal sealed partial class Raft
             return;
         }
         UpdateProgress(peer, answer);
+        if (!counted && peer.Counts)
+            Commit();   // it may have acknowledged the last entry while it did not count
         peer.Holds(answer.Held, Committed);
-        if (message.Kind == PeerKind.HeartbeatAnswer)
-            HeartbeatAnswered(peer, answer);
+        if (message.Kind == PeerKind.HeartbeatAnswer || peer.IsLossSuspected)
+            ResendIfLost(peer, answer);
     }
 
     private void UpdateProgress(Progress peer, in FollowerAnswer answer)
@@ -289,14 +298,26 @@ internal sealed partial class Raft
         peer.BecomeProbe(LastUpTo(answer.Hint, peer).Next);
     }
 
-    private void HeartbeatAnswered(Progress peer, in FollowerAnswer answer)
+    /// <summary>Sends entries again if the follower has received nothing for a heartbeat interval, and they are known to be lost.</summary>
+    /// <remarks>
+    /// On a slow link, answers to older heartbeats arrive while the entries are in transit. A copy for each of them would fill the link.
+    /// Only an answer to a round that began after the last append proves a loss (docs/design.md#lost-appends).
+    /// </remarks>
+    private void ResendIfLost(Progress peer, in FollowerAnswer answer)
     {
+        var isOverdue = peer.State == ProgressState.Probe ? peer.IsPaused
+            : peer.State is ProgressState.Replicate or ProgressState.Journal && !peer.IsPaused
+                && answer.Received < peer.Next.Previous && answer.Received == peer.ReceivedBefore;
+        peer.ReceivedBefore = answer.Received;
+        peer.IsLossSuspected = isOverdue && answer.Round <= peer.AppendRound;
+        if (peer.IsLossSuspected && _registered == peer.AppendRound)
+            RequestReadIndex();   // begins such a round
+        if (!isOverdue || peer.IsLossSuspected)
+            return;
         if (peer.State == ProgressState.Probe)
             peer.IsPaused = false;
-        else if (peer.State is ProgressState.Replicate or ProgressState.Journal && !peer.IsPaused
-            && answer.Received < peer.Next.Previous && answer.Received == peer.ReceivedBefore)
-            peer.ProbeAgain();   // nothing of what was sent has arrived for a whole heartbeat interval: it is lost
-        peer.ReceivedBefore = answer.Received;
+        else
+            peer.ProbeAgain();
     }
 
     /// <summary>Returns the last entry up to the hint whose term is not newer. The logs cannot agree after it.</summary>

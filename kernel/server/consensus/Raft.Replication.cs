@@ -94,7 +94,7 @@ internal sealed partial class Raft
         // Only entries of the leader's own term are committed by counting. They commit the entries before them (thesis §3.6.2).
         if (committed < OpeningIndex || committed <= Committed)
             return;
-        _stalledSince = Instant.Never;
+        (_commitAwaitedSince, _stalledSince) = (Instant.Earlier(_commitAwaitedSince, _stalledSince), Instant.Never);
         CommitThrough(committed);
     }
 

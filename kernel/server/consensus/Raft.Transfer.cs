@@ -14,9 +14,12 @@ internal sealed partial class Raft
     private ServerId _transferTo;
     private Instant _transferUntil = Instant.Never;
     private bool _isTimeoutNowSent, _mustEnd, _isForDisk;
+    private bool _isTimeoutNowPending;   // received while a committed membership was not applied yet
 
     /// <summary>Whether leadership is being transferred. Proposals wait until the transfer ends.</summary>
     public bool IsTransferring => _transferTo != default;
+
+    private bool IsTimeoutNowDue => _isTimeoutNowPending && !HasMembershipToApply;
 
     /// <summary>Begins to transfer leadership to the most up-to-date voter. Returns false if there is none.</summary>
     /// <param name="now">The time.</param>
@@ -91,6 +94,8 @@ internal sealed partial class Raft
 
     private void OnTimeoutNow(ClockReading now)
     {
+        // A leader that was removed sends this directly after the commit of its removal, and only once.
+        _isTimeoutNowPending = HasMembershipToApply;
         if (!MayCampaign || IsDiskStuck(now))
             return;
         trace.Note(NoteLevel.Information, 0, $"Leader {Leader} transfers leadership to this member.");

@@ -66,6 +66,8 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
                 return Instant.Never;
             if (Role == Role.Leader)
                 return _isAlone ? Instant.Never : LeaderDeadline;
+            if (IsTimeoutNowDue)
+                return Instant.Origin;
             // The only voter waits for its disk or for entries to apply, not for time.
             return IsSoleVoter && (Role == Role.Candidate || !MayCampaign) ? Instant.Never : ElectionDeadline;
         }
@@ -113,7 +115,9 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
         if (Failure is not null)
             return;
         var isLateAgain = _pauses.IsLateAgain(now.Instant);
-        if (IsSoleVoter)
+        if (IsTimeoutNowDue)
+            OnTimeoutNow(now);
+        else if (IsSoleVoter)
         {
             // A single voter waits for no other member, so the election timeout does not apply, unless a leader that is being removed still
             // leads.
