@@ -84,25 +84,27 @@ public sealed class RecordingTests
         var jaas = folder.Write(
             "jaas", $"Server {{ org.apache.zookeeper.server.auth.DigestLoginModule required user_{Data}sasl=\"{Password}\"; }};");
         await using var trio = Trio.OnAnyLinks(
-            ("quorate.peerSecret", Password), ("java.security.auth.login.config", jaas), ("snapCount", "10"), ("preAllocSize", "64"),
+            ("quorate.peerSecret", Password), ("java.security.auth.login.config", jaas), ("snapCount", "10"), ("preAllocSize", "4096"),
             ("DigestAuthenticationProvider.superDigest", $"super:{Data}super"));
         await trio.Start(cancel);
         await AllRecord(trio, cancel);
         var others = trio.Others(await trio.Leader(cancel));
         var (follower, late) = (others[0], others[1]);
-        trio.Cut(late, trio.Others(late));
         using var client = await RawClient.Connect(follower, Timeout, cancel);
         await SendMarkers(client, cancel);
+        using (var witness = await RawClient.Connect(late, Timeout, cancel))
+            await witness.Sync("/", cancel);
+        await late.Terminate(cancel);   // so that its next image has the data
         // The entries leave the memory and the journal, so the late member needs a snapshot. Frames of this size arrive in parts.
         var large = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat($"{Data}large", 10_000)));
         for (var i = 0; i < 120; i++)
             Assert.Equal(0, (await client.Set($"/{Data}path", large, cancel)).Error);
+        trio.Cut(late, trio.Others(late));
+        var before = Directory.GetFiles(Recording(late)).Length;
+        late.Launch();
+        await trio.Until(() => Directory.GetFiles(Recording(late)).Length > before, "the member records again", cancel);
         trio.Heal(late, trio.Others(late));
         await trio.Until(() => late.Output.Contains("Installed a snapshot", StringComparison.Ordinal), "a snapshot is installed", cancel);
-        await late.Terminate(cancel);
-        await trio.Restart(late, cancel);
-        await trio.Until(() => Directory.GetFiles(Recording(late)).Length > 1, "an image has the data", cancel);
-        using var resumed = await client.MoveTo(late, cancel);
         foreach (var member in trio.Members)
             await member.Terminate(cancel);
 
@@ -147,7 +149,7 @@ public sealed class RecordingTests
     {
         using var file = new RecordingFile(path);
         file.ReadServer(NullTrace.Instance);
-        HashSet<string> routes = Has(File.ReadAllBytes(path).AsSpan(0, (int)file.Position), $"{Data}large") ? ["Image"] : [];
+        HashSet<string> routes = Has(File.ReadAllBytes(path).AsSpan(0, (int)file.Position), $"{Data}multi") ? ["Image"] : [];
         while (file.TryRead(out var input, out _))
             if (Has(input.Bytes, Data))
                 routes.Add(input.Kind.ToString());

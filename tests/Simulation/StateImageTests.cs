@@ -31,16 +31,17 @@ public sealed class StateImageTests
     }
 
     [Fact]
-    public void An_image_that_is_larger_than_permitted_is_not_written()
+    public void An_image_is_given_up_at_its_deadline()
     {
         var server = new Server(new(), new(), seed: 1, NullTrace.Instance);
-        Assert.False(StateWriter.TryWrite(server, NullTrace.Instance, new(), limit: 1000));
+        using var image = new ImageBuffer(1 << 20);
+        Assert.Throws<TimeoutException>(() => StateWriter.Write(server, NullTrace.Instance, image, SystemClock.Instant()));
     }
 
     [Fact]
     public void An_image_can_create_only_types_of_the_state()
     {
-        var image = new BlockBuffer();
+        using var image = new ImageBuffer(1000);
         foreach (var number in (ReadOnlySpan<ulong>)[2, 1])
             image.WriteNumber(number);
         image.WriteText($"{typeof(FileInfo).FullName}, System.Private.CoreLib");
@@ -49,19 +50,14 @@ public sealed class StateImageTests
         Assert.Contains("has no type System.IO.FileInfo", refusal.Message, StringComparison.Ordinal);
     }
 
-    private static Server Copy(Server server, ITrace trace)
+    private static Server Copy(Server server, ITrace trace, int bytes = 1000)
     {
-        var image = new BlockBuffer();
-        Assert.True(StateWriter.TryWrite(server, trace, image, long.MaxValue));
-        return (Server)Read(image, trace);
+        using var image = new ImageBuffer(bytes);
+        StateWriter.Write(server, trace, image, Instant.Never);
+        // An image that does not fit tells its size.
+        return image.IsComplete ? (Server)Read(image, trace) : Copy(server, trace, (int)image.Length);
     }
 
-    private static object Read(BlockBuffer image, ITrace? trace = null)
-    {
-        using var bytes = new MemoryStream();
-        image.CopyTo(bytes);
-        image.Clear();
-        bytes.Position = 0;
-        return StateReader.Read(new(bytes), trace ?? NullTrace.Instance);
-    }
+    private static object Read(ImageBuffer image, ITrace? trace = null) =>
+        StateReader.Read(new(new MemoryStream(image.Written.ToArray())), trace ?? NullTrace.Instance);
 }
