@@ -45,6 +45,8 @@ public sealed class BackupReader
 
     internal Term NewestTerm => _header!.Term;
 
+    internal uint Format => _header!.Format;
+
     /// <summary>Takes the wanted bytes, or fewer at the end of the file.</summary>
     public void Give(ReadOnlySpan<byte> bytes)
     {
@@ -140,7 +142,7 @@ public sealed class BackupReader
     }
 
     private void RefuseNewer(uint version) =>
-        Say($"the backup has format version {version}, and this program reads up to {SealedBlock.Version}. Use a newer version.");
+        Say($"the backup has format version {version}, and this program reads up to {FormatVersion.Newest}. Use a newer version.");
 
     private void Refuse(string what) => Say($"{what}. {AnotherCopy}");
 

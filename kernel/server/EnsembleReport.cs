@@ -1,3 +1,5 @@
+using Quorate.Kernel.Storage;
+
 namespace Quorate.Kernel;
 
 /// <summary>What a server knows about its ensemble, for operators.</summary>
@@ -20,6 +22,15 @@ public sealed class EnsembleReport
 
     /// <summary>Whether all connected members have answered <see cref="OperatorRequest.AskMembers"/>.</summary>
     public bool IsComplete { get; internal init; }
+
+    /// <summary>The format version of files and frames that the ensemble has committed, as recorded on the disk of the server.</summary>
+    public uint Format { get; internal init; }
+
+    /// <summary>The newest format version that the server or any member that answered supports.</summary>
+    public uint NewestFormat { get; internal init; }
+
+    /// <summary>The reasons against <see cref="OperatorRequest.CommitUpgrade"/>, as sentences that name the member.</summary>
+    public IReadOnlyList<string> UpgradeObstacles { get; internal init; } = [];
 }
 
 /// <summary>What a server knows about a member of its ensemble.</summary>
@@ -36,6 +47,9 @@ public sealed class MemberReport
     /// </summary>
     public bool HasOtherDisk { get; internal init; }
 
+    /// <summary>Whether the member did not answer, and still sends frames in a format version older than the committed version.</summary>
+    public bool SendsOlderFormat { get; internal init; }
+
     /// <summary>The state in which the member described itself; null if it did not answer.</summary>
     public MemberState? State { get; internal init; }
 }
@@ -45,4 +59,14 @@ public sealed class MemberReport
 /// <param name="Applied">The index of the last entry that it has applied.</param>
 /// <param name="Connections">The number of client connections.</param>
 /// <param name="DiskBytes">The size of its journal and its snapshots.</param>
-public sealed record MemberState(string Mode, LogIndex Applied, int Connections, long DiskBytes);
+public sealed record MemberState(string Mode, LogIndex Applied, int Connections, long DiskBytes)
+{
+    /// <summary>The format version that its disk has recorded.</summary>
+    public uint Format { get; internal init; } = FormatVersion.First;
+
+    /// <summary>The newest format version that its program supports.</summary>
+    public uint NewestFormat { get; internal init; } = FormatVersion.First;
+
+    /// <summary>A hash of the ids and birth ids in its membership.</summary>
+    internal ulong MembersHash { get; init; }
+}

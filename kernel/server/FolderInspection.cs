@@ -162,6 +162,7 @@ public sealed class FolderInspection : IRecoverySink
         return new()
         {
             Ensemble = _superblock.Ensemble,
+            Format = _superblock.Format,
             Member = member,
             Term = _superblock.Term,
             Taken = taken,

@@ -40,7 +40,7 @@ public sealed class FolderRestore
             return;
         }
         machine.ResetForNewEnsemble(new(machine.AppliedIndex, term, new(0)), keepsSessions);
-        _image = new(machine, SuperblockState.ForNewDisk(new(seed)) with { Term = term });
+        _image = new(machine, SuperblockState.ForNewDisk(new(seed)) with { Term = term, Format = backup.Format });
     }
 
     /// <summary>Why the backup cannot be restored although it is undamaged; null if it can.</summary>

@@ -63,6 +63,11 @@ public enum OperatorRequest : ulong
     MoveLeadership = 7,
     /// <summary>Ask the other members for their state. <see cref="Server.ReportEnsemble"/> has the answers.</summary>
     AskMembers = 8,
+    /// <summary>
+    /// Change the ensemble to <see cref="EnsembleReport.NewestFormat"/> permanently. Send <see cref="AskMembers"/> first: the request has
+    /// no effect while there are <see cref="EnsembleReport.UpgradeObstacles"/>.
+    /// </summary>
+    CommitUpgrade = 9,
 }
 
 /// <summary>An input to a server, with its time. Valid only during the step that receives it.</summary>

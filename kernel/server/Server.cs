@@ -49,6 +49,7 @@ public sealed class Server : IReplica
     private readonly OperatorRequests _operatorRequests;
     private readonly AdminView _admin;
     private readonly EnsembleReporter _reporter;
+    private readonly FormatUpgrade _upgrade;
     private bool _isStarted, _hasSubmitted;
 
     /// <summary>Creates a server. It starts to read its disk at the first tick.</summary>
@@ -86,9 +87,10 @@ public sealed class Server : IReplica
         _leader = new(_context, _readIndex, _proposer, _forwarder, _nonMembers);
         _admin = new(_context, _notes, _readIndex, _divergence);
         _reporter = new(_context, _admin, _nonMembers);
+        _upgrade = new(_context, _reporter);
         _memberMessages = new(_context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter);
         _diskCompletions = new(_context, _bootstrap, _logWriter, _checkpointer, _catchUp, _installer);
-        _operatorRequests = new(_context, _checkpointer, Backup, _upkeep, _shutdown, _reporter);
+        _operatorRequests = new(_context, _checkpointer, Backup, _upkeep, _shutdown, _reporter, _upgrade);
     }
 
     /// <summary>The state of the server.</summary>
@@ -267,15 +269,18 @@ public sealed class Server : IReplica
             return;   // processed when recovery has ended
         _bootstrap.LinkChanged(peer, isUp, effects);
         _leader.LinkChanged(peer);
+        _reporter.LinkChanged(peer);
     }
 
     private void PeerFrameReceived(ServerId from, ReadOnlySpan<byte> frame, Effects effects)
     {
-        if (!PeerCodec.TryRead(frame, out var message) || !EntryChecks.CanApplyAll(message))
+        if (!PeerCodec.TryRead(frame, out var message) || message.Sender.Format > _context.Settings.NewestFormat
+            || !EntryChecks.CanApplyAll(message))
         {
             _notes.UnreadableFrame(from);
             return;
         }
+        _upgrade.Follow(from, message.Sender, effects);
         _nonMembers.Remember(from, message.Sender);
         // Other messages are ignored until both servers know their ensemble.
         if (!_bootstrap.TryProcess(from, message, effects) && _context.IsInEnsemble && message.Sender.Ensemble != 0)
@@ -362,7 +367,7 @@ public sealed class Server : IReplica
         _applier.BeginBatch();
         foreach (var deadline in (ReadOnlySpan<Instant>)[
             _upkeep.Deadline, _raft.NextDeadline, _bootstrap.HelloAt, _catchUp.Deadline, _leaderless.Deadline, _readIndex.Deadline,
-            _forwarder.Deadline, _pendingReconfig.Deadline(now), _checkpointer.Deadline, _context.Journal.Deadline])
+            _forwarder.Deadline, _pendingReconfig.Deadline(now), _checkpointer.Deadline, _logWriter.Deadline])
             next = Instant.Earlier(next, deadline);
         if (!_raft.IsAlone)
             next = Instant.Earlier(next, now + _context.Settings.HeartbeatInterval);   // so that a follower detects its own pauses

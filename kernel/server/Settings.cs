@@ -1,3 +1,5 @@
+using Quorate.Kernel.Storage;
+
 namespace Quorate.Kernel;
 
 /// <summary>A configured member (a server.N line).</summary>
@@ -152,6 +154,9 @@ public sealed record Settings
 
     /// <summary>The output lines of the four-letter word envi after zookeeper.version, as key=value.</summary>
     public IReadOnlyList<string> EnviLines { get; init; } = [];
+
+    /// <summary>The newest format version that the server offers and accepts from members. Tests lower it for an older release.</summary>
+    internal uint NewestFormat { get; init; } = FormatVersion.Newest;
 
     /// <summary>Checks that the settings are valid and consistent.</summary>
     /// <exception cref="ArgumentException">A setting is invalid or contradicts another. The message names it.</exception>

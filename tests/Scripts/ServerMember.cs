@@ -40,6 +40,9 @@ internal sealed class ServerMember : ITrace
     /// <summary>The limits from the next start on; null for those of the world.</summary>
     public Limits? Limits { get; set; }
 
+    /// <summary>The newest format version that the program supports from the next start on; null for that of the world.</summary>
+    public uint? NewestFormat { get; set; }
+
     /// <summary>The difference between this member's clock and the others'.</summary>
     public TimeSpan Ahead { get; set; }
 
@@ -60,7 +63,8 @@ internal sealed class ServerMember : ITrace
     {
         Assert.False(IsUp, $"member {Id} is up");
         (Role, Leader) = (Role.Follower, default);
-        _driver = new(new(_settings, Limits ?? _world.Limits, Id.Value + 1000 * ++_starts, this), new(this));
+        var settings = _settings with { NewestFormat = NewestFormat ?? _settings.NewestFormat };
+        _driver = new(new(settings, Limits ?? _world.Limits, Id.Value + 1000 * ++_starts, this), new(this));
         Step(InputKind.Tick, 0, default);
     }
 

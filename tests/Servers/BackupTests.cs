@@ -1,6 +1,7 @@
 using CsCheck;
 using Quorate.Hosts.Memory;
 using Quorate.Kernel;
+using Quorate.Kernel.Storage;
 using Quorate.Tests.Import;
 
 namespace Quorate.Tests.Servers;
@@ -31,6 +32,27 @@ public class BackupTests
         Assert.Equal(ensemble.Members[member].Id, summary.Member);
         Assert.Equal("1 2 3", summary.Members);
         Assert.All(ensemble.Members, other => Assert.Equal(other.Server.Machine.Digest, summary.Digest));
+    }
+
+    [Theory]
+    [InlineData(FormatVersion.First), InlineData(FormatVersion.Newest)]
+    public void A_backup_and_its_restored_folder_have_the_committed_format_and_the_new_ensemble_has_the_newest(uint format)
+    {
+        var disks = Disks(1);
+        MemoryEnsemble.Start(Options() with { Disks = disks, Settings = new() { NewestFormat = FormatVersion.First } }).Dispose();
+        using var server = Start(disks);
+        if (format == FormatVersion.Newest)
+            server.Ask(OperatorRequest.CommitUpgrade);
+        var backup = Backups.Take(server, 0, disks[0]);
+        Assert.Equal(format, SealedBlock.VersionOf(backup));
+        var (restored, effects) = (Backups.Restore(backup), new Effects());
+        effects.DiskRead(new(1), new(DiskFileKind.Superblock, 0), 0, SuperblockImage.SlotBytes);
+        Assert.Equal(format, SealedBlock.VersionOf(restored.Perform(effects[0], []).Found));
+        foreach (var folders in (MemoryDisk[][])[[restored], [Backups.Restore(backup), new(), new()], Disks(1)])
+        {
+            using var ensemble = Start(folders);
+            Assert.All(ensemble.Members, static member => Assert.Equal(FormatVersion.Newest, member.Server.ReportEnsemble().Format));
+        }
     }
 
     [Fact]

@@ -61,6 +61,7 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
 {
     private readonly ulong[] _births = new ulong[byte.MaxValue + 1];
     private readonly BootstrapStatus[] _statuses = new BootstrapStatus[byte.MaxValue + 1];
+    private readonly uint[] _formats = new uint[byte.MaxValue + 1];
 
     /// <summary>The longest hello message of a member that belongs to no ensemble, in bytes.</summary>
     public const int HelloBytesMax = 1 + 2 * byte.MaxValue + BootstrapStatus.Length;
@@ -114,6 +115,24 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
                 (member.IsObserver ? observers : voters).Add(new(member.Id, member.PeerAddress, member.ClientAddress, BirthOf(member.Id)));
             return new(voters.ToArray(), observers.ToArray());
         }
+    }
+
+    /// <summary>
+    /// Encodes the newest format version that a server supports for the header of its hello message. A server without an ensemble has no
+    /// term, so the field is free. Programs of the first version send 0 there, and refuse a longer body.
+    /// </summary>
+    public static Term OfferOf(uint newestFormat) => new(newestFormat - FormatVersion.First);
+
+    /// <summary>Records the newest format version that a configured member supports, encoded by <see cref="OfferOf"/>.</summary>
+    public void SetOffer(ServerId member, Term offer) => _formats[member.Value] = FormatVersion.First + offer.Value;
+
+    /// <summary>Returns the newest format version that all configured members support, given that of this member.</summary>
+    public uint CommonFormat(uint newest)
+    {
+        foreach (var member in configured)
+            if (member.Id != self)
+                newest = Math.Min(newest, _formats[member.Id.Value]);
+        return newest;
     }
 
     /// <summary>Computes the ensemble id. It is the same on every member, and differs between ensembles.</summary>

@@ -1,3 +1,5 @@
+using Quorate.Kernel.Storage;
+
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>The kind of a frame between members. The numbers are part of the protocol.</summary>
@@ -56,7 +58,8 @@ internal enum PeerKind : byte
 /// <summary>The identity of a member in its frames.</summary>
 /// <param name="Ensemble">The ensemble id, computed at bootstrap; 0 before that.</param>
 /// <param name="Birth">The birth id of the member (docs/design.md#birth-ids).</param>
-internal readonly record struct PeerIdentity(ulong Ensemble, ulong Birth);
+/// <param name="Format">The format version of its frames (docs/design.md#format-versions).</param>
+internal readonly record struct PeerIdentity(ulong Ensemble, ulong Birth, uint Format = FormatVersion.First);
 
 /// <summary>One frame between members, as a view over its bytes. <see cref="PeerCodec.TryRead"/> has checked it.</summary>
 internal readonly ref struct PeerMessage

@@ -32,7 +32,7 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
     public EntryLog Log { get; } = new(limits, more: OpeningEntries + UpkeepEntries);
 
     /// <summary>The identity of this member in its frames.</summary>
-    public PeerIdentity Identity { get; private set; }
+    public PeerIdentity Identity { get; private set; } = new(0, 0);
 
     public Role Role { get; private set; }
 
@@ -76,6 +76,9 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
 
     /// <summary>Returns whether the simulator chooses a rare branch.</summary>
     public bool Takes(Failpoint branch) => Failpoints is not null && Failpoints.Takes(branch);
+
+    /// <summary>Sends all further frames in a format version.</summary>
+    public void UseFormat(uint format) => Identity = Identity with { Format = format };
 
     /// <summary>Restores the state that recovery found. The log in memory continues after the applied entries.</summary>
     public void Restore(in RaftStart start, ClockReading now)

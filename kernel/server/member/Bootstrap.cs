@@ -64,7 +64,8 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         }
         else if (context.HardState.IsDurable(HardStateChange.Start))
             effects.Send(to, PeerCodec.Write(
-                effects, PeerKind.Hello, new(0, context.HardState.State.Birth), default, _agreement!.WriteHello(status)));
+                effects, PeerKind.Hello, new(0, context.HardState.State.Birth), BootstrapAgreement.OfferOf(_settings.NewestFormat),
+                _agreement!.WriteHello(status)));
     }
 
     /// <summary>
@@ -137,6 +138,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
             return;
         if (message.Sender.Ensemble == 0)
         {
+            _agreement!.SetOffer(from, message.Term);
             if (BootstrapAgreement.TryRead(message.Body, out var configuredMembers, out var status))
                 BootstrapStatusReceived(from, message.Sender.Birth, configuredMembers, status, effects);
         }
@@ -144,7 +146,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         {
             if (membership.Find(_settings.Id)?.Birth == context.HardState.State.Birth && MayJoin(message.Sender.Ensemble, membership))
                 JoinEnsemble(
-                    message.Sender.Ensemble, membership, context.HardState.State.Term,
+                    message.Sender.Ensemble, membership, context.HardState.State.Term, message.Sender.Format,
                     $"Joined the ensemble of member {from}:", effects);
             else
                 Decline(from, membership);
@@ -192,6 +194,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
             JoinEnsemble(
                 BootstrapAgreement.IdOf(membership), membership,
                 BootstrapTerm.Choose(context.Now.Wall, context.HardState.State.Term, context.Machine.Sessions),
+                _agreement.CommonFormat(_settings.NewestFormat),
                 _agreement.OwnStatus.Image == LogPosition.Start ? "All members are empty. Started a new ensemble of"
                     : $"All members are empty or hold the same initial state, of term {_agreement.OwnStatus.Image.Term}. "
                         + "Started a new ensemble of",
@@ -263,14 +266,16 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
                 + $"If the disk of this one was lost, accept it on the machine of member {from}: quorate members replace {_settings.Id}");
     }
 
-    private void JoinEnsemble(ulong ensemble, Membership membership, Term term, string how, Effects effects)
+    private void JoinEnsemble(ulong ensemble, Membership membership, Term term, uint format, string how, Effects effects)
     {
         _trace.Note(NoteLevel.Information, 0, $"{how} {membership}.");
         // A recorded wait for an initial state that was never announced does not count.
         var waitsFor = _agreement!.OwnStatus == BootstrapStatus.Empty ? RepairTarget.None : context.HardState.State.RepairTarget;
+        // A restored state keeps its version, even if another member does not support it.
+        var state = context.HardState.State with { Format = Math.Max(format, context.HardState.State.Format) };
         context.HardState.Write(
             HardStateChange.Ensemble,
-            context.HardState.State with { Ensemble = ensemble, Term = term, Membership = membership.Encode(), RepairTarget = waitsFor },
+            state with { Ensemble = ensemble, Term = term, Membership = membership.Encode(), RepairTarget = waitsFor },
             effects);
     }
 
@@ -284,7 +289,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
             && context.HardState.IsDurable(HardStateChange.Start)
             && Membership.TryDecode(message.Body[sizeof(ulong)..], out var membership) && _agreement!.OwnStatus == BootstrapStatus.Empty)
             JoinEnsemble(
-                message.Sender.Ensemble, membership, context.HardState.State.Term,
+                message.Sender.Ensemble, membership, context.HardState.State.Term, message.Sender.Format,
                 $"Following member {from} until a reconfig adds this server to the ensemble:", effects);
     }
 
@@ -308,7 +313,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         _raft.Restore(
             new()
             {
-                Identity = new(state.Ensemble, state.Birth),
+                Identity = new(state.Ensemble, state.Birth, state.Format),
                 ProofKey = state.ProofKey,
                 Membership = Membership.Decode(HardState.MembershipOf(context.Machine, state)),
                 Term = state.Term,

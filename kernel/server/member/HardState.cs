@@ -19,6 +19,8 @@ internal enum HardStateChange : byte
     Snapshot,
     /// <summary>A snapshot received from the leader.</summary>
     ReceivedSnapshot,
+    /// <summary>A newer format version.</summary>
+    Format,
     /// <summary>The mark of a disk that went back to an older copy.</summary>
     Outdated,
 }
@@ -32,9 +34,13 @@ internal sealed class HardState
     private readonly ulong[] _written = new ulong[(int)HardStateChange.Outdated + 1];   // generations of the superblock; 0 for none
     private Superblock _superblock = null!;   // set when recovery has ended
     private SuperblockState? _unwritten;
+    private uint _formerFormat;
 
     /// <summary>The newest state, durable or not.</summary>
     public SuperblockState State => _superblock.State;
+
+    /// <summary>The format version without an upgrade that is still being written.</summary>
+    public uint DurableFormat => IsDurable(HardStateChange.Format) ? State.Format : _formerFormat;
 
     /// <summary>Whether everything written is durable.</summary>
     public bool IsIdle => _superblock.Idle;
@@ -53,6 +59,15 @@ internal sealed class HardState
     /// <summary>Writes a state that holds a change.</summary>
     public void Write(HardStateChange change, SuperblockState state, Effects effects) =>
         _written[(int)change] = _superblock.Write(state, effects);
+
+    /// <summary>Writes a newer format version.</summary>
+    public void WriteFormat(uint format, Effects effects)
+    {
+        _formerFormat = DurableFormat;
+        if (_unwritten is not null)
+            _unwritten = _unwritten with { Format = format };
+        Write(HardStateChange.Format, State with { Format = format }, effects);
+    }
 
     /// <summary>Records that the durable state already holds a change.</summary>
     public void NoteDurable(HardStateChange change) => _written[(int)change] = _superblock.DurableGeneration;

@@ -9,6 +9,12 @@ internal sealed class LogWriter(ServerContext context, ProposalForwarder forward
     private readonly Raft _raft = context.Raft;
     private LogIndex _written;   // the last entry passed to the journal
 
+    /// <summary>When the journal has to be written even without new entries.</summary>
+    public Instant Deadline => MayWrite ? context.Journal.Deadline : Instant.Never;
+
+    /// <summary>Whether the superblock keeps out the programs that cannot read new entries (docs/design.md#format-versions).</summary>
+    private bool MayWrite => context.HardState.IsDurable(HardStateChange.Format);
+
     /// <summary>Continues after the last entry that recovery found, or that a received snapshot contains.</summary>
     public void ContinueAfter(LogIndex last) => _written = last;
 
@@ -16,7 +22,8 @@ internal sealed class LogWriter(ServerContext context, ProposalForwarder forward
     public void Submit(Effects effects)
     {
         Append();
-        context.Journal.Submit(context.Now.Instant, effects);
+        if (MayWrite)
+            context.Journal.Submit(context.Now.Instant, effects);
     }
 
     private void Append()

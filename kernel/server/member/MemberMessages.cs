@@ -36,7 +36,7 @@ internal sealed class MemberMessages(
                 raft.Transfer(context.Now, to: new(message.Body[0]));
                 break;
             case PeerKind.StateQuery:
-                reporter.Answer(from, effects);
+                reporter.Answer(from, message.Body, effects);
                 break;
             case PeerKind.State:
                 reporter.AnswerReceived(from, message.Body);

@@ -98,6 +98,7 @@ public sealed class OnlineBackup
         _header = new()
         {
             Ensemble = _context.HardState.State.Ensemble,
+            Format = _context.Format,
             Member = _context.Settings.Id,
             Term = _context.Raft.Term,
             Taken = _context.Now.Wall,

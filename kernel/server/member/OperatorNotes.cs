@@ -104,7 +104,8 @@ internal sealed class OperatorNotes(ServerContext context)
     {
         if (!_hasSentUnreadable[from.Value])
             context.Trace.Note(NoteLevel.Warning, 0,
-                $"Member {from} sent a frame that this version cannot read. Run the same version on all members.");
+                $"Member {from} sent a frame that this version cannot read. Run the same version on all members. "
+                + "After quorate upgrade commit, an older version cannot take part.");
         _hasSentUnreadable[from.Value] = true;
     }
 }

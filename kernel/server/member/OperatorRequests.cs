@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>Carries out the requests of an operator.</summary>
 internal sealed class OperatorRequests(
     ServerContext context, Checkpointer checkpointer, OnlineBackup backup, LeaderUpkeep upkeep, Shutdown shutdown,
-    EnsembleReporter reporter)
+    EnsembleReporter reporter, FormatUpgrade upgrade)
 {
     private readonly Raft _raft = context.Raft;
 
@@ -35,6 +35,9 @@ internal sealed class OperatorRequests(
                 break;
             case OperatorRequest.AskMembers:
                 reporter.Ask(effects);
+                break;
+            case OperatorRequest.CommitUpgrade:
+                upgrade.Commit(effects);
                 break;
             case OperatorRequest.ExpireSession when _raft.IsEstablishedLeader && bytes.Length == sizeof(long):
                 upkeep.Expire(new(BinaryPrimitives.ReadInt64LittleEndian(bytes)));

@@ -54,6 +54,9 @@ internal sealed class ServerContext(Settings settings, Limits limits, SeededRand
     /// </summary>
     public bool IsRecovered => Front is not null;
 
+    /// <summary>The format version of the ensemble. The member writes and sends nothing newer (docs/design.md#format-versions).</summary>
+    public uint Format => Raft.Identity.Format;
+
     /// <summary>The present run of this member. Its proposals carry this number.</summary>
     public Incarnation Incarnation { get; set; }
 

@@ -127,6 +127,7 @@ internal sealed class ServerRecovery : IRecoverySink
         var state = born with
         {
             Ensemble = ensemble,
+            Format = _settings.NewestFormat,
             Starts = 1,
             Term = BootstrapTerm.Choose(_context.Now.Wall, default, _context.Machine.Sessions),
             Membership = Alone(born.Birth).Encode(),
@@ -152,6 +153,7 @@ internal sealed class ServerRecovery : IRecoverySink
         state = state with
         {
             Ensemble = _random.Next(),
+            Format = _settings.NewestFormat,
             Term = BootstrapTerm.Choose(_context.Now.Wall, state.Term, _context.Machine.Sessions),
             Membership = Alone(state.Birth).Encode(),
         };

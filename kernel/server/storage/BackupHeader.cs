@@ -14,6 +14,9 @@ internal sealed record BackupHeader
     /// <summary>The id of the ensemble.</summary>
     public required ulong Ensemble { get; init; }
 
+    /// <summary>The format version of the ensemble.</summary>
+    public required uint Format { get; init; }
+
     /// <summary>The member whose state was saved; 0 if its folder does not say.</summary>
     public required ServerId Member { get; init; }
 
@@ -77,7 +80,7 @@ internal sealed record BackupHeader
         fields.UInt((uint)Sessions);
         Invariant.Holds(fields.Length == FixedBytes);
         fields.Bytes(Membership);
-        SealedBlock.Seal(block, Magic, fields.Length);
+        SealedBlock.Seal(block, Magic, fields.Length, Format);
         return block;
     }
 
@@ -95,6 +98,7 @@ internal sealed record BackupHeader
         header = new()
         {
             Ensemble = ensemble,
+            Format = Math.Max(SealedBlock.VersionOf(block), FormatVersion.First),
             Member = member,
             IsConfirmed = (flags & ConfirmedFlag) != 0,
             LacksAcknowledged = (flags & LacksAcknowledgedFlag) != 0,

@@ -68,9 +68,6 @@ internal readonly record struct SnapshotChunkReport(
 /// </summary>
 internal static class DataFolderReport
 {
-    /// <summary>The format version that this program writes, and the newest that it reads.</summary>
-    public static uint FormatVersion => SealedBlock.Version;
-
     /// <summary>Reads the two slots of a superblock.</summary>
     public static IReadOnlyList<SuperblockSlotReport> Superblock(ReadOnlySpan<byte> file)
     {

@@ -24,7 +24,7 @@ internal static class RecoveryText
     public const string TailMarkReplaced = "Both slots of the tail mark are damaged; the journal ends cleanly, so a new one is written.";
 
     public static string Newer(string what, uint version) =>
-        $"{what} has format version {version}; this program reads up to {SealedBlock.Version}. Use a newer version.";
+        $"{what} has format version {version}; this program reads up to {FormatVersion.Newest}. Use a newer version.";
 
     public static string Older(string what, uint version) =>
         $"{what} has format version {version}, which this program no longer reads. "

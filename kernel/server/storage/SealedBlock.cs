@@ -24,11 +24,6 @@ internal enum BlockCondition : byte
 /// <remarks>The prefix is the same in every format version, so that a newer version can be distinguished from damage.</remarks>
 internal static class SealedBlock
 {
-    /// <summary>
-    /// The format version of all files in the data folder. Since version 3 the replicated limits include the bytes per ACL.
-    /// </summary>
-    public const uint Version = 3;
-
     /// <summary>The length of the prefix: magic (8 bytes), version (4), payload length (4), checksum (4), zeros (4).</summary>
     public const int PrefixBytes = 24;
 
@@ -40,13 +35,14 @@ internal static class SealedBlock
     public static Span<byte> Payload(Span<byte> block) => block[PrefixBytes..];
 
     /// <summary>
-    /// Completes a block that holds a payload of <paramref name="length"/> bytes. The bytes after the payload become zero.
+    /// Completes a block that holds a payload of <paramref name="length"/> bytes. The bytes after the payload become zero. Programs
+    /// that do not support <paramref name="version"/> refuse the block.
     /// </summary>
-    public static void Seal(Span<byte> block, ulong magic, int length)
+    public static void Seal(Span<byte> block, ulong magic, int length, uint version = FormatVersion.First)
     {
         block[(PrefixBytes + length)..].Clear();
         BinaryPrimitives.WriteUInt64LittleEndian(block, magic);
-        BinaryPrimitives.WriteUInt32LittleEndian(block[VersionAt..], Version);
+        BinaryPrimitives.WriteUInt32LittleEndian(block[VersionAt..], version);
         BinaryPrimitives.WriteInt32LittleEndian(block[LengthAt..], length);
         BinaryPrimitives.WriteUInt32LittleEndian(block[(ChecksumAt + sizeof(uint))..], 0);
         BinaryPrimitives.WriteUInt32LittleEndian(block[ChecksumAt..], Checksum(block, length));
@@ -64,7 +60,7 @@ internal static class SealedBlock
         if (length < 0 || length > block.Length - PrefixBytes
             || BinaryPrimitives.ReadUInt32LittleEndian(block[ChecksumAt..]) != Checksum(block, length))
             return BlockCondition.Damaged;
-        if (VersionOf(block) > Version)
+        if (VersionOf(block) > FormatVersion.Newest)
             return BlockCondition.Newer;
         payload = block.Slice(PrefixBytes, length);
         return BlockCondition.Valid;

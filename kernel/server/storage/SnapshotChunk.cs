@@ -41,7 +41,7 @@ internal readonly record struct SnapshotChunk(
         var fields = new FieldWriter(header[..HeaderBytes]);
         fields.UInt(Magic);
         fields.UInt(0);
-        fields.UInt(SealedBlock.Version);
+        fields.UInt(FormatVersion.First);
         fields.UInt((uint)Kind);
         fields.ULong(Snapshot);
         fields.UInt(Number);
@@ -61,7 +61,7 @@ internal readonly record struct SnapshotChunk(
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes[ChecksumAt..]) != Checksum(bytes))
             return BlockCondition.Damaged;
-        if (VersionOf(bytes) > SealedBlock.Version)
+        if (VersionOf(bytes) > FormatVersion.Newest)
             return BlockCondition.Newer;
         var fields = new FieldReader(bytes[(VersionAt + sizeof(uint))..]);
         chunk = new((SnapshotChunkKind)fields.UInt(), fields.ULong(), fields.UInt(), (int)fields.UInt(), fields.UInt());

@@ -55,6 +55,9 @@ internal sealed record SuperblockState
     /// <summary>Whether the disk is an older copy of the member's disk. No server starts on it any more.</summary>
     public bool IsOutdated { get; init; }
 
+    /// <summary>The format version of the ensemble, as far as this member knows. No data in the folder have a newer version.</summary>
+    public uint Format { get; init; } = FormatVersion.First;
+
     /// <summary>Creates the state of a new disk.</summary>
     public static SuperblockState ForNewDisk(SeededRandom random)
     {
@@ -123,7 +126,6 @@ internal sealed record SuperblockImage(int Slot, ulong Generation, SuperblockSta
 
     private const ulong Magic = 0x5250_5553_524F_5551;   // "QUORSUPR"
     private const int FixedBytes = 114;
-    private const uint OldestVersion = 3;
     private const int RepairTargetUnknown = 1, Outdated = 2;   // flags
     private const int SnapshotBytes = 28;
 
@@ -154,7 +156,7 @@ internal sealed record SuperblockImage(int Slot, ulong Generation, SuperblockSta
             fields.Position(older.Position);
         }
         fields.Bytes(State.Membership);
-        SealedBlock.Seal(slot, Magic, fields.Length);
+        SealedBlock.Seal(slot, Magic, fields.Length, State.Format);
     }
 
     /// <summary>Reads a slot. The file may be too short.</summary>
@@ -164,7 +166,8 @@ internal sealed record SuperblockImage(int Slot, ulong Generation, SuperblockSta
         var condition = SealedBlock.Read(Bytes(file, slot), Magic, out var payload);
         if (condition != BlockCondition.Valid)
             return condition;
-        if (SealedBlock.VersionOf(Bytes(file, slot)) < OldestVersion)
+        var format = SealedBlock.VersionOf(Bytes(file, slot));
+        if (format < FormatVersion.First)
             return BlockCondition.Older;
         if (payload.Length < FixedBytes)
             return BlockCondition.Damaged;
@@ -183,6 +186,7 @@ internal sealed record SuperblockImage(int Slot, ulong Generation, SuperblockSta
             FirstSegment = fields.ULong(),
             RepairTarget = new(IsUnknown: ((flags = fields.Byte()) & RepairTargetUnknown) != 0, Position: fields.Position()),
             IsOutdated = (flags & Outdated) != 0,
+            Format = format,
         };
         var older = new SnapshotPointer[fields.UInt()];
         var membership = (int)fields.UInt();

@@ -1,0 +1,14 @@
+namespace Quorate.Kernel.Storage;
+
+/// <summary>The versions of all files and of all frames between members (docs/design.md#format-versions).</summary>
+internal static class FormatVersion
+{
+    /// <summary>The version of programs that have no command to commit an upgrade. No older version can be read.</summary>
+    public const uint First = 3;
+
+    /// <summary>
+    /// The newest version that this program reads and writes. Version 4 has the layouts of version 3. It guarantees that all members follow
+    /// the version of their ensemble.
+    /// </summary>
+    public const uint Newest = 4;
+}
