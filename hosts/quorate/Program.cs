@@ -21,6 +21,7 @@ root = new("Quorate: coordination for distributed applications. Speaks ZooKeeper
     Status.Command(),
     Members.Command(),
     Leader.Command(),
+    Upgrade.Command(),
     Top.Command(),
     Import.Command(),
     Export.Command(),

@@ -68,6 +68,14 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
         await Line(reader, cancel);
     }
 
+    /// <summary>Requests the commit of an upgrade. The next status shows the result.</summary>
+    /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
+    public async Task CommitUpgrade(CancellationToken cancel)
+    {
+        using var reader = await Ask("commit-upgrade", cancel);
+        await Line(reader, cancel);
+    }
+
     /// <summary>Returns the transport for sessions as the operator of a server, who may do everything.</summary>
     public static TcpTransport TransportTo(string folder) => TcpTransport.Over(async (_, closed) =>
     {

@@ -64,6 +64,8 @@ internal static class Diagnosis
             ? $"Member {member.Id} is not connected. Start it."
                 + (hasMajority
                     ? $" If its disk is lost, start it with an empty data folder and run: quorate members replace {member.Id}" : "")
+        : member.SendsOlderFormat
+            ? $"Member {member.Id} has not followed the committed upgrade, and cannot take part. Restart it with the new release."
         : member.Lag > LagMax
             ? $"Member {member.Id} lacks {member.Lag} entries. It catches up, or its disk or network is too slow."
         : null;

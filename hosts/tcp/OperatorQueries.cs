@@ -15,6 +15,8 @@ internal sealed class OperatorQueries(
     public async Task<ServerStatus> Status()
     {
         mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.AskMembers));
+        // The first query may run at the end of a batch that began before the request, and would see the former answers.
+        await queries.Ask(static _ => true);
         var begun = SystemClock.Instant();
         while (!await queries.Ask(static server => server.ReportEnsemble().IsComplete) && SystemClock.Instant() - begun < AnswerTimeout)
             await Task.Delay(LookInterval);
@@ -35,6 +37,9 @@ internal sealed class OperatorQueries(
         bytes[0] = to;
         mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.MoveLeadership, bytes, length: 1));
     }
+
+    /// <summary>Requests the commit of an upgrade. The server decides by the answers to the last <see cref="Status"/>.</summary>
+    public void CommitUpgrade() => mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.CommitUpgrade));
 
     /// <summary>Reports the requests of the clients regularly, until it is cancelled.</summary>
     public async Task Watch(Func<TrafficSample, Task> report, CancellationToken cancel)
@@ -74,6 +79,7 @@ internal sealed class OperatorQueries(
             Sessions = server.SessionCount,
             Znodes = server.ZnodeCount,
             DataDir = folder.Path,
+            Upgrade = report.Members.Count == 0 ? null : UpgradeOf(report),
             Members = [.. report.Members.Select(member => new MemberStatus
             {
                 Id = member.Member.Id.Value,
@@ -82,6 +88,7 @@ internal sealed class OperatorQueries(
                 IsObserver = member.Member.IsObserver,
                 IsConnected = member.IsConnected,
                 HasOtherDisk = member.HasOtherDisk,
+                SendsOlderFormat = member.SendsOlderFormat,
                 Mode = member.State?.Mode,
                 // The answers are not from the same moment, so a member can seem to be ahead of the leader.
                 Lag = member.State is { } state && newest is { } last ? Math.Max(0, (long)(last - state.Applied.Value)) : null,
@@ -90,6 +97,10 @@ internal sealed class OperatorQueries(
             })],
         };
     }
+
+    private static UpgradeStatus UpgradeOf(EnsembleReport report) => new(
+        report.Format, report.NewestFormat, report.Format < report.NewestFormat ? report.UpgradeObstacles : [],
+        [.. report.Members.Select(static it => new MemberFormats(it.Member.Id.Value, it.State?.Format, it.State?.NewestFormat))]);
 
     private static (Totals Now, TrafficSample Sample) Sample(Server server, Totals last, RequestCounts counts)
     {

@@ -29,6 +29,9 @@ internal sealed record ServerStatus
     /// <summary>The members by ascending id; none while the server belongs to no ensemble.</summary>
     public required IReadOnlyList<MemberStatus> Members { get; init; }
 
+    /// <summary>The format versions; null while the server belongs to no ensemble, and from a release that has none.</summary>
+    public UpgradeStatus? Upgrade { get; init; }
+
     /// <summary>What is wrong, and what to do.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 
@@ -36,6 +39,25 @@ internal sealed record ServerStatus
     [JsonIgnore]
     public MemberStatus? Self => Members.FirstOrDefault(member => member.Id == Id);
 }
+
+/// <summary>The progress of an upgrade.</summary>
+/// <param name="Format">The format version that the ensemble has committed.</param>
+/// <param name="NewestFormat">The newest format version that a member supports.</param>
+/// <param name="Obstacles">Why that version cannot be committed now; none if it is committed.</param>
+/// <param name="Members">The versions of each member.</param>
+internal sealed record UpgradeStatus(uint Format, uint NewestFormat, IReadOnlyList<string> Obstacles, IReadOnlyList<MemberFormats> Members)
+{
+    public bool IsCommitted => Format >= NewestFormat;
+
+    /// <summary>Whether the members that answered support different versions.</summary>
+    public bool IsMixed => Members.Any(member => member.NewestFormat < NewestFormat);
+}
+
+/// <summary>The format versions of a member.</summary>
+/// <param name="Id">The id of the member.</param>
+/// <param name="Format">The version that its disk has recorded; null if it did not answer.</param>
+/// <param name="NewestFormat">The newest version that it supports; null if it did not answer.</param>
+internal sealed record MemberFormats(int Id, uint? Format, uint? NewestFormat);
 
 /// <summary>What a server knows about a member.</summary>
 internal sealed record MemberStatus
@@ -54,6 +76,9 @@ internal sealed record MemberStatus
 
     /// <summary>Whether another data folder than the member's is in use under its id.</summary>
     public bool HasOtherDisk { get; init; }
+
+    /// <summary>Whether it did not answer, and sends frames in a format version older than the committed version.</summary>
+    public bool SendsOlderFormat { get; init; }
 
     // What the member says about itself; null if it did not answer.
 

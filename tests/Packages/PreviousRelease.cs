@@ -7,9 +7,12 @@ namespace Quorate.Tests.Packages;
 /// <summary>The release before this one, built from its commit. Members of both must work together.</summary>
 internal static class PreviousRelease
 {
+    /// <summary>The newest format version that the previous release supports.</summary>
+    public const uint Format = 3;
+
     /// <summary>
-    /// The commit of the previous release. Each release replaces it with its own. There is none yet, so a commit with the same formats of
-    /// files and frames takes its place.
+    /// The commit of the previous release. Each release replaces it with its own. There is none yet, so a commit of the main branch with
+    /// the previous format version takes its place.
     /// </summary>
     private const string Commit = "d4e5adfc22c7fb865cd2b551c050346c3df3e5cb";
 

@@ -51,6 +51,8 @@ internal static class Status
         output.Line($"folder    {status.DataDir}, {Diagnosis.Bytes(status.FreeBytes)} free");
         if (status.DataLogDir is { } journal)
             output.Line($"journal   {journal}");
+        if (status.Upgrade is { IsCommitted: false } upgrade)
+            output.Line($"upgrade   {Upgrade.Summary(upgrade)} See: quorate upgrade status");
         if (status.Problems.Count == 0)
             output.Line("problems  none");
         foreach (var problem in status.Problems)
@@ -67,5 +69,6 @@ internal static class Status
             var mode => mode,
         };
 
-    private static string Text(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? Unknown;
+    /// <summary>Formats a number for a table.</summary>
+    public static string Text(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? Unknown;
 }
