@@ -194,6 +194,15 @@ public class FormatUpgradeTests
         Assert.Equal([Old, Old, Old, Old], Formats());
     }
 
+    [Fact]
+    public void The_answer_to_a_query_of_the_first_version_ends_with_the_mode()
+    {
+        var effects = new Effects();
+        var frame = PeerCodec.Write(effects, PeerKind.StateQuery, _world[2].Server.Identity, default, []);
+        _world[1].Step(InputKind.PeerFrame, 2, effects.Arena[frame]);
+        Assert.True(Assert.Single(_world.Flights).Frame.AsSpan().EndsWith("leader"u8));
+    }
+
     private void AssertRefused(int through, string reason)
     {
         Assert.Contains(Ask(through).UpgradeObstacles, obstacle => obstacle.StartsWith(reason, StringComparison.Ordinal));

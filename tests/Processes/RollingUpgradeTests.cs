@@ -44,8 +44,6 @@ public sealed class RollingUpgradeTests
         await Replace(trio, trio.Others(last), present, cancel);
         await Expect(trio, first, "upgrade commit", 1, $"not committed. Member 3 supports only format version {Old}.", cancel);
         await Expect(trio, first, "status", 0, "upgrade   The members run different releases.", cancel);
-        // The previous release understands the answers of this one.
-        await Expect(trio, last, "status --json", 0, "\"mode\":\"follower\"", cancel);
         await Replace(trio, [last], present, cancel);
         await Expect(trio, last, "upgrade status", 0, "All members are ready.", cancel);
         await Expect(trio, last, "upgrade commit", 0, $"Format version {New} is committed.", cancel);
