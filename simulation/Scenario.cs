@@ -196,8 +196,6 @@ internal sealed record Scenario
     public Settings SettingsOf(ServerId id, Settings? common = null) => (common ?? Settings) with
     {
         Id = id,
-        // Later versions differ only in their number so far, and that would change the digest of every seed.
-        NewestFormat = Kernel.Storage.FormatVersion.First,
         SuperDigest = ChangesMembers ? Operator.SuperDigest : Settings.SuperDigest,
         Ensemble = Members + Observers == 1
             ? []
