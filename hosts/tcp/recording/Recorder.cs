@@ -27,7 +27,7 @@ internal sealed class Recorder(RecordingWriter writer, RecordingOptions options,
     /// <summary>How many times as long as an image took the server then runs without another.</summary>
     private const int RunsPerPause = 20;
 
-    /// <summary>The number of images in a row that may take too long without a warning. The first ones also load and compile code.</summary>
+    /// <summary>The number of images in a row that may take too long without a warning. The first ones also compile code.</summary>
     private const int SilentTimeouts = 3;
 
     /// <summary>The time from recovery to the first image. Clients that have waited for the start are served first.</summary>

@@ -105,7 +105,7 @@ internal sealed class RecordingRing(RecordingOptions options, ServerId member, u
             CloseFile();
             TryDeleteOldest();
             throw new IOException(string.Create(CultureInfo.InvariantCulture,
-                $"The last {options.FreeBytesMin >> 20} MiB of the device are left to other data. Make room, or set quorate.recordingDir."));
+                $"The last {options.FreeBytesMin >> 20} MiB of the device are left to other data. Free some or set quorate.recordingDir."));
         }
     }
 
