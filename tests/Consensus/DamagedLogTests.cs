@@ -149,6 +149,30 @@ public class DamagedLogTests
         Assert.Contains("d", world[1].Applied);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Truncated_entries_that_damage_brings_back_are_not_committed(bool isTargetKnown)
+    {
+        var world = new RaftWorld(3);
+        world.Elect(1);
+        world.Isolate(1);
+        world[1].Propose("truncated");
+        world.Run(world.ElectionTimeout * 5);
+        var disk = world[1].Saved;
+        var (journal, commit) = (disk.Journal.ToArray(), disk.Commit);
+        world.Heal();
+        world.Run(world.ElectionTimeout);
+        disk.Journal.Clear();
+        disk.Journal.AddRange(journal);
+        disk.Commit = commit;
+        var target = isTargetKnown ? RepairTarget.Until(world[1].Raft.Log.LastPosition) : new(default, IsUnknown: true);
+        world.Start(1, disk, repairTarget: target);
+        world.Run(world.ElectionTimeout * 2);
+        Assert.DoesNotContain("truncated", world[1].Applied);
+        world.ExpectAgreement();
+    }
+
     [Fact]
     public void Entries_acknowledged_during_a_repair_are_committed_when_it_ends()
     {

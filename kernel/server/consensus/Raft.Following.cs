@@ -43,8 +43,10 @@ internal sealed partial class Raft
         var most = 8 * settings.ElectionTimeoutMax;
         _leadersElectionTimeout = heartbeat.ElectionTimeout < most ? heartbeat.ElectionTimeout : most;
         FindProgress(Leader, message)?.Holds(heartbeat.LeaderFlushed, Log.Last);
-        // The leader sends at most the last entry that it knows to be flushed here.
-        CommitThrough(heartbeat.Commit < Log.Last ? heartbeat.Commit : Log.Last);
+        // The leader sends at most the last entry that it knows to be flushed here. But damage can bring truncated entries back in the
+        // place of acknowledged ones, so a member under repair commits only what an append has confirmed since its start.
+        var agreed = IsIntact ? Log.Last : _received;
+        CommitThrough(heartbeat.Commit < agreed ? heartbeat.Commit : agreed);
     }
 
     private void OnAppend(in PeerMessage message, ClockReading now)
