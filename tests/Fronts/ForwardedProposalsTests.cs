@@ -45,6 +45,20 @@ public class ForwardedProposalsTests
     }
 
     [Fact]
+    public void Many_handshakes_of_a_session_are_applied_in_linear_time()
+    {
+        const int handshakes = 1 << 10;
+        for (var ticket = 1u; ticket <= handshakes; ticket++)
+            _forwarding.Enqueue(Proposal(ticket, attachment: 0), Instant.Origin);
+        for (var ticket = 1u; ticket <= handshakes; ticket++)
+        {
+            Assert.NotEqual(0, _forwarding.Applied(ticket));
+            _forwarding.Drop(new(7), throughAttachment: ticket);
+        }
+        Assert.InRange(_forwarding.Visits, handshakes, VisitsEach * handshakes);
+    }
+
+    [Fact]
     public void Only_older_attachments_of_a_moved_session_are_dropped()
     {
         Keep(1, 2);

@@ -124,7 +124,7 @@ internal sealed class ForwardedProposals(Limits limits)
     public void Drop(SessionId session, uint throughAttachment)
     {
         for (var at = Find(_newest.GetValueOrDefault(session)); at >= 0; at = Find(_proposals[at].Before))
-            if (_proposals[at].Attachment != 0 && _proposals[at].Attachment <= throughAttachment)
+            if (_proposals[at].Attachment <= throughAttachment)
                 Finish(at);
         RemoveDone();
     }
@@ -212,7 +212,9 @@ internal sealed class ForwardedProposals(Limits limits)
 
     private void Add(Proposal proposal)
     {
-        (proposal.Before, _newest[proposal.Session]) = (_newest.GetValueOrDefault(proposal.Session), proposal.Ticket);
+        // Handshakes are never dropped. If they were linked, each applied handshake would visit all others of its session.
+        if (proposal.Attachment != 0)
+            (proposal.Before, _newest[proposal.Session]) = (_newest.GetValueOrDefault(proposal.Session), proposal.Ticket);
         _proposals.Enqueue(proposal);
         _bytes += proposal.Command.Length;
         if (proposal.IsUnderWay)
