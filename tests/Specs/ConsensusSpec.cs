@@ -170,9 +170,12 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
         if (state[from].Log != leader.Log)
             return Replicate(state, pair);   // the final membership
         state = state.With(to, state[to].Store(leader.Log, state[from].Commit));
-        return follower.HasLostTarget && leader.IsEstablished && leader.Membership.IsQuorum(known.Confirmers.With(from))
-            ? state.With(to, state[to] with { HasLostTarget = false }).With(from, state[from] with { Leadership = new(known.Match) })
-            : state;
+        if (!follower.HasLostTarget || !leader.IsEstablished || !leader.Membership.IsQuorum(known.Confirmers.With(from)))
+            return state;
+        // The repair ends. What the follower has acknowledged counts now, and may commit entries.
+        state = state.With(to, state[to] with { HasLostTarget = false }).With(from, state[from] with { Leadership = new(known.Match) });
+        state = Commit(state, from);
+        return MayReplicate(state, pair) ? Replicate(state, pair) : state;
     }
 
     private ConsensusState Fail(ConsensusState state, int id)
