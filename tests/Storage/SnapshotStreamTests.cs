@@ -189,6 +189,18 @@ public class SnapshotStreamTests
     }
 
     [Fact]
+    public void A_journal_that_restarts_before_its_tail_mark_is_lowered_flushes_new_entries()
+    {
+        var folder = StorageHarness.Founded().Append(1, "a").Rest();
+        var kept = folder.Last;
+        folder.Append(1, "b").Rest().Journal.TruncateAfter(kept);
+        folder.Journal.Restart(folder.Last = new(new(10), new(2), 77));
+        folder.Append(2, "k").Submit();
+        Assert.Equal(3ul, folder.Journal.NextSegment);
+        Assert.Equal(new(11), folder.Rest().Journal.FlushedIndex);
+    }
+
+    [Fact]
     public void A_pinned_snapshot_stays_until_its_last_reader_has_finished()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();

@@ -205,8 +205,7 @@ internal sealed class Journal
         foreach (var segment in _segments)
             _replaced.Add(segment.Number);
         _segments.Clear();
-        if (_mark.Highest > position.Index)
-            _markCeiling = position.Index;
+        _markCeiling = position.Index;   // also replaces a lower ceiling of the old history, which no mark could reach any more
     }
 
     /// <summary>
@@ -357,6 +356,7 @@ internal sealed class Journal
 
     private void LowerMark(Effects effects)
     {
+        Invariant.Holds(Flushed.Index <= _markCeiling);
         _markAt = Instant.Never;
         if (!_mark.IsBusy)
             _mark.Write(Flushed, _nextSegment - 1, effects);
