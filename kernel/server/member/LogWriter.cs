@@ -12,8 +12,12 @@ internal sealed class LogWriter(ServerContext context, ProposalForwarder forward
     /// <summary>When the journal has to be written even without new entries.</summary>
     public Instant Deadline => MayWrite ? context.Journal.Deadline : Instant.Never;
 
-    /// <summary>Whether the superblock keeps out the programs that cannot read new entries (docs/design.md#format-versions).</summary>
-    private bool MayWrite => context.HardState.IsDurable(HardStateChange.Format);
+    /// <summary>
+    /// Whether the superblock allows new records. It must keep out the programs that cannot read them (docs/design.md#format-versions).
+    /// And once it names a received snapshot, the next segment belongs to the log after that snapshot.
+    /// </summary>
+    private bool MayWrite =>
+        context.HardState.IsDurable(HardStateChange.Format) && !context.HardState.IsWritten(HardStateChange.ReceivedSnapshot);
 
     /// <summary>Continues after the last entry that recovery found, or that a received snapshot contains.</summary>
     public void ContinueAfter(LogIndex last) => _written = last;

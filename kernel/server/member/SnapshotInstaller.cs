@@ -121,6 +121,7 @@ internal sealed class SnapshotInstaller(
         context.Machine = machine;
         context.Incarnation = context.Incarnation with { Starts = context.HardState.State.Starts };
         checkpointer.Installed(pointer.Number, _receiver.Bytes);
+        Invariant.Holds(context.Journal.NextSegment == context.HardState.State.FirstSegment);
         context.Journal.Restart(pointer.Position);
         logWriter.ContinueAfter(pointer.Position.Index);
         context.OpenFront(proposer);
