@@ -68,7 +68,7 @@ internal sealed class ReconfigQueue(World world)
     }
 
     private bool IsAccepted(ServerId id) =>
-        world.Members[world.NodeOf(id)].Server is { } server
+        world.Members[world.NodeOf(id)].Server is { Identity.Birth: not 0 } server
         && world.Leader?.Server?.Membership.Includes(id, server.Identity.Birth) == true;
 
     private void EmptyDisk(MemberChange change, ServerId id)

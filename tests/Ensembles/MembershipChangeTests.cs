@@ -1,5 +1,6 @@
 using Quorate.Hosts.Memory;
 using Quorate.Kernel;
+using Quorate.Tests.Scripts;
 
 namespace Quorate.Tests.Ensembles;
 
@@ -255,6 +256,29 @@ public class MembershipChangeTests
         Assert.Equal(leader, trio.Leader);
         other.Kill();                                             // now the new disk is needed
         Assert.Equal(0, writer.Await(writer.BeginCreate("/with-the-new-disk")).Error);
+    }
+
+    [Fact]
+    public void A_new_leader_with_a_dead_link_to_a_replaced_disk_does_not_take_that_disk_back()
+    {
+        var world = new ServerWorld(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
+        world.Elect(2);
+        world.Connect("operator", 1, isOperator: true);
+        Transfer(from: 2, to: 1);
+        world.End(3, keeps: static () => false);                  // no link is closed when the power fails
+        world[1].Step(InputKind.PeerDisconnected, 3, default);
+        world.Client("operator").Reconfig("server.3=", null);
+        world.Run(world.Settings.HeartbeatInterval);
+        Assert.False(world[1].Server.Membership.IsComplete);
+        Transfer(from: 1, to: 2);
+        Assert.False(world[2].Server.Membership.IsComplete);
+
+        void Transfer(byte from, byte to)
+        {
+            world[from].Step(InputKind.Operator, (ulong)OperatorRequest.MoveLeadership, [to]);
+            world.Settle();
+            Assert.True(world[to].Server.Leads);
+        }
     }
 
     [Fact]

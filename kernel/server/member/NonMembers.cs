@@ -13,6 +13,7 @@ internal sealed class NonMembers(ServerContext context)
     private readonly ulong[] _births = new ulong[byte.MaxValue + 1];   // birth ids that connected servers sent; 0 is unknown
     private readonly Instant[] _heardAt = new Instant[byte.MaxValue + 1];
     private bool _mayHaveChanged;
+    private Instant _changedAt;   // of the leader or the membership
 
     /// <summary>Records the birth id of the server that sent a frame.</summary>
     public void Remember(ServerId from, in PeerIdentity sender)
@@ -29,7 +30,7 @@ internal sealed class NonMembers(ServerContext context)
     public void Forget(ServerId peer) => _births[peer.Value] = 0;
 
     /// <summary>Looks for non-members again, since the leader or the membership has changed.</summary>
-    public void Recheck() => _mayHaveChanged = true;
+    public void Recheck() => (_mayHaveChanged, _changedAt) = (true, context.Now.Instant);
 
     /// <summary>
     /// Returns the birth id of a server that was heard from recently; otherwise 0. The link to a crashed computer stays up for a while, and
@@ -37,6 +38,12 @@ internal sealed class NonMembers(ServerContext context)
     /// </summary>
     public ulong PresentBirth(ServerId id) =>
         context.Now.Instant - _heardAt[id.Value] <= 2 * _raft.ElectionTimeout ? _births[id.Value] : 0;
+
+    /// <summary>
+    /// Returns the birth id of a server that was heard from since the leader or the membership changed; otherwise 0. An older frame may
+    /// come from the disk that a reconfig has just given up.
+    /// </summary>
+    public ulong BirthSinceChange(ServerId id) => _heardAt[id.Value] >= _changedAt ? PresentBirth(id) : 0;
 
     /// <summary>
     /// Adds connected non-members to the replication. Waits for a pending membership change: if the removal of a member were undone, its id

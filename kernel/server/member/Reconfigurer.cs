@@ -88,7 +88,7 @@ internal sealed class Reconfigurer(
     {
         if (_raft.Membership.IsComplete || !_raft.IsEstablishedLeader || _raft.IsChanging)
             return;
-        var next = _raft.Membership.WithBirths(nonMembers.PresentBirth);
+        var next = _raft.Membership.WithBirths(nonMembers.BirthSinceChange);
         if (!next.Equals(_raft.Membership))
             ProposeMembership(next, publishes: false);
     }
@@ -220,11 +220,9 @@ internal sealed class Reconfigurer(
     /// Returns the birth id of a member after a reconfig. A member whose disk was replaced has none until the change is complete
     /// (docs/design.md#replaced-disks). If the member with the former disk is linked, nothing was replaced.
     /// </summary>
-    private ulong BirthOf(Member member, bool hasNewDisk)
-    {
-        var present = nonMembers.PresentBirth(member.Id);
-        return member.Birth == 0 ? present : hasNewDisk && present != member.Birth ? 0 : member.Birth;
-    }
+    private ulong BirthOf(Member member, bool hasNewDisk) =>
+        member.Birth == 0 ? nonMembers.BirthSinceChange(member.Id)
+        : hasNewDisk && nonMembers.PresentBirth(member.Id) != member.Birth ? 0 : member.Birth;
 
     /// <summary>Returns a member with a loopback address if other members have network addresses.</summary>
     private static Member? UnreachableFromElsewhere(Membership membership)
@@ -250,7 +248,7 @@ internal sealed class Reconfigurer(
     private bool HaveJoinersCome(Reconfiguration wanted)
     {
         foreach (var server in wanted.Servers)
-            if (server.Member.Birth == 0 && !_raft.IsSynced(server.Member.Id, nonMembers.PresentBirth(server.Member.Id)))
+            if (server.Member.Birth == 0 && !_raft.IsSynced(server.Member.Id, nonMembers.BirthSinceChange(server.Member.Id)))
                 return false;
         return true;
     }
