@@ -1,4 +1,5 @@
 using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
 using Quorate.Tests.Consensus;
 using Quorate.Tests.Scripts;
 
@@ -40,6 +41,32 @@ public class TouchReportTests
     }
 
     [Fact]
+    public void Later_touches_reach_the_leader_while_all_answers_to_reports_are_lost()
+    {
+        var world = World(new()
+        {
+            HeartbeatInterval = Second,
+            ElectionTimeout = 60 * Second,
+            LeaderlessTimeout = 120 * Second,
+            MinSessionTimeout = SessionTimeout,
+        });
+        world.Elect(1);
+        world.Connect("first", 2);
+        world.Connect("later", 2);
+        world.Client("first").Ping();
+        for (var end = world.Now + 4 * SessionTimeout; world.Now < end; world.Wait(Second))
+        {
+            world.Client("later").Ping();
+            while (world.Flights.Find(static flight => PeerCodec.KindOf(flight.Frame) != PeerKind.Confirmed) is { } flight)
+                world.Deliver(flight);
+            while (world.All.FirstOrDefault(static member => member.Disk.Waiting > 0) is { } member)
+                member.FinishDisk();
+        }
+        Assert.True(IsOpen(world, "later"));
+        Assert.Empty(_answers);
+    }
+
+    [Fact]
     public void Touch_reports_are_answered_although_an_answer_takes_longer_than_the_first_wait()
     {
         var world = World(new()
@@ -65,7 +92,7 @@ public class TouchReportTests
     /// entry.
     /// </summary>
     [Fact]
-    public void A_touch_report_that_must_wait_renews_the_sessions_that_need_no_entry()
+    public void A_touch_report_that_must_wait_renews_all_its_sessions()
     {
         var world = World(new() { ElectionTimeout = 4 * Second, LeaderlessTimeout = 8 * Second, SegmentBytes = 64 << 20 },
             new() { LogRingEntries = 1000 });
@@ -92,6 +119,7 @@ public class TouchReportTests
             member.IsDiskSlow = false;
         world.Run(25 * Second);
         Assert.True(IsOpen(world, "lively"));      // 33 s after the ping before the last
+        Assert.True(IsOpen(world, "before"));
         world.Run(6 * Second);
         Assert.False(IsOpen(world, "lively"));
     }

@@ -41,7 +41,7 @@ internal enum Failpoint : byte
     CampaignNow,
     /// <summary>A follower forwards its proposals again before their timeout.</summary>
     ResendNow,
-    /// <summary>A follower gives up its touch report before its timeout.</summary>
+    /// <summary>A follower gives up its touch report, as when its link breaks.</summary>
     ReportLost,
 
     // Moments.

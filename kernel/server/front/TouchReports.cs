@@ -18,7 +18,7 @@ internal readonly record struct TouchReport(SessionId Session, uint Attachment, 
 /// <remarks>
 /// One report is outstanding at a time. Touches that arrive before its answer go into the next one, so the size of a report follows the
 /// round-trip time. Each report has a number that no other start of this member uses, and only an answer with the number of the outstanding
-/// report counts (docs/design.md#numbered-touch-reports). If a report times out, its sessions are reported again. This is safe, because a
+/// report counts (docs/design.md#numbered-touch-reports). A report without an answer is repeated. This is safe, because a
 /// late touch only lengthens a session's life.
 /// <para>
 /// The format of a report, little-endian: number (8 bytes), count (4), then for each touch the session (8), the attachment (4), and 1 if it
@@ -41,7 +41,7 @@ internal sealed class TouchReports(Incarnation incarnation)
     /// <summary>The round that the outstanding report confirms.</summary>
     public ulong Round { get; private set; }
 
-    /// <summary>The time at which the outstanding report was sent.</summary>
+    /// <summary>The time at which the outstanding report was last sent.</summary>
     public Instant SentAt { get; private set; }
 
     /// <summary>Whether there are touches to report.</summary>
@@ -73,26 +73,49 @@ internal sealed class TouchReports(Incarnation incarnation)
         Invariant.Holds(Number == 0);
         Number = ++_lastNumber;
         SentAt = now;
-        // The session may be attached to another connection now. Then the leader would refuse the former attachment, and with it the
-        // session.
-        _heard.RemoveAll(static connection => connection.IsGone);
+        RemoveClosed(_heard);
         var count = Math.Min(_heard.Count, atMost);
         // Rounds of sessions that wait for the next report cannot be separated from the others. So this report confirms no round.
         Round = count == _heard.Count ? round : 0;
+        for (var i = 0; i < count; i++)
+        {
+            _heard[i].HasTouchToReport = false;
+            _underWay.Add(_heard[i]);
+        }
+        _heard.RemoveRange(0, count);
+        Encode(to, count);
+    }
+
+    /// <summary>
+    /// Writes the outstanding report again, with the same number, so that an answer to any copy counts. Sessions that were heard since
+    /// follow its own, to keep them alive. Their pongs still wait for the next report.
+    /// </summary>
+    public void Repeat(Arena to, int atMost, Instant now)
+    {
+        Invariant.Holds(Number != 0);
+        SentAt = now;
+        RemoveClosed(_underWay);
+        RemoveClosed(_heard);
+        Encode(to, Math.Min(_underWay.Count + _heard.Count, atMost));
+    }
+
+    // The session may be attached to another connection now. Then the leader would refuse the former attachment, and with it the session.
+    private static void RemoveClosed(List<Connection> connections) => connections.RemoveAll(static connection => connection.IsGone);
+
+    private void Encode(Arena to, int count)
+    {
+        Invariant.Holds(count >= _underWay.Count);
         var header = to[to.Reserve(HeaderLength)];
         BinaryPrimitives.WriteUInt64LittleEndian(header, Number);
         BinaryPrimitives.WriteInt32LittleEndian(header[8..], count);
         for (var i = 0; i < count; i++)
         {
-            var connection = _heard[i];
-            connection.HasTouchToReport = false;
-            _underWay.Add(connection);
+            var connection = i < _underWay.Count ? _underWay[i] : _heard[i - _underWay.Count];
             var report = to[to.Reserve(ReportLength)];
             BinaryPrimitives.WriteInt64LittleEndian(report, connection.Session.Value);
             BinaryPrimitives.WriteUInt32LittleEndian(report[8..], connection.Attachment);
             report[12] = connection.ReportsFirstRequest ? (byte)1 : (byte)0;
         }
-        _heard.RemoveRange(0, count);
     }
 
     /// <summary>Finds the connection of a session in the outstanding report; null if there is none, or if it is closed.</summary>

@@ -214,7 +214,10 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
         if (expiry.IsLogged(row) && !expiry.IsClosing(row))
         {
             if (!proposer.TryEndSilence(session))
+            {
+                expiry.Touch(row, session, now);   // nothing is confirmed, but this leader knows that the client is alive
                 return false;
+            }
             expiry.SilenceEnded(row);
         }
         return first ? expiry.FirstRequest(row, session, now) : expiry.Touch(row, session, now);

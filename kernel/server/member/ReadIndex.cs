@@ -31,7 +31,6 @@ internal sealed class ReadIndex(ServerContext context)
     private ulong _requested, _sentToQuorum;
     private LogIndex _touchedThrough;   // the last entry that ended a recorded silence of a session: touches count after it is applied
     private Instant _reportAt = Instant.Origin;
-    private TimeSpan _longTimeout;
 
     /// <summary>The number of the last confirmed request.</summary>
     public ulong Confirmed { get; private set; }
@@ -45,7 +44,7 @@ internal sealed class ReadIndex(ServerContext context)
     /// <summary>Leader only: the number of requests that are not confirmed, those of other members included.</summary>
     public int Pending => _requests.Count + _reportsToAnswer.Count;
 
-    /// <summary>When the next touch report is due, or the outstanding one times out.</summary>
+    /// <summary>When the next touch report is due, or the outstanding one is repeated.</summary>
     public Instant Deadline
     {
         get
@@ -58,16 +57,11 @@ internal sealed class ReadIndex(ServerContext context)
     }
 
     /// <summary>
-    /// The initial timeout of a touch report. While a report is outstanding, no other touch reaches the leader. So the timeout stays well
-    /// below the shortest session timeout, even if the election timeout has grown.
+    /// The time after which a touch report is repeated. Until then no other touch reaches the leader. So the time stays well below the
+    /// shortest session timeout, even if the election timeout has grown.
     /// </summary>
-    private TimeSpan ShortTimeout =>
+    private TimeSpan ReportTimeout =>
         _raft.ElectionTimeout < _settings.MinSessionTimeout / 3 ? _raft.ElectionTimeout : _settings.MinSessionTimeout / 3;
-
-    /// <summary>
-    /// The timeout of the outstanding touch report. It doubles with each report that timed out, because answers may take longer.
-    /// </summary>
-    private TimeSpan ReportTimeout => _longTimeout > ShortTimeout ? _longTimeout : ShortTimeout;
 
     /// <summary>The entry that must be applied before a confirmation. A sync must see everything committed when it started.</summary>
     private LogIndex IndexToApply => _touchedThrough > _raft.Committed ? _touchedThrough : _raft.Committed;
@@ -159,8 +153,6 @@ internal sealed class ReadIndex(ServerContext context)
         var reports = context.Front.TouchReports;
         if (!TouchReports.TryReadAnswer(body, out var number, out var index, _refused) || number == 0 || number != reports.Number)
             return;   // a late answer to an earlier report does not concern the outstanding one
-        if (context.Now.Instant - reports.SentAt < ShortTimeout)
-            _longTimeout = TimeSpan.Zero;
         foreach (var session in _refused)
             context.Front.Refused(session, effects);
         if (reports.Round != 0)
@@ -168,26 +160,27 @@ internal sealed class ReadIndex(ServerContext context)
         reports.Answered();
     }
 
-    /// <summary>Sends the next touch report if there is something to report and no report is outstanding.</summary>
+    /// <summary>Sends the next touch report if there is something to report, or repeats the outstanding report.</summary>
     public void SendReport(Effects effects)
     {
         var reports = context.Front.TouchReports;
         if (!context.FollowsAnother)
             return;
         var now = context.Now.Instant;
-        if (reports.Number != 0 && (now - reports.SentAt >= ReportTimeout || _raft.Takes(Failpoint.ReportLost)))
+        if (reports.Number != 0 && _raft.Takes(Failpoint.ReportLost))
         {
             reports.GiveUp();
             Reported = Confirmed;
-            _longTimeout = 2 * ReportTimeout < _settings.ElectionTimeoutMax ? 2 * ReportTimeout : _settings.ElectionTimeoutMax;
         }
-        if (reports.Number != 0 || !(_requested > Reported || (reports.HasHeard && now >= _reportAt)))
+        if (now < Deadline && (reports.Number != 0 || _requested <= Reported))
             return;
         _reportAt = now + _settings.HeartbeatInterval;
         context.PeerBody.Clear();
-        reports.Write(
-            context.PeerBody, _requested,
-            (context.Limits.PeerFrameBytes - TouchReports.HeaderLength - PeerCodec.HeaderBytes) / TouchReports.ReportLength, now);
+        var atMost = (context.Limits.PeerFrameBytes - TouchReports.HeaderLength - PeerCodec.HeaderBytes) / TouchReports.ReportLength;
+        if (reports.Number == 0)
+            reports.Write(context.PeerBody, _requested, atMost, now);
+        else
+            reports.Repeat(context.PeerBody, atMost, now);
         if (reports.Round != 0)
             Reported = reports.Round;
         context.SendPeer(context.Followed.Leader, PeerKind.TouchReport, context.PeerBody.Written, effects);
