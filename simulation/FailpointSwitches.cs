@@ -12,9 +12,6 @@ internal sealed class FailpointSwitches(MemberComputer member)
     private uint _enabled;
     private uint _taken;   // since they were enabled; a branch counts once for each fault
 
-    /// <summary>Whether the scenario ever takes the room that a leader needs to record a touch.</summary>
-    public bool MayLoseTouches { get; } = member.World.Scenario.Faults.Any(static fault => fault.Branch == Failpoint.UpkeepFull);
-
     /// <summary>Enables a branch from the next batch on.</summary>
     public void Enable(Failpoint branch)
     {

@@ -87,11 +87,14 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>Whether the server cannot tell which entries it has lost. It neither votes nor counts until it is repaired.</summary>
     public bool IsLossUnknown => Server is { Raft.IsIntact: false } server && server.Raft.VotingPosition == default;
 
+    /// <summary>Whether the last server that took part ended before it had its lost entries again.</summary>
+    public bool WasRepairInterrupted { get; private set; }
+
     /// <summary>
     /// Whether a touch that arrives now must count. A server does not notice a pause that begins within a fifth of a heartbeat
     /// interval before its deadline, and ends within a tenth of an interval after it.
     /// </summary>
-    public bool ReadsBeforeExpiry => Server is { Leads: true } && !Switches.MayLoseTouches
+    public bool ReadsBeforeExpiry => Server is { Leads: true }
         && (Clock.Read(World.Now).Instant + Settings.HeartbeatInterval / 5 < NextDeadline || PausedUntil < Clock.When(NextDeadline)
             || PausedUntil > Clock.When(NextDeadline + Settings.HeartbeatInterval / 10));
 
@@ -221,8 +224,10 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public void HangUp(ConnectionId connection)
     {
         World.Digest.Add(Node, (int)EffectKind.HangUp, connection.Value, 0, default);
-        if (_connections.TryGetValue(connection.Value, out var link))
-            link.HangUp();
+        if (!_connections.TryGetValue(connection.Value, out var link))
+            return;
+        World.HistoryCheckers.Expiry.HungUp(link.Session, connection);
+        link.HangUp();
     }
 
     public void Throttle(ConnectionId connection, bool hold)
@@ -380,6 +385,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
 
     private void Stop(bool powered)
     {
+        if (_hasRecovered)
+            WasRepairInterrupted = !Server!.Raft.IsIntact;
         End(powered);
         _driver = null;
         World.Checkers.Ended(Id);

@@ -7,6 +7,7 @@ namespace Quorate.Simulation.Actors;
 internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
 {
     private readonly byte[] _password = new byte[ConnectResponse.PasswordLength];
+    private int? _unanswered;   // the member of the last attempt, until it replies
 
     /// <summary>The session id, or 0 before the session is opened.</summary>
     public long Id { get; private set; }
@@ -14,14 +15,18 @@ internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
     /// <summary>The granted timeout in milliseconds.</summary>
     public int Timeout { get; private set; }
 
-    /// <summary>Connects to a random member and requests the session, or a new one if there is none.</summary>
+    /// <summary>
+    /// Requests the session, or a new one if there is none. The first attempt goes to a random member. Further attempts try the members in
+    /// turn, as real clients do.
+    /// </summary>
     /// <param name="seen">The newest zxid that the client has seen.</param>
     /// <param name="arena">The buffer for the frame.</param>
     /// <param name="timeout">The timeout to request, or null for the timeout of the plan.</param>
     /// <param name="acceptsReadOnly">Whether the client accepts a read-only server.</param>
     public void Ask(long seen, Arena arena, TimeSpan? timeout = null, bool acceptsReadOnly = false)
     {
-        ports.Connect(ports.Members[(int)ports.Random.Below((ulong)ports.Members.Count)]);
+        _unanswered = (_unanswered + 1) % ports.Members.Count ?? (int)ports.Random.Below((ulong)ports.Members.Count);
+        ports.Connect(ports.Members[_unanswered.Value]);
         arena.Clear();
         var writer = new JuteWriter(arena);
         var frame = writer.BeginFrame();
@@ -44,6 +49,7 @@ internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
     /// </summary>
     public bool IsGranted(ReadOnlySpan<byte> frame)
     {
+        _unanswered = null;
         var reader = new JuteReader(frame);
         reader.Int();
         Timeout = reader.Int();

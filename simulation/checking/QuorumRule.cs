@@ -1,6 +1,7 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Members;
+using Quorate.Kernel.Storage;
 using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Checking;
@@ -19,6 +20,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     private readonly Dictionary<(ulong Birth, Term Term), ServerId> _votes = [];
     private readonly Dictionary<(ulong Birth, Term Term), LogIndex> _acknowledged = [];
     private readonly bool[] _hasNewLog = new bool[byte.MaxValue + 1];
+    private readonly (Term Term, LogPosition End, bool HasInstalled)[] _termStarts = new (Term, LogPosition, bool)[byte.MaxValue + 1];
     private readonly Dictionary<(ServerId Candidate, Term Term), VoteRequest> _requests = [];
     private readonly (TrueTime At, Term Term)[] _answered = new (TrueTime, Term)[world.Scenario.Servers];
     private readonly int _fixedVoters = world.Scenario.ChangesMembers ? 0 : world.Scenario.Members;
@@ -63,18 +65,21 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     }
 
     /// <inheritdoc/>
-    public override void Started(ServerId member) => _hasNewLog[member.Value] = true;
+    public override void Started(ServerId member) => (_hasNewLog[member.Value], _termStarts[member.Value]) = (true, default);
 
     /// <inheritdoc/>
     public override void Truncated(ServerId member, LogIndex keep) => _hasNewLog[member.Value] = true;
 
     /// <inheritdoc/>
-    public override void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest) => _hasNewLog[member.Value] = true;
+    public override void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest) =>
+        _hasNewLog[member.Value] = _termStarts[member.Value].HasInstalled = true;
 
     /// <inheritdoc/>
     public override void Became(ServerId member, Role role, Term term, ServerId leader)
     {
         var raft = world.Members[world.NodeOf(member)].Server!.Raft;
+        if (term > _termStarts[member.Value].Term)
+            _termStarts[member.Value] = (term, raft.Log.LastPosition, HasInstalled: false);
         if (role == Role.Leader
             && !HasMajorities(raft.Membership, birth => birth == raft.Identity.Birth || _votes.GetValueOrDefault((birth, term)) == member))
             Report($"Member {member} leads term {term} without the votes of a majority of {raft.Membership}.");
@@ -106,14 +111,14 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
 
     /// <summary>
     /// Compares the logs of a voter and a candidate. The voter's log may have grown while its vote was flushed: by entries of the new
-    /// leader, or by a repair.
+    /// leader, by a repair, or by a snapshot that it had received before. It has acknowledged none of these in an older term.
     /// </summary>
     private void CheckLogs(MemberComputer voter, ServerId candidate, VoteRequest request)
     {
-        var log = voter.Server!.Raft.Log;
-        if (log.LastTerm < request.Term && voter.Term == request.Term && !voter.Disk.HasFailed
-            && (log.LastTerm > request.LastTerm || (log.LastTerm == request.LastTerm && log.Last > request.LastIndex)))
-            Report($"Member {voter.Id}, whose log ends at entry {log.Last} of term {log.LastTerm}, votes for member {candidate}, "
+        var end = _termStarts[voter.Id.Value] is { HasInstalled: true } start ? start.End : voter.Server!.Raft.Log.LastPosition;
+        if (end.Term < request.Term && voter.Term == request.Term && !voter.Disk.HasFailed
+            && (end.Term > request.LastTerm || (end.Term == request.LastTerm && end.Index > request.LastIndex)))
+            Report($"Member {voter.Id}, whose log ends at entry {end.Index} of term {end.Term}, votes for member {candidate}, "
                 + $"whose log ends at entry {request.LastIndex} of term {request.LastTerm}.");
     }
 

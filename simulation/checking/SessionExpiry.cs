@@ -42,6 +42,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         public TrueTime CountsFrom { get; set; }    // when the last leader took over that followed a too short leadership
         public TrueTime Fence { get; set; }
         public TrueTime PingedUntil { get; set; }   // how long a ping that the leader has not read yet must keep it alive
+        public ConnectionId PingedOn { get; set; }
         public TrueTime Expired { get; set; } = TrueTime.Never;
         public bool IsOpen { get; set; } = true;
     }
@@ -79,10 +80,17 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     }
 
     /// <summary>Records a ping in the inbox of a server that runs alone. If it came in time, it counts however late it is read.</summary>
-    public void PingArrived(SessionId session, TimeSpan shortestTimeout)
+    public void PingArrived(SessionId session, ConnectionId connection, TimeSpan shortestTimeout)
     {
         if (_sessions.TryGetValue(session, out var watched) && rules.Now() < watched.Fence)
-            watched.PingedUntil = rules.Now() + rules.AtFastestClock(shortestTimeout);
+            (watched.PingedOn, watched.PingedUntil) = (connection, rules.Now() + rules.AtFastestClock(shortestTimeout));
+    }
+
+    /// <summary>Records that the server closed a connection. A ping behind the request that caused this is never read.</summary>
+    public void HungUp(SessionId session, ConnectionId connection)
+    {
+        if (_sessions.TryGetValue(session, out var watched) && watched.PingedOn == connection)
+            watched.PingedUntil = default;
     }
 
     /// <inheritdoc/>

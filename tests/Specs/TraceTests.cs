@@ -19,7 +19,7 @@ public class TraceTests
 
     // Rot flips a random bit. The target is lost only if it hits the journal and both slots of the tail mark.
     private static readonly string Repairs = $"""
-        seed 1
+        seed 3
         members 3
         settings electionTimeout=300ms heartbeat=50ms
         client 1 workload=probe think=50ms session=20s operations=8
