@@ -418,7 +418,7 @@ internal sealed class World : IEventTarget
 
     /// <summary>
     /// Returns since when a healthy server connected to a leader has held back the newest connection of a session. Returns null if it does
-    /// not, or has done so for longer than it reports touches for the session.
+    /// not, or has done so for longer than it reports touches for the session, by the fastest clock.
     /// </summary>
     private TrueTime? HeldSince(SessionId session)
     {
@@ -428,7 +428,7 @@ internal sealed class World : IEventTarget
                 newest = link;
         return newest is { IsHeld: true } && Leader is { } leader && QuorumHealth.IsInMajority(leader)
             && QuorumHealth.IsInMajority(newest.Member)
-            && Now - newest.HeldSince <= newest.Member.Settings.MaxSessionTimeout
+            && (Now - newest.HeldSince) * (1 + Scenario.Drift / 1e6) <= newest.Member.Settings.MaxSessionTimeout
             ? TrueTime.Later(newest.HeldSince, TrueTime.Later(QuorumHealth.Since, QuorumHealth.ElectedAt))
             : null;
     }
