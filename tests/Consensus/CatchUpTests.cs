@@ -1,4 +1,5 @@
 using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
 
 namespace Quorate.Tests.Consensus;
 
@@ -25,6 +26,26 @@ public class CatchUpTests
             leader.SendFromJournal(bound: 40);
             Assert.True(leader.Propose($"more {portions}"));
             world.Settle();
+        }
+        Assert.Equal(leader.Applied, world[3].Applied);
+    }
+
+    [Fact]
+    public void A_late_append_directly_after_the_first_frame_from_the_journal_does_not_end_the_catch_up()
+    {
+        var world = Behind(out var leader);
+        Assert.True(leader.Propose("last"));
+        var late = world.Frames.First(static flight => PeerCodec.KindOf(flight.Frame) == PeerKind.Append) with { To = new(3) };
+        world.Settle();
+        leader.SendFromJournal(bound: 40);
+        world.DeliverOnce();
+        world.Frames.Clear();   // the answer is lost; all later answers repeat the rejection
+        world.Deliver(late);
+        for (var beats = 0; beats < 20; beats++)
+        {
+            world.Run(world.Settings.HeartbeatInterval);
+            while (leader.JournalReads.Count > 0)
+                leader.SendFromJournal();
         }
         Assert.Equal(leader.Applied, world[3].Applied);
     }

@@ -301,13 +301,14 @@ internal sealed partial class Raft
     /// <summary>Sends entries again if the follower has received nothing for a heartbeat interval, and they are known to be lost.</summary>
     /// <remarks>
     /// On a slow link, answers to older heartbeats arrive while the entries are in transit. A copy for each of them would fill the link.
-    /// Only an answer to a round that began after the last append proves a loss (docs/design.md#lost-appends).
+    /// Only an answer to a round that began after the last append proves a loss (docs/design.md#lost-appends). A probe is also
+    /// overdue if it has arrived, but the rejection of a late append hides its success.
     /// </remarks>
     private void ResendIfLost(Progress peer, in FollowerAnswer answer)
     {
         var isOverdue = peer.State == ProgressState.Probe ? peer.IsPaused
             : peer.State is ProgressState.Replicate or ProgressState.Journal && !peer.IsPaused
-                && answer.Received < peer.Next.Previous && answer.Received == peer.ReceivedBefore;
+                && (answer.Received < peer.Next.Previous || peer.Probed is not null) && answer.Received == peer.ReceivedBefore;
         peer.ReceivedBefore = answer.Received;
         peer.IsLossSuspected = isOverdue && answer.Round <= peer.AppendRound;
         if (peer.IsLossSuspected && _registered == peer.AppendRound)
