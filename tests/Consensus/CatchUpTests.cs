@@ -36,6 +36,8 @@ public class CatchUpTests
         var world = Behind(out var leader);
         Assert.True(leader.Propose("last"));
         var late = world.Frames.First(static flight => PeerCodec.KindOf(flight.Frame) == PeerKind.Append) with { To = new(3) };
+        leader.JournalReads.Clear();
+        world.Deliver(late);    // the leader probes again, from the journal
         world.Settle();
         leader.SendFromJournal(bound: 40);
         world.DeliverOnce();
