@@ -44,6 +44,7 @@ internal sealed class FailpointSwitches(MemberComputer member)
     private void Fired(Failpoint point)
     {
         member.World.Counts.Fired(point);
+        member.World.Features?.Fired(member.Id, point);
         if (point < Failpoints.FirstMoment)
         {
             _taken |= Bit(point);

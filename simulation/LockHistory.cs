@@ -101,6 +101,7 @@ internal sealed class LockHistory : IEventTarget
     {
         Acquisitions++;
         Log(held.Owner, $"{held}: acquired");
+        _world.Features?.LockChanged(ClientOf(held), Ending.None, _world.Now);
         _world.Recording?.LockAcquired(NodeOf(held.Owner), held);
         Exclusion.Acquired(held);
     }
@@ -110,6 +111,7 @@ internal sealed class LockHistory : IEventTarget
     {
         Fenced += reason == Ending.Fenced ? 1 : 0;
         Log(held.Owner, $"{held}: ended, {reason}");
+        _world.Features?.LockChanged(ClientOf(held), reason, _world.Now);
         _world.Recording?.Ended(held);
         Exclusion.Ended(held);
     }
@@ -139,6 +141,8 @@ internal sealed class LockHistory : IEventTarget
         if (!act.Accepted)
             Log(act.Who, act.ToString());
     }
+
+    private int ClientOf(HeldLock held) => NodeOf(held.Owner) - _world.Members.Length + 1;
 
     private void Log(string who, string text)
     {

@@ -9,7 +9,7 @@ namespace Quorate.Simulation;
 internal static class SpecialWorlds
 {
     /// <summary>Returns a special world with the members of a scenario without faults. Returns null for most seeds.</summary>
-    public static Scenario? Draw(Scenario scenario) => new RandomStream(scenario.Seed, "swarm special").Below(3000) switch
+    public static Scenario? Draw(Scenario scenario) => scenario.Choice("swarm special").Below(3000) switch
     {
         0 => WithShippedLimits(scenario),
         <= 25 => WithFullLog(scenario),
@@ -29,7 +29,7 @@ internal static class SpecialWorlds
     private static Scenario WithShippedLimits(Scenario scenario)
     {
         const int Flooders = 72;
-        var chance = new RandomStream(scenario.Seed, "swarm flood");
+        var chance = scenario.Choice("swarm flood");
         var limits = new Limits { Connections = Scenario.SmallLimits.Connections };
         var flooder = new ClientPlan
         {
@@ -72,7 +72,7 @@ internal static class SpecialWorlds
     private static Scenario WithFullLog(Scenario scenario)
     {
         const int Writers = 12, Others = 6;
-        var chance = new RandomStream(scenario.Seed, "swarm crowd members");
+        var chance = scenario.Choice("swarm crowd members");
         var storm = TimeSpan.FromSeconds(16);
         var clients = new List<ClientPlan>();
         var faults = new List<Fault>();
@@ -184,7 +184,7 @@ internal static class SpecialWorlds
     /// <summary>Moves leadership often, while many clients are at the edge of their timeouts.</summary>
     private static Scenario WithLateClientsAndTransfers(Scenario scenario)
     {
-        var chance = new RandomStream(scenario.Seed, "swarm late clients");
+        var chance = scenario.Choice("swarm late clients");
         return WithClients(scenario with
         {
             Storm = TimeSpan.FromSeconds(12),

@@ -15,54 +15,66 @@ internal static class Swarm
     /// <summary>Expands a seed to a scenario.</summary>
     /// <param name="seed">The seed. Any number is valid.</param>
     /// <param name="members">The number of voters, or null to let the seed decide.</param>
-    public static Scenario Expand(ulong seed, int? members = null)
+    public static Scenario Expand(ulong seed, int? members = null) => Expand(new Lineage(seed), members);
+
+    /// <summary>Expands a plain seed or a variation to a scenario.</summary>
+    public static Scenario Expand(Lineage lineage, int? members)
     {
-        var scenario = DrawPlain(seed, members);
+        var scenario = DrawPlain(lineage, members);
         if (SpecialWorlds.Draw(scenario) is { } special)
             return special;
         var regular = SwarmClients.Vary(WithFaults(scenario));
-        return new RandomStream(seed, "swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular);
+        return lineage.Stream("swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular);
     }
 
     /// <summary>Returns the members, settings and ordinary clients of a seed, without faults.</summary>
-    public static Scenario DrawPlain(ulong seed, int? members)
+    public static Scenario DrawPlain(Lineage lineage, int? members)
     {
-        var size = new RandomStream(seed, "swarm size");
+        var size = lineage.Stream("swarm size");
         var voters = members ?? Weighted(ref size, (1, 10), (3, 60), (5, 30));
         var observers = voters > 1 && size.Below(4) == 0 ? 1 + size.Below(2) : 0;
-        var core = Core(seed, voters);
-        var times = new RandomStream(seed, "swarm times");
+        var core = Core(lineage, voters);
+        var times = lineage.Stream("swarm times");
         return new()
         {
-            Seed = seed,
+            Seed = lineage.Seed,
+            Parent = lineage.Parent,
             Members = voters,
             Observers = observers,
-            Settings = DrawSettings(seed),
-            Limits = DrawLimits(seed),
+            Settings = DrawSettings(lineage),
+            Limits = DrawLimits(lineage),
             Drift = Pick(ref times, 0, 50, 200, 1000),
             TimerLateness = TimeSpan.FromMicroseconds(Pick(ref times, 20, 100, 2000)),
             BatchInputs = Pick(ref times, 1, 16, 256),
-            Network = Network(seed),
-            Disk = Disk(seed),
-            Clients = Clients(seed),
+            Network = Network(lineage),
+            Disk = Disk(lineage),
+            Clients = Clients(lineage),
             WarmUp = TimeSpan.FromSeconds(2),
-            Storm = TimeSpan.FromSeconds(Weighted(ref times, (4, 60), (8, 33), (16, 5), (30, 2))),
+            Storm = DrawStorm(lineage, ref times),
             Core = core,
             Others = voters == 1 ? OthersState.Well : Pick(ref times, Enum.GetValues<OthersState>()),
         };
     }
 
+    /// <summary>Returns the length of the storm. Most seeds try their world briefly. A variation gives it the longest time.</summary>
+    private static TimeSpan DrawStorm(Lineage lineage, ref RandomStream chance)
+    {
+        const int Longest = 30;
+        var seconds = Weighted(ref chance, (4, 60), (8, 33), (16, 5), (Longest, 2));
+        return TimeSpan.FromSeconds(lineage.Parent is null ? seconds : Longest);
+    }
+
     /// <summary>Adds special clients and the ordinary faults.</summary>
     private static Scenario WithFaults(Scenario scenario)
     {
-        var (seed, voters) = (scenario.Seed, scenario.Members);
-        var hasQueues = new RandomStream(seed, "swarm queues").Below(3) == 0;
+        var voters = scenario.Members;
+        var hasQueues = scenario.Choice("swarm queues").Below(3) == 0;
         scenario = hasQueues ? WithQueues(scenario) : WithUnusualClients(scenario);
-        if (voters > 1 && new RandomStream(seed, "swarm operator").Below(4) == 0)
+        if (voters > 1 && scenario.Choice("swarm operator").Below(4) == 0)
             scenario = WithOperator(scenario);
-        else if (voters > 1 && new RandomStream(seed, "swarm succession").Below(24) == 0)
+        else if (voters > 1 && scenario.Choice("swarm succession").Below(24) == 0)
             return scenario with { Faults = new SwarmFaults(scenario).DrawStaleLeaders() };
-        else if (hasQueues && new RandomStream(seed, "swarm tenures").Below(2) == 0)
+        else if (hasQueues && scenario.Choice("swarm tenures").Below(2) == 0)
             return scenario with { Faults = new SwarmFaults(scenario).DrawForLocks() };
         return scenario with { Faults = new SwarmFaults(scenario).Draw() };
     }
@@ -73,7 +85,7 @@ internal static class Swarm
     /// </summary>
     private static Scenario WithOperator(Scenario scenario) => scenario with
     {
-        Spares = 1 + new RandomStream(scenario.Seed, "swarm spares").Below(2),
+        Spares = 1 + scenario.Choice("swarm spares").Below(2),
         Settings = scenario.Settings with { ReconfigEnabled = true },
         Clients = [.. scenario.Clients,
             new() { Number = scenario.Clients.Count + 1, Workload = Operator.Name, SessionTimeout = TimeSpan.FromSeconds(4) }],
@@ -87,11 +99,11 @@ internal static class Swarm
     /// </summary>
     private static Scenario WithQueues(Scenario scenario)
     {
-        var chance = new RandomStream(scenario.Seed, "swarm contestants");
+        var chance = scenario.Choice("swarm contestants");
         var (drift, reckoned) = Pick(
             ref chance, (scenario.Drift, 1000), (scenario.Drift, 1000), (100_000, 100_000), (200_000, 200_000), (300_000, 1000));
         var clients = scenario.Clients.Take(2).ToList();
-        var guarded = new RandomStream(scenario.Seed, "swarm guarded").Below(2) == 0;
+        var guarded = scenario.Choice("swarm guarded").Below(2) == 0;
         for (var workloads = 1 + chance.Below(2); workloads > 0; workloads--)
         {
             var trade = Pick(ref chance, ["contender", .. LockWorkload.Names]);
@@ -107,7 +119,7 @@ internal static class Swarm
                     WritesGuarded = guarded,
                 });
         }
-        if (new RandomStream(scenario.Seed, "swarm registrants").Below(2) == 0)
+        if (scenario.Choice("swarm registrants").Below(2) == 0)
             for (var several = 2; several > 0; several--)
                 Join(Registrant.Name, TimeSpan.FromSeconds(2), TimeSpan.FromMilliseconds(20));
         if (chance.Below(4) == 0)
@@ -125,7 +137,7 @@ internal static class Swarm
     /// </summary>
     private static Scenario WithUnusualClients(Scenario scenario)
     {
-        var chance = new RandomStream(scenario.Seed, "swarm oddities");
+        var chance = scenario.Choice("swarm oddities");
         var clients = scenario.Clients.ToList();
         if (chance.Below(3) == 0)
             for (var several = 1 + chance.Below(2); several > 0; several--)
@@ -168,9 +180,9 @@ internal static class Swarm
     }
 
     /// <summary>Returns a random majority of the smallest size.</summary>
-    private static List<ServerId> Core(ulong seed, int voters)
+    private static List<ServerId> Core(Lineage lineage, int voters)
     {
-        var chance = new RandomStream(seed, "swarm core");
+        var chance = lineage.Stream("swarm core");
         var ids = Enumerable.Range(1, voters).Select(static id => new ServerId((byte)id)).ToList();
         while (ids.Count > voters / 2 + 1)
             ids.RemoveAt(chance.Below(ids.Count));
@@ -178,9 +190,9 @@ internal static class Swarm
     }
 
     /// <summary>Returns the settings of a seed.</summary>
-    public static Settings DrawSettings(ulong seed)
+    public static Settings DrawSettings(Lineage lineage)
     {
-        var chance = new RandomStream(seed, "swarm settings");
+        var chance = lineage.Stream("swarm settings");
         var election = TimeSpan.FromMilliseconds(Pick(ref chance, 150, 300, 500, 1000));
         return new()
         {
@@ -199,9 +211,9 @@ internal static class Swarm
     }
 
     /// <summary>Returns the limits of a seed.</summary>
-    public static Limits DrawLimits(ulong seed)
+    public static Limits DrawLimits(Lineage lineage)
     {
-        var chance = new RandomStream(seed, "swarm limits");
+        var chance = lineage.Stream("swarm limits");
         var frame = Pick(ref chance, 4096, 32_768);
         return Scenario.SmallLimits with
         {
@@ -216,9 +228,9 @@ internal static class Swarm
         };
     }
 
-    private static NetworkPlan Network(ulong seed)
+    private static NetworkPlan Network(Lineage lineage)
     {
-        var chance = new RandomStream(seed, "swarm network");
+        var chance = lineage.Stream("swarm network");
         var plan = new NetworkPlan
         {
             Datagrams = chance.Below(3) == 0,
@@ -236,9 +248,9 @@ internal static class Swarm
         };
     }
 
-    private static DiskPlan Disk(ulong seed)
+    private static DiskPlan Disk(Lineage lineage)
     {
-        var chance = new RandomStream(seed, "swarm disk");
+        var chance = lineage.Stream("swarm disk");
         return new()
         {
             Access = TimeSpan.FromMicroseconds(Pick(ref chance, 5, 20, 200)),
@@ -249,10 +261,10 @@ internal static class Swarm
         };
     }
 
-    private static ClientPlan[] Clients(ulong seed)
+    private static ClientPlan[] Clients(Lineage lineage)
     {
-        var chance = new RandomStream(seed, "swarm clients");
-        var workloads = new RandomStream(seed, "swarm workloads");
+        var chance = lineage.Stream("swarm clients");
+        var workloads = lineage.Stream("swarm workloads");
         var clients = new ClientPlan[1 + chance.Below(6)];
         for (var i = 0; i < clients.Length; i++)
             clients[i] = new()

@@ -12,7 +12,7 @@ internal static class SwarmClients
     /// <summary>Varies two in five scenarios.</summary>
     public static Scenario Vary(Scenario scenario)
     {
-        var chance = new RandomStream(scenario.Seed, "swarm requests");
+        var chance = scenario.Choice("swarm requests");
         if (chance.Below(5) >= 2)
             return scenario;
         if (scenario.HasQueues && chance.Below(2) == 0)
@@ -47,7 +47,7 @@ internal static class SwarmClients
     /// <summary>Lets both the service and their own clients refuse requests of contenders.</summary>
     private static Scenario WithObstructedQueues(Scenario scenario)
     {
-        var chance = new RandomStream(scenario.Seed, "swarm obstructions");
+        var chance = scenario.Choice("swarm obstructions");
         // Refused contenders try again at once. With a short zxid counter, no leader would stay until the obstructor's session expires.
         var limits = scenario.Limits with { ZxidCounter = uint.MaxValue };
         return scenario with { Limits = limits, Clients = [.. scenario.Clients.Select(Obstructed)] };
@@ -61,7 +61,7 @@ internal static class SwarmClients
     /// <summary>Draws the settings and limits under which all clients can do their work.</summary>
     private static Scenario WithFeatures(Scenario scenario)
     {
-        var chance = new RandomStream(scenario.Seed, "swarm features");
+        var chance = scenario.Choice("swarm features");
         var limits = scenario.Limits;
         return scenario with
         {
@@ -93,7 +93,7 @@ internal static class SwarmClients
 
     private static Scenario WithRestrictions(Scenario scenario)
     {
-        var chance = new RandomStream(scenario.Seed, "swarm restrictions");
+        var chance = scenario.Choice("swarm restrictions");
         return scenario with
         {
             Settings = scenario.Settings with
@@ -110,7 +110,7 @@ internal static class SwarmClients
 
     private static Scenario WithSmallLimits(Scenario scenario)
     {
-        var chance = new RandomStream(scenario.Seed, "swarm small limits");
+        var chance = scenario.Choice("swarm small limits");
         var limits = scenario.Limits;
         return scenario with
         {

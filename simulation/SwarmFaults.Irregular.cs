@@ -19,7 +19,7 @@ internal sealed partial class SwarmFaults
             else
                 DrawSeries($"{point}", oneIn: 5, (at, ref chance) => Add(Disturb(at, ref chance) with { Trigger = point }));
         // Few storms write more entries than the memory holds. Without this, followers would rarely need the journal or a snapshot.
-        if (new RandomStream(scenario.Seed, "swarm evictions").Below(3) == 0)
+        if (scenario.Choice("swarm evictions").Below(3) == 0)
             Add(For(scenario.Storm, scenario.WarmUp, FaultKind.Enable, FaultTarget.Others) with { Branch = Failpoint.EvictEntries });
         DrawSeries("crash at flush", oneIn: 4, CrashAtFlush);
         DrawKind(Faults.Pauses, "limping", Limp, rare: true);
@@ -34,7 +34,7 @@ internal sealed partial class SwarmFaults
             DrawSeries("damage anywhere", oneIn: 10, RotAndRestart);
         if (scenario.Members > 1)
             DrawSeries("lost leaders", oneIn: 6, LoseTwoLeaders);
-        if (OutsideCore().Count > 0 && new RandomStream(scenario.Seed, "swarm lost mark") is var mark && mark.Below(25) == 0)
+        if (OutsideCore().Count > 0 && scenario.Choice("swarm lost mark") is var mark && mark.Below(25) == 0)
             LoseTailMark(ref mark);
         if (scenario.HasQueues && scenario.Servers > 1)
             DrawSeries("holder in minority", oneIn: 2, IsolateWithHolder);
@@ -44,7 +44,7 @@ internal sealed partial class SwarmFaults
     /// <summary>Draws a pattern a few times or many times, in some of the seeds.</summary>
     private void DrawSeries(string name, int oneIn, Pattern pattern)
     {
-        var chance = new RandomStream(scenario.Seed, "swarm fault " + name);
+        var chance = scenario.Choice("swarm fault " + name);
         if (chance.Below(oneIn) != 0)
             return;
         for (var times = Swarm.Pick(ref chance, 1, 3, 8); times > 0; times--)

@@ -53,7 +53,7 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
     public IReadOnlyList<Fault> DrawStaleLeaders()
     {
         DrawAmongClients();
-        var chance = new RandomStream(scenario.Seed, "swarm fault usurpation");
+        var chance = scenario.Choice("swarm fault usurpation");
         var mean = scenario.Settings.ElectionTimeout * 3;
         for (var at = chance.Exponential(mean); at < scenario.Storm; at += chance.Exponential(mean))
         {
@@ -251,7 +251,7 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
 
     private void Reconfigure()
     {
-        var chance = new RandomStream(scenario.Seed, "swarm reconfig");
+        var chance = scenario.Choice("swarm reconfig");
         var mean = TimeSpan.FromMilliseconds(Swarm.Pick(ref chance, 200, 1000, 3000));
         for (var at = chance.Exponential(mean); at < scenario.Storm; at += chance.Exponential(mean))
             Add(new()
@@ -267,7 +267,7 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
     /// <summary>Draws a kind of fault in half of the seeds, at random intervals.</summary>
     private void DrawKind(Faults kind, string name, Pattern pattern, bool rare = false)
     {
-        var chance = new RandomStream(scenario.Seed, "swarm fault " + name);
+        var chance = scenario.Choice("swarm fault " + name);
         if (chance.Below(rare ? 4 : 2) != 0 || (_rates.Classes & kind) == 0)
             return;
         var mean = rare ? scenario.Storm : TimeSpan.FromMilliseconds(Swarm.Pick(ref chance, _rates.Intervals));

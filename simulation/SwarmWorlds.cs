@@ -10,7 +10,7 @@ internal static class SwarmWorlds
     /// <summary>Adds irregularities to a scenario that has its ordinary faults.</summary>
     public static Scenario Vary(Scenario scenario)
     {
-        var chance = new RandomStream(scenario.Seed, "swarm worlds");
+        var chance = scenario.Choice("swarm worlds");
         if (chance.Below(16) > 0)
             scenario = WithModerateLoad(scenario);
         if (scenario.Settings.RequiredSchemes.Count == 0 && Math.Min(scenario.Limits.Sessions, scenario.Limits.Connections) > 100)
@@ -59,8 +59,8 @@ internal static class SwarmWorlds
     /// <summary>Gives each member other settings and limits from its first restart on.</summary>
     private static Scenario WithRollingChange(Scenario scenario)
     {
-        var chance = new RandomStream(scenario.Seed, "swarm rolling change");
-        var (settings, limits) = (DrawSettings(chance.Next()), DrawLimits(chance.Next()));
+        var chance = scenario.Choice("swarm rolling change");
+        var (settings, limits) = (DrawSettings(new(chance.Next())), DrawLimits(new(chance.Next())));
         if (limits.FrameBytes != scenario.Limits.FrameBytes && scenario.Settings.SuperDigest is not null)
             limits = scenario.Limits;   // clients with unusual requests rely on the size of a frame
         // The checkers take their time limits from the first settings, so the next are not slower.

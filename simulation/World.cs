@@ -2,6 +2,7 @@ using Quorate.Kernel;
 using Quorate.Simulation.Actors;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
+using Quorate.Simulation.Learning;
 using Quorate.Simulation.Net;
 using Quorate.Simulation.Times;
 
@@ -37,11 +38,12 @@ internal sealed class World : IEventTarget
     /// <param name="checkers">The checkers, or null for all.</param>
     /// <param name="recording">Records what the diagram shows.</param>
     /// <param name="newProgram">Creates the computer of a client that runs user code.</param>
+    /// <param name="features">Counts what a campaign learns from.</param>
     public World(
         Scenario scenario, IReadOnlyList<Checker>? checkers = null, Recording? recording = null,
-        Func<World, ClientPlan, int, DriftingClock, ClientComputer>? newProgram = null)
+        Func<World, ClientPlan, int, DriftingClock, ClientComputer>? newProgram = null, Features? features = null)
     {
-        (Scenario, Recording) = (scenario, recording);
+        (Scenario, Recording, Features) = (scenario, recording, features);
         recording?.Begin(this);
         Checkers = new(Events);
         HistoryCheckers = new(
@@ -51,7 +53,8 @@ internal sealed class World : IEventTarget
                 HasMajorityAnsweredSince = since => QuorumRule?.HasMajorityAnsweredSince(since) != false,
                 TouchTime = TouchTimeOf(scenario),
                 Service = ServiceRules.Of(scenario),
-            });
+            },
+            features);
         QuorumHealth = new(this, HistoryCheckers.Expiry);
         DiskFirst = checkers is null ? new(this) : null;
         QuorumRule = DiskFirst is null ? null : new(this, DiskFirst);
@@ -88,6 +91,9 @@ internal sealed class World : IEventTarget
 
     /// <summary>The recording for the diagram, or null.</summary>
     public Recording? Recording { get; }
+
+    /// <summary>The features for a learning campaign, or null.</summary>
+    public Features? Features { get; }
 
     /// <summary>
     /// Replaces the server of a member at the end of a batch, for the test that a copy of its state behaves like the original; null for

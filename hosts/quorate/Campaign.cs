@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Quorate.Simulation;
+using Quorate.Simulation.Learning;
 
 namespace Quorate.Cli;
 
@@ -14,9 +15,10 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
 
     private readonly Lock _gate = new();
     private readonly Stopwatch _clock = new();
-    private readonly Corpus? _corpus = plan.Learns ? new() : null;
+    private readonly Corpus? _corpus = plan.Learns ? new(plan.Members) : null;
     private ulong _handedOut;
     private ulong _done;
+    private ulong _foundSeed;
     private TimeSpan _simulated;
 
     /// <summary>The number of injected faults in all simulations together.</summary>
@@ -53,7 +55,7 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
                 CultureInfo.InvariantCulture,
                 $"{_done:N0} seeds, {_done / seconds:0.0}/s, {_simulated.TotalHours:N1} h simulated "
                 + $"({_simulated.TotalSeconds / seconds:N0} times real time), {Faults.Total:N0} faults"
-                + $"{(_corpus is null ? "" : $", {_corpus.Count} pairs of events")}");
+                + $"{(_corpus is null ? "" : $", {_corpus.FeatureCount} features")}");
         }
     }
 
@@ -64,27 +66,18 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     {
         while (TryTake(out var seed))
         {
-            var scenario = Draw(seed);
-            var outcome = Outcome.Of(scenario);
+            var scenario = _corpus?.Draw(seed) ?? Swarm.Expand(seed, plan.Members);
+            var outcome = _corpus?.Run(scenario) ?? Outcome.Of(scenario);
             var repeats = seed % RepeatEvery != 0 || Outcome.Of(scenario).Digest == outcome.Digest;
             lock (_gate)
             {
                 _done++;
                 _simulated += outcome.Simulated;
                 Faults.Add(outcome.Faults);
-                _corpus?.Learn(outcome);
-                if ((outcome.Violation is not null || !repeats) && (Found is null || seed < Found.Value.Outcome.Scenario.Seed))
-                    Found = (outcome, repeats);
+                if ((outcome.Violation is not null || !repeats) && (Found is null || seed < _foundSeed))
+                    (Found, _foundSeed) = ((outcome, repeats), seed);
             }
         }
-    }
-
-    private Scenario Draw(ulong seed)
-    {
-        if (_corpus is null)
-            return Swarm.Expand(seed, plan.Members);
-        lock (_gate)
-            return _corpus.Draw(seed, plan.Members);
     }
 
     private bool TryTake(out ulong seed)

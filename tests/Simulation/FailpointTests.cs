@@ -1,6 +1,5 @@
 using Quorate.Kernel.Consensus;
 using Quorate.Simulation;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Simulation;
 
@@ -33,22 +32,6 @@ public sealed class FailpointTests
 
     [Fact]
     public void Each_failpoint_has_a_bit() => Assert.InRange(Enum.GetValues<Failpoint>().Length, 1, 8 * sizeof(uint));
-
-    [Fact]
-    public void A_learned_scenario_repeats_its_origin_up_to_its_new_faults_and_survives_its_text()
-    {
-        var (corpus, origin) = (new Corpus(), Run("at 4s kill leader for 1s"));
-        corpus.Learn(origin);
-        var pairs = corpus.Count;
-        corpus.Learn(origin);
-        Assert.Equal(pairs, corpus.Count);
-
-        var varied = Enumerable.Range(2, 20).Select(seed => corpus.Draw((ulong)seed, 3)).First(static scenario => scenario.Seed == 1);
-        var (outcome, fork) = (Outcome.Of(varied), TrueTime.Start + varied.Faults[1].At);
-        Assert.Equal(origin.Log.Where(line => line.At < fork), outcome.Log.Where(line => line.At < fork));
-        Assert.NotEqual(origin.Digest, outcome.Digest);
-        Assert.Equal(outcome.Digest, Outcome.Of(ScenarioText.Parse(ScenarioText.Print(varied))).Digest);
-    }
 
     private static Outcome Run(string faults)
     {

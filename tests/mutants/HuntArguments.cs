@@ -9,6 +9,7 @@ internal enum HuntCommand
     Record,
     Replay,
     Table,
+    Compare,
 }
 
 /// <summary>The parsed arguments.</summary>
@@ -36,6 +37,9 @@ internal sealed class HuntArguments
 
     /// <summary>The number of parallel searches.</summary>
     public int Jobs { get; private set; } = 1;
+
+    /// <summary>The number of trials in a comparison.</summary>
+    public int Trials { get; private set; } = 8;
 
     public static bool TryParse(string[] arguments, out HuntArguments parsed)
     {
@@ -66,6 +70,9 @@ internal sealed class HuntArguments
             case "--table":
                 Command = HuntCommand.Table;
                 return true;
+            case "--compare":
+                Command = HuntCommand.Compare;
+                return true;
             case "--learn":
                 Learns = true;
                 return true;
@@ -85,6 +92,9 @@ internal sealed class HuntArguments
                 return true;
             case "--members":
                 Members = (int)number;
+                return true;
+            case "--trials":
+                Trials = (int)number;
                 return true;
             case "--jobs":
                 Jobs = (int)number;

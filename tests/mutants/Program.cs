@@ -12,6 +12,7 @@ internal static class Program
         quorate-mutants --record [NAME...] [the same]                                    records them in catches.txt and planted-bugs.md
         quorate-mutants --replay [--seeds 300] [--jobs 1]                                each at its recorded seed, with and without it
         quorate-mutants --table                                                          the table of planted-bugs.md
+        quorate-mutants --compare [--first SEED] [--seeds 2000] [--trials 8]             --learn against plain seeds, on the hardest bugs
         quorate-mutants play NAME SCENARIO [PAGE]                                        a scenario with it, drawn
         quorate-mutants shrink NAME SEED MEMBERS RUNS [SCENARIO [PAGE]]                  what a seed shows of it, made smaller, and drawn
         """;
@@ -33,11 +34,15 @@ internal static class Program
             case HuntCommand.Table:
                 Console.Write(CatchRecord.Table(CatchRecord.Read()));
                 return 0;
+            case HuntCommand.Compare:
+                Comparison.Run(order.First, order.Seeds, order.Trials);
+                return 0;
             case HuntCommand.Replay:
                 return ParallelJobs.Run(order.Jobs, CatchRecord.Read(), caught => Replay(caught, order)) ? 0 : 1;
             default:
                 var groups = order.Names.GroupBy(bug => order.Members ?? bug.Planted().Members).ToList();
-                return ParallelJobs.Run(order.Jobs, groups, bugs => Search(new(bugs, bugs.Key, order.Learns), order)) ? 0 : 1;
+                var strategy = order.Learns ? Strategy.Learning : Strategy.Plain;
+                return ParallelJobs.Run(order.Jobs, groups, bugs => Search(new(bugs, bugs.Key, strategy), order)) ? 0 : 1;
         }
     }
 
