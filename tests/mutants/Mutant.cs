@@ -457,7 +457,7 @@ internal enum Mutants
     [Planted("The tree", 3, "An undone setData stays in the byte totals of the tree.")]
     UndoKeepsGrowth,
 
-    [Planted("Watch events", 3, "A client takes a reply as proof of no missed events while it still sets its watches.")]
+    [Planted("Watch events", 1, "A client takes a reply as proof of no missed events while it still sets its watches.")]
     ResumePointMovesEarly,
 
     [Planted("Recipes", 3, "A waiting client does not list the queue again when the reply to its listing is lost.")]
