@@ -20,7 +20,7 @@ internal readonly record struct SilenceState(
 
     public bool HasRoom => Tail.Length < SilenceSpec.Room;
 
-    public bool MayTouch => !IsClosing && (!IsLogged || HasRoom);
+    public bool MayRecord => !IsClosing && (!IsLogged || HasRoom);
 }
 
 /// <summary>
@@ -56,14 +56,14 @@ internal static class SilenceSpec
             (_, after) => after with { Stage = RequestStage.Recorded });
 
     private static SilenceState Touch(SilenceState state) =>
-        state.MayTouch ? state with { Idle = 0, Tail = state.IsLogged ? state.Tail + '0' : state.Tail } : state;
+        state.IsClosing ? state : state with { Idle = 0, Tail = state.IsLogged && state.HasRoom ? state.Tail + '0' : state.Tail };
 
     private static SilenceState Record(SilenceState state)
     {
-        if (state.Stage == RequestStage.None || !state.MayTouch)
+        if (state.Stage == RequestStage.None)
             return state;
         var touched = Touch(state);
-        return touched with { Stage = RequestStage.Recorded, Awaited = touched.Tail.LastIndexOf('0') + 1 };
+        return state.MayRecord ? touched with { Stage = RequestStage.Recorded, Awaited = touched.Tail.LastIndexOf('0') + 1 } : touched;
     }
 
     private static SilenceState Pong(SilenceState state) =>
