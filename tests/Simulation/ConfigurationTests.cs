@@ -32,7 +32,8 @@ public sealed class ConfigurationTests
 
     private static string DigestOf(Assembly simulation, ulong seed, int members)
     {
-        var scenario = simulation.GetType(typeof(Swarm).FullName!)!.GetMethod(nameof(Swarm.Expand))!.Invoke(null, [seed, members]);
+        var expand = simulation.GetType(typeof(Swarm).FullName!)!.GetMethod(nameof(Swarm.Expand), [typeof(ulong), typeof(int?)])!;
+        var scenario = expand.Invoke(null, [seed, members]);
         var outcome = simulation.GetType(typeof(Outcome).FullName!)!.GetMethod(nameof(Outcome.Of))!.Invoke(null, [scenario])!;
         return (string)outcome.GetType().GetProperty(nameof(Outcome.Digest))!.GetValue(outcome)!;
     }
