@@ -95,8 +95,12 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// interval before its deadline, and ends within a tenth of an interval after it.
     /// </summary>
     public bool ReadsBeforeExpiry => Server is { Leads: true }
-        && (Clock.Read(World.Now).Instant + Settings.HeartbeatInterval / 5 < NextDeadline || PausedUntil < Clock.When(NextDeadline)
-            || PausedUntil > Clock.When(NextDeadline + Settings.HeartbeatInterval / 10));
+        && (Clock.Read(World.Now).Instant + Settings.HeartbeatInterval / 5 < NextDeadline || ResumesAt < Clock.When(NextDeadline)
+            || ResumesAt > Clock.When(NextDeadline + Settings.HeartbeatInterval / 10));
+
+    /// <summary>When the last pause ends. The end of the storm cuts it short.</summary>
+    private TrueTime ResumesAt => TrueTime.Start + World.Scenario.WarmUp + World.Scenario.Storm is var calm && World.Now <= calm
+        ? TrueTime.Earlier(PausedUntil, calm) : PausedUntil;
 
     /// <summary>Whether the server still reads its disk.</summary>
     public bool IsReading => IsUp && !_hasRecovered;
