@@ -1,5 +1,6 @@
 using System.Numerics;
 using Quorate.Kernel.Consensus;
+using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation;
 
@@ -11,6 +12,9 @@ internal sealed class FailpointSwitches(MemberComputer member)
     private readonly int[] _faults = new int[(int)Failpoints.FirstMoment];   // the active faults of each branch
     private uint _enabled;
     private uint _taken;   // since they were enabled; a branch counts once for each fault
+
+    /// <summary>When a failpoint last made the member start an election without a pre-vote.</summary>
+    public TrueTime ForcedElectionAt { get; private set; }
 
     /// <summary>Enables a branch from the next batch on.</summary>
     public void Enable(Failpoint branch)
@@ -44,6 +48,8 @@ internal sealed class FailpointSwitches(MemberComputer member)
     private void Fired(Failpoint point)
     {
         member.World.Counts.Fired(point);
+        if (point == Failpoint.CampaignNow)
+            ForcedElectionAt = member.World.Now;
         member.World.Features?.Fired(member.Id, point);
         if (point < Failpoints.FirstMoment)
         {

@@ -42,7 +42,7 @@ internal sealed class LeaderlessClients(World world) : Checker
         var majoritySince = TrueTime.Later(world.QuorumHealth.Since, _ledElsewhere);
         foreach (var member in world.Members)
             if (world.QuorumHealth.IsInMajority(member))
-                majoritySince = TrueTime.Later(majoritySince, member.DiskStalledUntil);
+                majoritySince = TrueTime.Later(majoritySince, TrueTime.Later(member.DiskStalledUntil, member.Switches.ForcedElectionAt));
         var timeout = WaitLimit(world) + 4 * world.Scenario.Settings.ElectionTimeoutMax;   // slow machines may need several elections
         foreach (var member in world.Members)
             if (member.IsHealthy && member.Server!.RefusesClients && world.QuorumHealth.IsInMajority(member)
