@@ -15,18 +15,15 @@ public class TouchReportTests
 
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
+    private static readonly Settings SlowElections =
+        new() { HeartbeatInterval = Second, ElectionTimeout = 60 * Second, LeaderlessTimeout = 120 * Second };
+
     private readonly List<string> _answers = [];
 
     [Fact]
     public void A_lost_touch_report_ends_no_session_although_the_election_timeout_is_longer()
     {
-        var world = World(new()
-        {
-            HeartbeatInterval = Second,
-            ElectionTimeout = 60 * Second,
-            LeaderlessTimeout = 120 * Second,
-            MinSessionTimeout = SessionTimeout,
-        });
+        var world = World(SlowElections with { MinSessionTimeout = SessionTimeout });
         world.Elect(1);
         world.Connect("client", 2);
         world.Run(Second);
@@ -43,13 +40,7 @@ public class TouchReportTests
     [Fact]
     public void Later_touches_reach_the_leader_while_all_answers_to_reports_are_lost()
     {
-        var world = World(new()
-        {
-            HeartbeatInterval = Second,
-            ElectionTimeout = 60 * Second,
-            LeaderlessTimeout = 120 * Second,
-            MinSessionTimeout = SessionTimeout,
-        });
+        var world = World(SlowElections with { MinSessionTimeout = SessionTimeout });
         world.Elect(1);
         world.Connect("first", 2);
         world.Connect("later", 2);
@@ -69,13 +60,7 @@ public class TouchReportTests
     [Fact]
     public void Touch_reports_are_answered_although_an_answer_takes_longer_than_the_first_wait()
     {
-        var world = World(new()
-        {
-            HeartbeatInterval = Second,
-            ElectionTimeout = 60 * Second,
-            LeaderlessTimeout = 120 * Second,
-            MinSessionTimeout = 6 * Second,
-        });
+        var world = World(SlowElections with { MinSessionTimeout = 6 * Second });
         world.Elect(1);
         world.Connect("client", 2);
         world.Client("client").Ping();
