@@ -10,13 +10,12 @@ using Quorate.Hosts.Memory;
 namespace Quorate.Tests.Extensions;
 
 /// <summary>What an exporter receives from an application that does not name the client's sources.</summary>
-[Collection("alone")]
 public sealed class OpenTelemetryTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Waiting_holding_and_losing_are_exported_and_only_the_loss_is_an_error()
+    public Task Waiting_holding_and_losing_are_exported_and_only_the_loss_is_an_error() => OwnProcess.Run(static async () =>
     {
         var (spans, points) = await Export(isDisabled: false);
         Assert.Equal(
@@ -28,14 +27,14 @@ public sealed class OpenTelemetryTests
         Assert.Contains("quorate.client.lease.hold.duration released lock from 0.001", points);
         Assert.Contains("quorate.client.lease.wait.duration lock busy from 0.001", points);
         Assert.Contains("db.client.operation.duration GetData NoNode zookeeper from 0.00025", points);
-    }
+    });
 
     [Fact]
-    public async Task Disabled_telemetry_is_not_exported()
+    public Task Disabled_telemetry_is_not_exported() => OwnProcess.Run(static async () =>
     {
         var (spans, points) = await Export(isDisabled: true);
         Assert.Empty(spans.Concat(points));
-    }
+    });
 
     private static async Task<(string[] Spans, string[] Points)> Export(bool isDisabled)
     {

@@ -167,15 +167,10 @@ public class EndingTests
         }
     }
 
+    // The event reports the tasks of the whole process. Tasks of earlier tests may fail or be collected at any later time.
     [Fact]
-    public async Task No_exception_stays_unobserved()
+    public Task No_exception_stays_unobserved() => OwnProcess.Run(static async () =>
     {
-        // First collects the unobserved exceptions of other tests.
-        for (var i = 0; i < 5; i++)
-        {
-            Collect();
-            await Task.Delay(100, Cancel);
-        }
         var unobserved = new List<Exception>();
         void Note(object? sender, UnobservedTaskExceptionEventArgs what)
         {
@@ -198,7 +193,7 @@ public class EndingTests
             TaskScheduler.UnobservedTaskException -= Note;
         }
         Assert.Empty(unobserved);
-    }
+    });
 
     /// <summary>
     /// Creates sessions that never open, are closed without a reply, or expire, with requests and watches that nothing awaits.

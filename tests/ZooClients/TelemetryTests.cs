@@ -5,13 +5,12 @@ using Quorate.Hosts.Memory;
 namespace Quorate.Tests.ZooClients;
 
 /// <summary>The metrics of all clients in the process.</summary>
-[Collection("alone")]
 public class TelemetryTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Sessions_are_counted_for_every_way_to_open_them()
+    public Task Sessions_are_counted_for_every_way_to_open_them() => OwnProcess.Run(static async () =>
     {
         using var ensemble = MemoryEnsemble.Start();
         var counts = new ConcurrentDictionary<string, long>();
@@ -49,5 +48,5 @@ public class TelemetryTests
         Assert.InRange(Of("interruptions"), 1, 2);
 
         long Of(string what) => counts.GetValueOrDefault($"quorate.client.{what}");
-    }
+    });
 }
