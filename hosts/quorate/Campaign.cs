@@ -18,6 +18,8 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     private readonly Corpus? _corpus = plan.Learns ? new(plan.Members) : null;
     private ulong _handedOut;
     private ulong _done;
+    private ulong _excused;
+    private ulong _firstExcused = ulong.MaxValue;
     private ulong _foundSeed;
     private TimeSpan _simulated;
 
@@ -26,6 +28,11 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
 
     /// <summary>The lowest seed that violated a property, and whether a second run had the same result; null if there is none.</summary>
     public (Outcome Outcome, bool Repeats)? Found { get; private set; }
+
+    /// <summary>
+    /// The number of runs that need not make progress, because injected damage destroyed entries, and the lowest seed among them.
+    /// </summary>
+    public (ulong Count, ulong FirstSeed) Excused => (_excused, _firstExcused);
 
     /// <summary>Whether all seeds have run, or the time is over.</summary>
     public bool IsComplete => _handedOut == plan.SeedCount || plan.Limit <= _clock.Elapsed;
@@ -72,6 +79,8 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
             lock (_gate)
             {
                 _done++;
+                if (outcome.ProofOfLoss is not null)
+                    (_excused, _firstExcused) = (_excused + 1, Math.Min(_firstExcused, seed));
                 _simulated += outcome.Simulated;
                 Faults.Add(outcome.Faults);
                 if ((outcome.Violation is not null || !repeats) && (Found is null || seed < _foundSeed))

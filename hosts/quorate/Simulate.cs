@@ -210,6 +210,9 @@ internal static class Simulate
             .Concat(campaign.Faults.UnreachedFailpoints).ToArray();
         if (never.Length > 0)
             Console.WriteLine($"never fired: {string.Join(", ", never)}");
+        if (campaign.Excused is { Count: > 0 } excused)
+            Console.WriteLine($"excused: {excused.Count}, first seed {excused.FirstSeed}. "
+                + "Injected damage destroyed entries there, so only safety was checked.");
         if (campaign.Found is { } found)
             return Conclude(found.Outcome, found.Repeats, plan.RepeatCommand(found.Outcome.Scenario.Seed), plan, options);
         if (!campaign.IsComplete && interruption.ExitCode is { } code)
