@@ -92,24 +92,22 @@ internal sealed class FaultAtlas(World world)
     /// <summary>
     /// Reports if each majority needs a member that has lost an entry which no other holder can supply. The entry may have been committed
     /// together with a member that is away or damaged, so no leader may be elected without it. The member itself tells which entry it has
-    /// lost. It may be unable to tell if its repair was interrupted (kernel/docs/design.md#lost-targets).
+    /// lost.
     /// </summary>
     private void ReportUndecidable(List<MemberComputer> holders)
     {
         var waiting = holders.FindAll(member => member.Server?.Raft is { IsIntact: false } raft
-            && (member.IsLossUnknown ? member.WasRepairInterrupted : !holders.Exists(other => CanSupply(other, raft))));
+            && !member.IsLossUnknown && !holders.Exists(other => CanSupply(other, raft)));
         if (waiting.Count == 0 || IsMajority(Voters.Intersect(holders).Except(waiting).Count(static voter => !voter.IsLossUnknown)))
             return;
-        var lost = waiting[0].IsLossUnknown ? "an unknown entry" : $"entry {waiting[0].Server!.Raft.VotingPosition.Index}";
-        world.HistoryCheckers.Liveness.PossibleLoss = $"Injected damage has destroyed {lost} on member {waiting[0].Id}. "
+        var lost = waiting[0].Server!.Raft.VotingPosition.Index;
+        world.HistoryCheckers.Liveness.PossibleLoss = $"Injected damage has destroyed entry {lost} on member {waiting[0].Id}. "
             + "No other reachable member can supply it, and they cannot tell whether it was committed.";
     }
 
-    /// <summary>Returns whether a member can repair another. Only a member that can become the leader can send a snapshot.</summary>
-    private bool CanSupply(MemberComputer holder, Raft damaged) =>
-        holder.Server is { } server && RepairTarget.Until(damaged.VotingPosition).IsReachedAt(server.Raft.Log.LastPosition)
-        && ((server.Raft.IsIntact && Voters.Contains(holder)) || holder.IsReading || server.Raft.Log.Base <= damaged.Log.Last
-            || ((IReplica)server).JournalHas(damaged.Log.Last.Next));
+    /// <summary>Returns whether a member can repair another.</summary>
+    private static bool CanSupply(MemberComputer holder, Raft damaged) =>
+        holder.Server is { } server && !damaged.VotingPosition.IsNewerThan(server.Raft.Log.LastPosition);
 
     /// <summary>
     /// Returns a test for the entries that a member has, or will have after it starts. Entries after damage do not count, even if they are

@@ -87,9 +87,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>Whether the server cannot tell which entries it has lost. It neither votes nor counts until it is repaired.</summary>
     public bool IsLossUnknown => Server is { Raft.IsIntact: false } server && server.Raft.VotingPosition == default;
 
-    /// <summary>Whether the last server that took part ended before it had its lost entries again.</summary>
-    public bool WasRepairInterrupted { get; private set; }
-
     /// <summary>
     /// Whether a touch that arrives now must count. A server does not notice a pause that begins within a fifth of a heartbeat
     /// interval before its deadline, and ends within a tenth of an interval after it.
@@ -391,8 +388,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
 
     private void Stop(bool powered)
     {
-        if (_hasRecovered)
-            WasRepairInterrupted = !Server!.Raft.IsIntact;
         End(powered);
         _driver = null;
         World.Checkers.Ended(Id);

@@ -20,6 +20,9 @@ internal static class SpecialWorlds
         <= 130 => WithTransfersBeforeExpiry(Quiet(scenario)),
         <= 200 => WithLateClientsAndTransfers(scenario),
         <= 240 => WithRepeatedDamage(Quiet(scenario)),
+        <= 270 => WithRepairBySnapshot(WithRepairByObserver(Quiet(scenario))),
+        <= 300 => WithInterruptedRepair(Quiet(scenario)),
+        <= 320 => WithBreaksBetweenEvents(Quiet(scenario)),
         _ => null,
     };
 
@@ -152,6 +155,13 @@ internal static class SpecialWorlds
         ],
     };
 
+    /// <summary>Lets the observer delete its journal, so that it has the lost entries only in its snapshot.</summary>
+    private static Scenario WithRepairBySnapshot(Scenario scenario) => scenario with
+    {
+        Settings = scenario.Settings with { SnapshotsKept = 1, SegmentBytes = 8192 },
+        Faults = [Parse("at 2.5s enable 4 for 5s evictEntries"), .. scenario.Faults, Parse("at 6.6s snapshot 4")],
+    };
+
     /// <summary>Damages a member that is cut off, and again before it is repaired. The same leader must send it entries twice.</summary>
     private static Scenario WithRepeatedDamage(Scenario scenario) => scenario with
     {
@@ -164,6 +174,24 @@ internal static class SpecialWorlds
                 (Fault[])[Parse($"at {4000 + 400 * turn}ms rot 1 journal"), Parse($"at {4001 + 400 * turn}ms kill 1 for 1ms")]),
         ],
     };
+
+    /// <summary>Cuts the power during the first write of a repair. The damaged member is then needed for a majority.</summary>
+    private static Scenario WithInterruptedRepair(Scenario scenario) => scenario with
+    {
+        Members = 3,
+        Observers = 0,
+        Core = [new(1), new(2)],
+        Others = OthersState.Down,
+        Faults =
+        [
+            Parse("at 3s rot 1 journal"), Parse("at 3.5s cut 1 | others for 1s"), Parse("at 3.5s kill 1 for 100ms"),
+            Parse("at 4.4s crash 1 for 3s tear before journal"),
+        ],
+    };
+
+    /// <summary>Breaks connections after half of all watch events. A client then often has only some of the events of a write.</summary>
+    private static Scenario WithBreaksBetweenEvents(Scenario scenario) =>
+        WithClients(WithClients(scenario with { Network = new() { EventBreaks = 500_000 } }, "watchers", 4), "sleepers", 2);
 
     /// <summary>Drops the entries of a leader, and not its heartbeats, for much longer than it may lead like that (S-25).</summary>
     private static Scenario WithOnlyHeartbeats(Scenario scenario) => scenario with

@@ -148,7 +148,6 @@ public sealed class Server : IReplica
     public OnlineBackup Backup { get; }
 
     // For the checks of the simulator.
-
     internal Machine Machine => _context.Machine;
     internal IAdminView Admin => _admin;
     internal Raft Raft => _raft;
@@ -157,6 +156,7 @@ public sealed class Server : IReplica
     internal TimeSpan ElectionTimeout => _raft.ElectionTimeout;
     internal LogIndex LogEnd => _raft.Log.Last;
     internal bool RefusesClients => _leaderless.RefusesClients;
+    internal bool HasPendingReconfig => _pendingReconfig.Command is not null;
 
     /// <summary>
     /// The number of visits so far to log entries, forwarded proposals, sessions and watches. A step may visit every item a few times;
@@ -349,6 +349,7 @@ public sealed class Server : IReplica
                 _bootstrap.SendHello(effects);
             _raft.EndBatch(_context.Now, effects);
             _catchUp.Advance(effects);
+            _installer.DropIfOvertaken(effects);
             _logWriter.Submit(effects);
             _checkpointer.Advance(effects);
         }

@@ -9,7 +9,7 @@ namespace Quorate.Simulation.Checking;
 /// <summary>
 /// The checker of majorities. A member votes once in a term, for a log that is up to date. A leader has the votes of a majority, and
 /// commits only what a majority has acknowledged. A joint membership needs both of its majorities.
-/// The membership in force is the last in the member's log.
+/// It begins only if both have answered since the reconfig reached the leader. The membership in force is the last in the member's log.
 /// </summary>
 /// <remarks>
 /// A wrong majority loses data only if further faults follow at the right moments. So this checker counts the votes and acknowledgements
@@ -23,6 +23,8 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     private readonly (Term Term, LogPosition End, bool HasInstalled)[] _termStarts = new (Term, LogPosition, bool)[byte.MaxValue + 1];
     private readonly Dictionary<(ServerId Candidate, Term Term), VoteRequest> _requests = [];
     private readonly (TrueTime At, Term Term)[] _answered = new (TrueTime, Term)[world.Scenario.Servers];
+    private readonly Dictionary<ulong, TrueTime> _answeredByBirth = [];
+    private readonly (Term Term, bool IsJoint, TrueTime PendingSince)[] _leading = new (Term, bool, TrueTime)[world.Scenario.Servers];
     private readonly int _fixedVoters = world.Scenario.ChangesMembers ? 0 : world.Scenario.Members;
 
     /// <summary>Returns whether enough voters have answered since a time to be a majority together with a leader.</summary>
@@ -39,6 +41,8 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     {
         if (_hasNewLog[member.Id.Value])
             CheckMembership(member);
+        if (_fixedVoters == 0 && member.Leads)
+            CheckChange(member);
         if (PeerCodec.KindOf(frame) == PeerKind.Heartbeat && member.Leads && _answered[world.NodeOf(to)].Term < member.Term
             && Heartbeat.Read(frame[PeerCodec.HeaderBytes..]).Commit > LogIndex.Zero)
             Report($"Member {member.Id} counts on the log of member {to}, which has not answered in term {member.Term}.");
@@ -58,6 +62,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
                 break;
             case PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer:
                 _answered[member.Node] = (world.Now, new(Math.Max(message.Term.Value, _answered[member.Node].Term.Value)));
+                _answeredByBirth[message.Sender.Birth] = world.Now;
                 if (FollowerAnswer.Read(message.Body) is { RepairToken: 0 } answer && answer.Matched > _acknowledged.GetValueOrDefault(key))
                     _acknowledged[key] = answer.Matched;
                 break;
@@ -133,6 +138,18 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
         if (!last.Equals(raft.Membership))
             Report($"Member {member.Id} uses the membership {raft.Membership}, but the last in its log is {last}.");
     }
+
+    private void CheckChange(MemberComputer leader)
+    {
+        var (server, before) = (leader.Server!, _leading[leader.Node]);
+        var since = before.Term == leader.Term ? TrueTime.Earlier(before.PendingSince, world.Now) : world.Now;
+        _leading[leader.Node] = (leader.Term, server.Membership.IsJoint, server.HasPendingReconfig ? since : TrueTime.Never);
+        if (before.Term == leader.Term && !before.IsJoint && server.Membership.IsJoint && !HaveAnswered(server, since))
+            Report($"Member {leader.Id} begins the change to {server.Membership}, but no majority has answered since {since}.");
+    }
+
+    private bool HaveAnswered(Server leader, TrueTime since) => HasMajorities(
+        leader.Membership, birth => birth == leader.Identity.Birth || (_answeredByBirth.TryGetValue(birth, out var at) && at >= since));
 
     private static bool HasMajorities(Membership membership, Func<ulong, bool> agrees) =>
         HasMajority(membership.VoterSpan, agrees) && (!membership.IsJoint || HasMajority(membership.OutgoingSpan, agrees));

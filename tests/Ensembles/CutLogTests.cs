@@ -49,8 +49,9 @@ public class CutLogTests
         var world = World();
         world.Elect(1);
         world.Connect("client", 1);
-        world.Isolate(1);
         world.Client("client").Reconfig(joining: null, leaving: "3");
+        world.Settle(until: () => world[1].Server.Membership.IsJoint);
+        world.Isolate(1);
         world.Settle();
         Assert.Empty(_answers);
         if (!clientStays)

@@ -61,6 +61,21 @@ public class MembershipChangeTests
     }
 
     [Fact]
+    public void Writes_do_not_prolong_the_wait_for_a_server_that_never_starts()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        trio.Ensemble.Join();
+        var (writer, client) = (trio.Connect(trio.Leader), trio.Operator(trio.Leader));
+        var asked = client.BeginReconfig($"{ReconfigHelpers.Line(4)},{ReconfigHelpers.Line(5)}");
+        for (var i = 0; i < 40; i++)
+        {
+            writer.Await(writer.BeginCreate($"/during-{i}"));
+            trio.Advance(TimeSpan.FromMilliseconds(100));
+        }
+        Assert.Equal(0, client.Find(asked)?.Error);
+    }
+
+    [Fact]
     public void A_voter_that_starts_long_after_it_was_added_counts_from_then_on()
     {
         using var trio = new Trio(settings: ReconfigHelpers.Settings);
@@ -147,19 +162,19 @@ public class MembershipChangeTests
     [Fact]
     public void A_membership_applies_when_it_is_appended_and_is_undone_with_its_entry()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
-        var old = trio.Leader;
-        var client = trio.Operator(old);
-        client.Await(client.BeginSync());
-        trio.Ensemble.Partition(old.Id.Value);
-        client.BeginReconfig(leaving: $"{trio.Follower.Id}");
-        Assert.True(old.Server.Membership.IsJoint);
-        trio.Until(() => trio.Ensemble.Leader is { } leader && leader != old);
-        old.Kill();                                               // otherwise it would request the same from the new leader
-        trio.Ensemble.Heal();
-        old.Restart();
-        trio.Until(trio.Agree);
-        Assert.All(trio.Members, member => Assert.Equal("1 2 3", member.Server.Membership.ToString()));
+        var world = new ServerWorld(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
+        world.Elect(1);
+        world.Connect("operator", 1, isOperator: true);
+        world.Client("operator").Reconfig(null, "2");
+        world.Settle(until: () => world[1].Server.Membership.IsJoint);
+        world.Isolate(1);
+        world.Run(4 * world.Settings.ElectionTimeout);
+        Assert.True(world[1].Server.Membership.IsJoint);
+        world.End(1, keeps: null);                                // otherwise it would request the same from the new leader
+        world.Heal();
+        world.Restart(1);
+        world.Run(4 * world.Settings.ElectionTimeout);
+        Assert.All(world.All, member => Assert.Equal("1 2 3", member.Server.Membership.ToString()));
     }
 
     [Fact]

@@ -38,6 +38,48 @@ public class SnapshotInstallTests
         Assert.Equal(world[1].Server.Machine.Digest, follower.Server.Machine.Digest);
     }
 
+    [Fact]
+    public void A_member_sends_no_snapshot_for_a_repair_while_it_installs_another()
+    {
+        var settings = new Settings { SegmentBytes = 4096, SnapshotsKept = 1 };
+        var world = new ServerWorld(3, 1, settings, new() { LogRingEntries = 16 }, static (_, _) => { }, static _ => { });
+        var (damaged, observer) = (world[3], world[4]);
+        world.Elect(1);
+        world.Connect("writer", 1);
+        world.Client("writer").Create("/lost", "");
+        world.Run(settings.ElectionTimeout);
+        world.End(3, keeps: null);
+        damaged.Rot("/lost");
+        WriteAndTrim(observer);
+        world.End(4, keeps: null);
+        WriteAndTrim(world[1]);
+
+        world.Restart(4);
+        world.Settle();
+        observer.IsDiskSlow = true;
+        for (var turns = 0; observer.Disk.Waiting == 0 || observer.Disk.Next.Place.File.Kind != DiskFileKind.Superblock; turns++)
+        {
+            Assert.True(turns < 100, "The observer installs no snapshot.");
+            if (observer.Disk.Waiting > 0)
+                observer.FinishDisk();
+            world.Run(settings.HeartbeatInterval);
+        }
+        world.End(1, keeps: null);
+        world.End(2, keeps: null);
+        world.Restart(3);
+        world.Run(2 * settings.ElectionTimeout);
+        observer.IsDiskSlow = false;
+        world.Run(4 * settings.ElectionTimeout);
+        Assert.Equal(observer.Server.Machine.Digest, damaged.Server.Machine.Digest);
+
+        void WriteAndTrim(ServerMember member)
+        {
+            Write(world, 150);
+            member.Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, default);
+            world.Run(settings.HeartbeatInterval);
+        }
+    }
+
     private static void Write(ServerWorld world, int count)
     {
         for (var i = 0; i < count; i++)

@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Kernel;
 using Quorate.Tests.Storage;
 
@@ -109,6 +110,22 @@ internal sealed class ServerMember : ITrace
     }
 
     /// <summary>Accepts the connection of a client.</summary>
+    /// <summary>Flips a bit in the journal record of the entry that contains a text.</summary>
+    public void Rot(string text)
+    {
+        foreach (var (kind, number) in Disk.Files.Where(file => file.Kind == DiskFileKind.Journal))
+        {
+            var bytes = Disk[kind, number];
+            var at = bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(text));
+            if (at < 0)
+                continue;
+            bytes[at] ^= 1;
+            Disk[kind, number] = bytes;
+            return;
+        }
+        Assert.Fail($"the journal of member {Id} holds no {text}");
+    }
+
     public ConnectionId Open(ServerClient client)
     {
         var id = new ConnectionId(++_lastConnection);

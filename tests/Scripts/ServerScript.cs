@@ -1,4 +1,3 @@
-using System.Text;
 using Quorate.Kernel;
 using Quorate.Tests.Consensus;
 
@@ -69,7 +68,7 @@ internal sealed class ServerScript : Script
                 _world.Resume(id, stoodStill: words.Contains("still"));
                 break;
             case "rot":
-                Rot(_world[id], words[0]);
+                _world[id].Rot(words[0]);
                 break;
             default:
                 _world[id].Step(InputKind.Operator,
@@ -161,22 +160,6 @@ internal sealed class ServerScript : Script
         var (kind, file) = (member.Disk.Next.Kind, member.Disk.Next.Place.File);
         Print(member.Id, $"disk {kind.ToString()["Disk".Length..].ToLowerInvariant()} {file.Kind.ToString().ToLowerInvariant()}");
         member.FinishDisk();
-    }
-
-    /// <summary>Flips a bit in the journal record of the entry that contains a text.</summary>
-    private static void Rot(ServerMember member, string text)
-    {
-        foreach (var (kind, number) in member.Disk.Files.Where(file => file.Kind == DiskFileKind.Journal))
-        {
-            var bytes = member.Disk[kind, number];
-            var at = bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(text));
-            if (at < 0)
-                continue;
-            bytes[at] ^= 1;
-            member.Disk[kind, number] = bytes;
-            return;
-        }
-        Assert.Fail($"the journal of member {member.Id} holds no {text}");
     }
 
     private static string State(ServerMember member)

@@ -164,10 +164,10 @@ internal sealed class ServerWorld
         Settle();
     }
 
-    /// <summary>Delivers frames and completes disk requests until none is left. Time stands still.</summary>
-    public void Settle()
+    /// <summary>Delivers frames and completes disk requests until none is left, or until a condition holds. Time stands still.</summary>
+    public void Settle(Func<bool>? until = null)
     {
-        for (var turns = 0; ; turns++)
+        for (var turns = 0; until?.Invoke() != true; turns++)
         {
             Assert.True(turns < 100_000, "it does not come to rest");
             if (Flights.Find(flight => !this[flight.To.Value].IsSuspended) is { } flight)

@@ -198,6 +198,24 @@ public class RepairTargetTests
         Assert.Equal(new(10), Of(next).Position.Index);
     }
 
+    [Theory]
+    [InlineData(4, 7, 10)]
+    [InlineData(4, 12, 12)]
+    [InlineData(5, 7, 7)]
+    public void A_torn_header_in_the_first_write_of_a_repair_leaves_the_newest_entry_as_target(uint term, int written, ulong target)
+    {
+        var folder = TenEntries();
+        Rot(folder, 5);
+        var next = Started(folder, RecoveryResult.Damaged);
+        for (var entry = 5; entry <= written; entry++)
+            next.Append(term, $"{(char)('a' + entry - 1)}");
+        next.Settle();
+        next.Disk[DiskFileKind.Journal, 2].AsSpan(0, SegmentHeader.RecordsAt + OneRecord).Clear();
+        next = Started(next, RecoveryResult.Damaged);
+        Assert.Equal(["a", "b", "c", "d"], next.Bodies);
+        Assert.Equal((new(term), new(target)), (Of(next).Position.Term, Of(next).Position.Index));
+    }
+
     [Fact]
     public void Repeated_damage_keeps_the_later_target()
     {

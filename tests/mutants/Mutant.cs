@@ -462,6 +462,15 @@ internal enum Mutants
 
     [Planted("Recipes", 3, "A waiting client does not list the queue again when the reply to its listing is lost.")]
     LostListingNotRepeated,
+
+    [Planted("Reconfigurations", 3, "A reconfig counts each voter whose link is up, and waits for no answer.")]
+    ReconfigWithoutRound,
+
+    [Planted("Damaged members", 3, "A member whose journal no longer has the lost entries of another sends nothing.")]
+    RepairWithoutSnapshot,
+
+    [Planted("Lost targets", 3, "A crash during the first write of a repair makes the repair target unknown.")]
+    InterruptedRepairLosesTarget,
 }
 
 /// <summary>The description of a planted bug.</summary>

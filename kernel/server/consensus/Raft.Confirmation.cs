@@ -29,6 +29,10 @@ internal sealed partial class Raft
 
     private ulong _confirmed;
 
+    /// <summary>Returns whether a member or non-member with this birth id has answered a round, and counts towards quorums.</summary>
+    public bool HasAnswered(Member server, ulong round) =>
+        IsSelf(server) || (_progress[server.Id.Value] is { Counts: true } peer && peer.Member.Birth == server.Birth && peer.Round >= round);
+
     /// <summary>
     /// Begins the next round if the present one is answered. A heartbeat always begins it, since frames of the present one may be lost.
     /// </summary>

@@ -22,7 +22,8 @@ internal sealed partial class Raft
     /// <summary>Whether this member is an established leader: it has applied the opening entry of its term.</summary>
     public bool IsEstablishedLeader => Role == Role.Leader && Applied >= OpeningIndex;
 
-    private TimeSpan StallTimeout => 2 * ElectionTimeout;
+    /// <summary>The time without a commit after which a leader steps down.</summary>
+    public TimeSpan StallTimeout => 2 * ElectionTimeout;
 
     private Instant LeaderDeadline => Instant.Earlier(
         Instant.Earlier(Instant.Earlier(_heartbeatAt, _resumeAt), _transferUntil),

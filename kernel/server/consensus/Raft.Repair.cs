@@ -29,7 +29,7 @@ internal readonly record struct RepairRequest(LogPosition Last, LogPosition Targ
 /// be elected are damaged, there would never be a leader, even if an observer or another damaged member has the lost entries. A damaged
 /// member without a leader therefore requests the entries after its log, up to its repair target, from all others. Only members that hold
 /// the target itself, or know that everything up to its index is committed, send entries. Other entries can therefore not take the place of
-/// the lost ones.
+/// the lost ones. A member whose journal no longer has the entries sends its snapshot, which contains only committed entries.
 /// <para>
 /// Entries that continue the same history produce a log that this member may have had before, in whatever term. They are not acknowledged
 /// to any leader, so no leader of an older term counts them.
@@ -40,6 +40,19 @@ internal sealed partial class Raft
     private readonly bool[] _repairs = new bool[byte.MaxValue + 1];   // members that receive what the server is reading from the journal
 
     private bool NeedsRepair => !IsIntact && !_repairTarget.IsUnknown && Leader == default && !_repairTarget.IsReachedAt(Log.LastPosition);
+
+    /// <summary>
+    /// Returns whether this member accepts a snapshot in a term: from its leader, or from any member while it needs a repair. It enters a
+    /// newer term of that member, since its log must not be ahead of its term.
+    /// </summary>
+    public bool AcceptSnapshotFrom(ServerId from, Term term, ClockReading now)
+    {
+        if (!NeedsRepair)
+            return from == Leader && term == Term;
+        if (term > Term && IsPlausible(term))
+            BecomeFollower(term, default, now);
+        return term <= Term;
+    }
 
     private void RequestRepair(Effects effects)
     {
@@ -64,6 +77,8 @@ internal sealed partial class Raft
             _repairs[from.Value] = replica.JournalHas(request.Last.Index.Next);
             if (_repairs[from.Value])
                 replica.ReadJournal(from, request.Last.Index.Next);
+            else
+                replica.SendSnapshot(from);
             return;
         }
         var frame = new AppendWriter(

@@ -5,8 +5,8 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// Catch-up of members that need entries the leader no longer has in memory: entries from the journal, or a snapshot in portions
-/// (docs/design.md#catching-up). It does not delay writes: each member has at most one read outstanding. Repair entries are read from the
-/// journal in the same way.
+/// (docs/design.md#catching-up). It does not delay writes: each member has at most one read outstanding. A member that does not lead sends
+/// entries and snapshots in the same way, for a repair (docs/design.md#damaged-members).
 /// </summary>
 internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkpointer)
 {
@@ -24,6 +24,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         public long SnapshotAt { get; set; }                   // the next offset to read; −1 while an answer is outstanding
         public (long Wanted, long ChunkOffset) Heard { get; set; }   // the receiver's progress in its last answer
         public Instant SentAt { get; set; }
+        public Instant RepairsUntil { get; set; }              // how long a member that does not lead sends the snapshot
     }
 
     private readonly Raft _raft = context.Raft;
@@ -66,8 +67,16 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
     {
         var catchUp = Of(to);
         catchUp.WantsSnapshot = true;
+        ProlongRepair(catchUp);
         if (!HasSnapshotToGive)
             checkpointer.Request();
+    }
+
+    /// <summary>Continues a snapshot for a repair, since the damaged member was heard. It says nothing when it has found a leader.</summary>
+    private void ProlongRepair(CatchUp catchUp)
+    {
+        if (_raft.Role != Role.Leader)
+            catchUp.RepairsUntil = context.Now.Instant + SnapshotPortion.RepairElectionTimeouts * _raft.ElectionTimeout;
     }
 
     private bool HasSnapshotToGive =>
@@ -105,8 +114,9 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         {
             if (_catchUps[id] is not { } catchUp)
                 continue;
-            if (_raft.Role != Role.Leader)
-                StopSendingSnapshot(catchUp, effects);
+            var isRepair = _raft.Role != Role.Leader && context.Now.Instant < catchUp.RepairsUntil;
+            if (_raft.Role != Role.Leader && !isRepair)
+                EndSending(catchUp, effects);
             var to = new ServerId((byte)id);
             if (catchUp.From != LogIndex.Zero && !catchUp.Reader.IsReading && !BeginReading(catchUp, effects))
             {
@@ -115,21 +125,13 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
             }
             if (catchUp.IsEnded)
                 EndSending(catchUp, effects);
-            catchUp.WantsSnapshot &= _raft.AwaitsSnapshot(to);
-            if (catchUp.WantsSnapshot && catchUp.Source is null && HasSnapshotToGive)
+            catchUp.WantsSnapshot &= isRepair ? catchUp.Source is null : _raft.AwaitsSnapshot(to);
+            // During an installation the superblock names a snapshot that is not among the files yet.
+            if (catchUp.WantsSnapshot && catchUp.Source is null && HasSnapshotToGive
+                && !context.HardState.IsWritten(HardStateChange.ReceivedSnapshot))
                 BeginSending(catchUp, context.HardState.State.Snapshot);
             SendPortion(catchUp, effects);
         }
-    }
-
-    /// <summary>
-    /// Ends the sending of a snapshot on a member that does not lead. Only a leader sends snapshots; every member sends repair entries
-    /// (docs/design.md#damaged-members).
-    /// </summary>
-    private void StopSendingSnapshot(CatchUp catchUp, Effects effects)
-    {
-        EndSending(catchUp, effects);
-        catchUp.WantsSnapshot = false;
     }
 
     /// <summary>Processes the completion of a read of the journal.</summary>
@@ -295,13 +297,13 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
     /// <summary>Processes a member's answer to a portion of a snapshot.</summary>
     public void AnswerReceived(ServerId from, ReadOnlySpan<byte> body)
     {
-        if (body.Length != SnapshotProgressReport.Length || _raft.Role != Role.Leader
-            || _catchUps[from.Value] is not { Source: { } source } catchUp)
+        if (body.Length != SnapshotProgressReport.Length || _catchUps[from.Value] is not { Source: { } source } catchUp)
             return;
         var report = SnapshotProgressReport.Read(body);
         if (report.Snapshot != source.Pointer.Number)
             return;
         _raft.SnapshotAdvanced();
+        ProlongRepair(catchUp);
         switch (report.Answer)
         {
             case PortionAnswer.Continue:

@@ -17,7 +17,7 @@ internal enum HardStateChange : byte
     AwaitedState,
     /// <summary>The newest snapshot of this member.</summary>
     Snapshot,
-    /// <summary>A snapshot received from the leader.</summary>
+    /// <summary>A snapshot received from another member.</summary>
     ReceivedSnapshot,
     /// <summary>A newer format version.</summary>
     Format,

@@ -9,8 +9,8 @@ namespace Quorate.Kernel.Members;
 /// The leader decides a reconfig when it appends it, after all earlier entries are applied. The command then has the next sequence number,
 /// and the machine would decide the same. The decision is stored in the entry (<see cref="ReconfigDecision"/>), and the membership takes
 /// effect when the entry is appended (docs/design.md#reconfigurations). A reconfig that adds servers waits a while until they are connected
-/// and up to date; then a majority of the new voters suffices. The member that received the request keeps it until then, so that the next
-/// leader gets it if this leader fails.
+/// and up to date; then a majority of the new voters suffices. The change begins when both majorities have answered a confirmation round.
+/// The member that received the request keeps it until then, so that the next leader gets it if this leader fails.
 /// <para>A server that was not running when it was added has no birth id in the membership, and neither has a member whose disk was
 /// replaced. It does not count until the leader has seen it and the log holds its birth id.</para>
 /// </remarks>
@@ -172,6 +172,11 @@ internal sealed class Reconfigurer(
             _trace.Note(NoteLevel.Warning, 0,
                 $"The reconfig puts server.{near.Id} at {near.PeerAddress}, where only members on the same machine can reach it. "
                 + "Use its address in the network.");
+        foreach (var voter in next.Voters)
+            if (voter.Birth == 0 && _raft.Membership.Find(voter.Id) is null)
+                _trace.Note(NoteLevel.Warning, 0,
+                    $"The reconfig adds the voter {voter.Id}, which is not connected. It counts as failed until a leader has seen it. "
+                    + $"Start server {voter.Id} before you stop another member.");
         proposer.Append(bytes, decision);
         _raft.Adopt(_raft.Log.Last, joint, context.Now);
     }
@@ -192,7 +197,7 @@ internal sealed class Reconfigurer(
         if (_raft.Membership.IsJoint)
             return ErrorCode.ReconfigInProgress;
         if (_raft.IsChanging)
-            return null;
+            return WaitBeforeRound();
         var reader = new JuteReader(command.Body);
         var request = ReconfigRequest.Read(ref reader);
         if (request.Version != -1 && request.Version != context.Machine.ConfigVersion.Value)
@@ -206,23 +211,58 @@ internal sealed class Reconfigurer(
         next = wanted.With(server => BirthOf(server.Member, wanted.HasNewDisk(server.Member.Id)));
         var (canTakeOver, withoutAddress) = (CanTakeOver(next), next.Members.Count > 1 ? WithoutAddress(next) : null);
         if (!(canTakeOver && withoutAddress is null && HaveJoinersCome(wanted)) && IsPatient(wanted))
-            return null;
+            return WaitBeforeRound();
         if (canTakeOver && withoutAddress is not null)
         {
             _refusal = $"the address of server.{withoutAddress.Id} is neither in the list nor known to another member. "
                 + $"Add server.{withoutAddress.Id}=host:peerPort:electionPort;clientPort to the reconfig, with a host that they can reach";
             return ErrorCode.BadArguments;
         }
-        return canTakeOver ? ErrorCode.Ok : ErrorCode.NewConfigNoQuorum;
+        return canTakeOver ? Confirm(wanted, next) : ErrorCode.NewConfigNoQuorum;
+    }
+
+    private ErrorCode? WaitBeforeRound()
+    {
+        pending.ForgetRound();
+        return null;
     }
 
     /// <summary>
+    /// Finds out by a confirmation round whether the voters of a change still run; null if their answers may still come. The link to a
+    /// crashed computer stays up for a while. A joint membership cannot be undone, so it would stop the ensemble until that computer is
+    /// back, and for good if its disk is lost.
+    /// </summary>
+    private ErrorCode? Confirm(Reconfiguration wanted, Membership next)
+    {
+        // Voters that need longer could not commit the change before this leader steps down for lack of progress.
+        if (pending.Round == 0)
+            pending.AwaitRound(_raft.RequestReadIndex(), context.Now.Instant + _raft.StallTimeout);
+        foreach (var member in next.Members)
+            if (wanted.HasNewDisk(member.Id) && member.Birth != 0 && !HasAnswered(member) && !IsRoundOverdue)
+                return null;   // the former disk may still answer
+        var joint = _raft.Membership.EnterJoint(next);
+        if (IsMajority(joint.Voters, HasAnswered) && IsMajority(joint.Outgoing, HasAnswered))
+            return ErrorCode.Ok;
+        if (!IsRoundOverdue)
+            return null;
+        _refusal = $"no majority of the voters of {joint} has answered in time. Check the members: quorate status";
+        return ErrorCode.NewConfigNoQuorum;
+    }
+
+    private bool IsRoundOverdue => pending.IsRoundOverdue(context.Now.Instant);
+
+    private bool HasAnswered(Member member) => _raft.HasAnswered(member, pending.Round);
+
+    /// <summary>
     /// Returns the birth id of a member after a reconfig. A member whose disk was replaced has none until the change is complete
-    /// (docs/design.md#replaced-disks). If the member with the former disk is linked, nothing was replaced.
+    /// (docs/design.md#replaced-disks).
     /// </summary>
     private ulong BirthOf(Member member, bool hasNewDisk) =>
-        member.Birth == 0 ? nonMembers.BirthSinceChange(member.Id)
-        : hasNewDisk && nonMembers.PresentBirth(member.Id) != member.Birth ? 0 : member.Birth;
+        member.Birth == 0 ? nonMembers.BirthSinceChange(member.Id) : hasNewDisk && IsGone(member) ? 0 : member.Birth;
+
+    /// <summary>Returns whether a member no longer runs with its disk. Otherwise there is nothing to replace.</summary>
+    private bool IsGone(Member member) =>
+        member.Id != _settings.Id && (nonMembers.PresentBirth(member.Id) != member.Birth || (IsRoundOverdue && !HasAnswered(member)));
 
     /// <summary>Returns a member with a loopback address if other members have network addresses.</summary>
     private static Member? UnreachableFromElsewhere(Membership membership)
@@ -248,25 +288,33 @@ internal sealed class Reconfigurer(
     private bool HaveJoinersCome(Reconfiguration wanted)
     {
         foreach (var server in wanted.Servers)
-            if (server.Member.Birth == 0 && !_raft.IsSynced(server.Member.Id, nonMembers.BirthSinceChange(server.Member.Id)))
+            if (IsAwaited(server.Member))
                 return false;
         return true;
     }
 
+    private bool IsAwaited(Member server) => server.Birth == 0 && !_raft.IsSynced(server.Id, nonMembers.BirthSinceChange(server.Id));
+
     /// <summary>Whether a majority of the new voters is connected and up to date.</summary>
-    private bool CanTakeOver(Membership next)
+    private bool CanTakeOver(Membership next) => IsMajority(next.Voters, voter => _raft.IsSynced(voter.Id, voter.Birth));
+
+    private static bool IsMajority(IReadOnlyList<Member> voters, Predicate<Member> counts)
     {
-        var synced = 0;
-        foreach (var voter in next.Voters)
-            synced += _raft.IsSynced(voter.Id, voter.Birth) ? 1 : 0;
-        return synced >= Quorum.Majority(next.Voters.Count);
+        var counted = 0;
+        foreach (var voter in voters)
+            counted += counts(voter) ? 1 : 0;
+        return counted >= Quorum.Majority(voters.Count);
     }
 
+    /// <summary>
+    /// Returns whether the wait for joining servers continues. A server that is up to date does not prolong it, although its log grows with
+    /// each write.
+    /// </summary>
     private bool IsPatient(Reconfiguration wanted)
     {
         var hold = 0ul;
         foreach (var server in wanted.Servers)
-            if (server.Member.Birth == 0)
+            if (IsAwaited(server.Member))
                 hold += _raft.MatchOf(server.Member.Id).Value;
         return pending.MayWait(hold, context.Now.Instant);
     }

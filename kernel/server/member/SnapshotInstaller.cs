@@ -5,8 +5,8 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Installation of a snapshot received from the leader. The server loads it beside the current state, names it in the superblock, then
-/// replaces the state in one step (docs/design.md#installed-snapshots).
+/// Installation of a snapshot received from the leader, or from any member for a repair. The server loads it beside the current state,
+/// names it in the superblock, then replaces the state in one step (docs/design.md#installed-snapshots).
 /// </summary>
 internal sealed class SnapshotInstaller(
     ServerContext context, Checkpointer checkpointer, LogWriter logWriter, ProposalForwarder forwarder, Proposer proposer)
@@ -15,6 +15,7 @@ internal sealed class SnapshotInstaller(
     private SnapshotReceiver? _receiver;
     private LoadingMachine? _loading;
     private (ServerId From, ulong Number) _source;
+    private Instant _sourceHeardAt;
 
     /// <summary>
     /// Whether the superblock is about to name a received snapshot. Until then no entries are accepted: they would be in segments that the
@@ -25,11 +26,13 @@ internal sealed class SnapshotInstaller(
     /// <summary>Processes a portion of a snapshot.</summary>
     public void PortionReceived(ServerId from, in PeerMessage message, Effects effects)
     {
-        if (from != _raft.Leader || message.Term != _raft.Term || message.Body.Length < SnapshotPortion.HeaderBytes)
+        if (message.Body.Length < SnapshotPortion.HeaderBytes || !_raft.AcceptSnapshotFrom(from, message.Term, context.Now))
             return;
         var portion = SnapshotPortion.Read(message.Body);
-        if (IsInstalling)
-            return;   // the leader will send the portion again
+        if (portion.Position.Term > message.Term)
+            return;   // no member has entries of a term that it does not know
+        if (IsInstalling || IsReceivingFromAnother(from))
+            return;   // the member will send the portion again
         if (!_raft.WantsSnapshot(portion.Position))
         {
             Answer(from, portion.Snapshot, 0, PortionAnswer.Done, effects);
@@ -40,6 +43,7 @@ internal sealed class SnapshotInstaller(
             if (!Begin(from, portion, effects))
                 return;
         }
+        _sourceHeardAt = context.Now.Instant;
         if (_raft.Takes(Failpoint.TwoSnapshots))
             checkpointer.Request();
         var result = _receiver!.Take(portion.Offset, message.Body[SnapshotPortion.HeaderBytes..], effects);
@@ -53,6 +57,14 @@ internal sealed class SnapshotInstaller(
         if (!_receiver.IsFull && _receiver.Progress == SnapshotProgress.Writing)
             Answer(from, portion.Snapshot, _receiver.Wanted, PortionAnswer.Continue, effects);
     }
+
+    /// <summary>
+    /// Returns whether another member is sending a snapshot for the repair. All members answer a repair request, and each new sender would
+    /// begin the transfer again. Only a leader takes over at once.
+    /// </summary>
+    private bool IsReceivingFromAnother(ServerId from) =>
+        from != _raft.Leader && _receiver is not null && from != _source.From
+        && context.Now.Instant - _sourceHeardAt < SnapshotPortion.RepairElectionTimeouts * _raft.ElectionTimeout;
 
     private bool Begin(ServerId from, in SnapshotPortion portion, Effects effects)
     {
@@ -69,6 +81,20 @@ internal sealed class SnapshotInstaller(
         _source = (from, portion.Snapshot);
         _receiver.Begin(new(context.SnapshotFiles.Begin(), portion.Position), portion.Snapshot, _loading);
         return true;
+    }
+
+    /// <summary>
+    /// Drops an incomplete snapshot when the log has reached its position, through a new leader or through entries of another member. Its
+    /// sender does not finish it, and it may hold a whole tree in memory.
+    /// </summary>
+    public void DropIfOvertaken(Effects effects)
+    {
+        if (_receiver is null || _receiver.Pointer.Position.Index > _raft.Committed)
+            return;
+        if (_receiver.Progress == SnapshotProgress.Writing)
+            _receiver.Abandon("the log has reached it", effects);
+        if (_receiver is { Progress: SnapshotProgress.Abandoned, Idle: true })
+            (_receiver, _loading) = (null, null);
     }
 
     /// <summary>Processes a completion of the disk.</summary>

@@ -13,8 +13,8 @@ internal enum PortionAnswer : byte
     Abandoned = 3,
 }
 
-/// <summary>A portion of a snapshot as the leader sends it. The data follows the header.</summary>
-/// <param name="Snapshot">The number of the snapshot on the leader.</param>
+/// <summary>A portion of a snapshot as a member sends it. The data follows the header.</summary>
+/// <param name="Snapshot">The number of the snapshot on the sender.</param>
 /// <param name="Position">The last entry that the snapshot contains.</param>
 /// <param name="SnapshotBytes">The size of the snapshot.</param>
 /// <param name="Offset">Where the data belongs.</param>
@@ -22,6 +22,9 @@ internal readonly record struct SnapshotPortion(ulong Snapshot, LogPosition Posi
 {
     /// <summary>The length of the header in bytes.</summary>
     public const int HeaderBytes = 8 + 20 + 8 + 8;
+
+    /// <summary>The number of election timeouts of silence after which either side gives up a snapshot for a repair.</summary>
+    public const int RepairElectionTimeouts = 4;
 
     /// <summary>Reads a header.</summary>
     public static SnapshotPortion Read(ReadOnlySpan<byte> header)
@@ -43,10 +46,10 @@ internal readonly record struct SnapshotPortion(ulong Snapshot, LogPosition Posi
 }
 
 /// <summary>The progress that a member reports while it receives a snapshot.</summary>
-/// <param name="Snapshot">The number of the snapshot on the leader.</param>
+/// <param name="Snapshot">The number of the snapshot on the sender.</param>
 /// <param name="Wanted">The offset that the member wants next.</param>
 /// <param name="ChunkOffset">Where the incomplete chunk begins. A lost portion is sent again from there.</param>
-/// <param name="Answer">What the leader should do.</param>
+/// <param name="Answer">What the sender should do.</param>
 internal readonly record struct SnapshotProgressReport(ulong Snapshot, long Wanted, long ChunkOffset, PortionAnswer Answer)
 {
     /// <summary>The length in bytes.</summary>

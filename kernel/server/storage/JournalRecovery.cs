@@ -173,21 +173,51 @@ internal sealed class JournalRecovery(ulong birth, IRecoverySink sink)
     {
         if (_contradiction is not null)
             return null;
+        if (HasOverlap)
+            return Newest();
         var mark = Last;
         foreach (var (first, last) in _runs)
-        {
-            if (first > proven.Next)
-                break;
-            if (first <= mark.Index)
-                return null;   // there are two histories, and a damaged header hides which of them counts
-            mark = last;
-        }
+            if (first <= proven.Next)
+                mark = last;
         if (mark.Index >= proven)
             return mark;
         foreach (var position in _positions)
             if (position.Index == proven)
                 return position;
         return null;
+    }
+
+    /// <summary>
+    /// Whether two segments have records for the same entries, and a damaged header hides which of them counts. A crash during the first
+    /// write of a repair leaves this behind.
+    /// </summary>
+    private bool HasOverlap
+    {
+        get
+        {
+            var end = Last.Index;
+            foreach (var (first, last) in _runs)
+            {
+                if (first <= end)
+                    return true;
+                end = last.Index;
+            }
+            return false;
+        }
+    }
+
+    /// <summary>
+    /// Returns the newest position that any record or witness names. It is at or after the end of the log, whichever segment counts. A
+    /// repair target that is too new is safe: the member only refuses more candidates.
+    /// </summary>
+    private LogPosition Newest()
+    {
+        var newest = Last;
+        foreach (var (_, last) in _runs)
+            newest = last.IsNewerThan(newest) ? last : newest;
+        foreach (var position in _positions)
+            newest = position.IsNewerThan(newest) ? position : newest;
+        return newest;
     }
 
     /// <summary>Returns a text about the removed tail; null if the log ends cleanly.</summary>

@@ -8,4 +8,7 @@ internal readonly record struct LogPosition(LogIndex Index, Term Term, ulong Cha
 {
     /// <summary>The position before the first entry.</summary>
     public static LogPosition Start => default;
+
+    /// <summary>Returns whether a log that ends here is more up to date than a log that ends at another position (thesis §3.6.1).</summary>
+    public bool IsNewerThan(in LogPosition other) => Term > other.Term || (Term == other.Term && Index > other.Index);
 }

@@ -28,8 +28,7 @@ internal readonly record struct RepairTarget(LogPosition Position, bool IsUnknow
     public static RepairTarget Until(in LogPosition mark) => mark.Index == LogIndex.Zero ? None : new(mark, false);
 
     /// <summary>Returns whether a log with this end reaches the repair target; never if that is unknown.</summary>
-    public bool IsReachedAt(in LogPosition end) =>
-        !IsUnknown && (end.Term > Position.Term || end.Term == Position.Term && end.Index >= Position.Index);
+    public bool IsReachedAt(in LogPosition end) => !IsUnknown && !Position.IsNewerThan(end);
 
     /// <summary>Returns the target that satisfies both: the later one, or an unknown one.</summary>
     public RepairTarget And(in RepairTarget other)
