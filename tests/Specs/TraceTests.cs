@@ -29,8 +29,8 @@ public class TraceTests
         at 3s cut leader | others for 1500ms
         {Repeat("at 6s rot 3 journal", 30)}
         at 6.5s crash 1,2,3 for 300ms keep
-        {Repeat("at 10s rot 3 journal", 30)}
         {Repeat("at 10s rot 3 tailMark", 500)}
+        {Repeat("at 10s rot 3 journal", 30)}
         at 10.5s crash 3 for 300ms keep
         """;
 

@@ -72,7 +72,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
             checkpointer.Request();
     }
 
-    /// <summary>Continues a snapshot for a repair, since the damaged member was heard. It says nothing when it has found a leader.</summary>
+    /// <summary>Continues a snapshot for a repair, since the damaged member was heard. It falls silent when it has a leader.</summary>
     private void ProlongRepair(CatchUp catchUp)
     {
         if (_raft.Role != Role.Leader)
