@@ -43,6 +43,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         public TrueTime Fence { get; set; }
         public TrueTime PingedUntil { get; set; }   // how long a ping that the leader has not read yet must keep it alive
         public ConnectionId PingedOn { get; set; }
+        public TrueTime? TimedOut { get; set; }     // when a leader last decided to close it
         public TrueTime Expired { get; set; } = TrueTime.Never;
         public bool IsOpen { get; set; } = true;
     }
@@ -96,6 +97,14 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     /// <inheritdoc/>
     public override void Became(ServerId member, Role role, Term term, ServerId leader) =>
         _open.ForEach(static watched => watched.PingedUntil = default);
+
+    /// <summary>Records a leader's decision to close a session. No later touch saves it, however long the commit takes.</summary>
+    public override void Noted(ServerId member, NoteLevel level, string text)
+    {
+        if (text.EndsWith("has timed out and is being closed.", StringComparison.Ordinal)
+            && _open.Find(watched => text.Contains($" {watched.Id} ", StringComparison.Ordinal)) is { } closing)
+            closing.TimedOut = rules.Now();
+    }
 
     /// <summary>Returns whether a session is open in the committed log.</summary>
     public bool IsOpen(SessionId session) => _sessions.TryGetValue(session, out var watched) && watched.IsOpen;
@@ -171,7 +180,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
                     Report($"Session {entry.Session} was expired at {closed.Expired}; it had to live until {closed.Fence}.");
                 if (closed.Expired < closed.PingedUntil)
                     Report($"Session {entry.Session} was expired at {closed.Expired}, although its ping had reached the leader in time.");
-                if (rules.HeldSince(entry.Session) is { } kept && closed.Expired - kept > rules.TouchTime)
+                if (rules.HeldSince(entry.Session) is { } kept && (closed.TimedOut ?? closed.Expired) - kept > rules.TouchTime)
                     Report($"Session {entry.Session} was expired at {closed.Expired}; since {kept} a server has not read " +
                         "from its connection, so it had to keep the session alive.");
                 CheckLateness(closed, closed.Expired);

@@ -12,6 +12,10 @@ namespace Quorate.Simulation.Checking;
 /// attachment belongs to a connection of the session, in the same order. The first acknowledgement shows which one, and each
 /// acknowledgement is compared with the number of its entry. Attachments without any acknowledgement are checked at the end of the run:
 /// their effects must be the first writes of a connection, without a gap.
+/// <para>
+/// A connection that the client left before its ConnectResponse is an exception to the order. Its handshake may arrive after that of a
+/// later connection (kernel/docs/design.md#attachments).
+/// </para>
 /// </remarks>
 internal sealed class SessionOrder(CommittedHistory history) : CommittedHistoryChecker(history)
 {
@@ -31,6 +35,14 @@ internal sealed class SessionOrder(CommittedHistory history) : CommittedHistoryC
 
     private readonly Dictionary<SessionId, SessionHistory> _histories = [];
     private readonly List<SessionHistory> _inOrder = [];
+    private readonly HashSet<(int Client, int Connection)> _granted = [];
+
+    /// <inheritdoc/>
+    public override void Observed(ObservedSession seen)
+    {
+        if (seen.What == SessionChange.Connected)
+            _granted.Add((seen.Client, seen.Connection));
+    }
 
     /// <inheritdoc/>
     public override void Sent(Operation operation)
@@ -122,12 +134,18 @@ internal sealed class SessionOrder(CommittedHistory history) : CommittedHistoryC
             var found = bound >= 0 ? bound : next;
             while (found <= last && !(Fits(track.Connections[found], attachment) && Begins(track.Connections[found], effects)))
                 found++;
-            if (found > last)
+            if (found <= last)
+                (track.Connections[found].Attachment, next) = (attachment, found + 1);
+            else if (bound < 0 && track.Connections.Find(connection => MayBeLate(connection) && Begins(connection, effects)) is { } late)
+                late.Attachment = attachment;
+            else
                 Report($"Of session {track.Session}, attachment {attachment} applied " +
                     $"[{string.Join("; ", effects.Select(e => e.Request))}], which matches the start of none of its connections.");
-            next = found + 1;
         }
     }
+
+    private bool MayBeLate(Connection connection) =>
+        connection is { Attachment: 0, Writes: [var first, ..] } && !_granted.Contains((first.Client, first.Connection));
 
     private static bool Fits(Connection connection, uint attachment) => connection.Attachment == 0 || connection.Attachment == attachment;
 

@@ -126,9 +126,12 @@ internal sealed class HistoryClient(HistoryBuilder stage, int number, SessionId 
     public ServerId Server { get; private set; } = new(1);
     public uint Attachment { get; set; } = 1;
 
+    /// <summary>Opens the next connection, which gets no ConnectResponse.</summary>
+    public void Dial(byte server) => (Connection, Server, _written) = (Connection + 1, new(server), 0);
+
     public HistoryClient Connect(TrueTime asked, byte server = 1, int timeout = HistoryBuilder.TimeoutMilliseconds)
     {
-        (Connection, Server, _written) = (Connection + 1, new(server), 0);
+        Dial(server);
         ReceiveSessionChange(SessionChange.Connected, asked, timeout);
         return this;
     }

@@ -136,6 +136,22 @@ public class SessionExpiryTests
             _builder.Finding<SessionExpiry>()?.Contains("a server has not read from its connection", StringComparison.Ordinal) ?? false);
     }
 
+    [Theory]
+    [InlineData(999, false)]
+    [InlineData(1001, true)]
+    public void A_held_connection_is_judged_by_the_decision_and_not_by_its_commit(int milliseconds, bool isFound)
+    {
+        var a = _builder.AddClient(1);
+        _builder.Pass(HistoryBuilder.TimeoutMilliseconds);
+        _builder.HeldSince = _builder.Now;
+        _builder.Pass(milliseconds);
+        _builder.HistoryCheckers.Expiry.Noted(
+            new(1), Kernel.NoteLevel.Information, $"Session {a.Session} has timed out and is being closed.");
+        _builder.Pass(1000);
+        _builder.Expire(a);
+        Assert.Equal(isFound, _builder.Close() is not null);
+    }
+
     [Fact]
     public void A_session_that_its_client_closes_need_not_be_kept()
     {

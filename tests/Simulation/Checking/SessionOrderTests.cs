@@ -67,6 +67,22 @@ public class SessionOrderTests
         Assert.NotNull(_builder.Finding<SessionOrder>());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Only_a_connection_without_a_response_may_be_attached_after_the_next(bool hasResponse)
+    {
+        var a = _builder.AddClient(1);
+        if (!hasResponse)
+            a.Dial(server: 2);
+        var late = a.Ask(Create("/x"));
+        a.Reconnect(3, late).Write(Create("/y"));
+        _builder.Append(Kernel.Machines.CommandKind.Attach, a.Session);
+        a.Apply(late, attachment: 3, sequence: 1);
+        _builder.Close();
+        Assert.Equal(hasResponse, _builder.Finding<SessionOrder>() is not null);
+    }
+
     [Fact]
     public void A_write_that_no_client_sent_is_found()
     {
