@@ -186,6 +186,22 @@ public class SessionTimeTests
     }
 
     [Fact]
+    public void A_pause_while_expiries_wait_for_room_in_the_log_expires_no_session_with_a_pending_ping()
+    {
+        var world = World.Serving(limits: new() { LogRingBytes = 8 << 20, LogRingEntries = 16 });
+        for (var i = 0; i < 300; i++)
+            world.Client(timeout: 4000);
+        var client = world.Client(timeout: 8000);
+        world.SlowDisk = true;
+        world.Wait(5);
+        world.Sleep(4);
+        world.SlowDisk = false;
+        world.Finish();
+        world.Wait(0.05);   // the completions of the disk are read before the ping
+        client.Ping().SendAll().Expect("pong");
+    }
+
+    [Fact]
     public void A_delay_is_excused_once_for_any_number_of_inputs()
     {
         // The clock advances within a batch, so each input is a little later than the previous one.

@@ -19,11 +19,19 @@ internal sealed class HostDeadline(ServerContext context)
     }
 
     /// <summary>
-    /// Returns an additional deadline shortly before a session may expire; never if that time has passed. Without it, a pause that ends at
-    /// the session's deadline would look like a punctual call, and the session would expire with its ping unread.
+    /// Returns an additional deadline shortly before a session may expire. Without it, a pause that ends at the session's deadline would
+    /// look like a punctual call, and the session would expire with its ping unread.
     /// </summary>
-    public Instant PauseCheckBefore(Instant expiry) =>
-        expiry != Instant.Never && expiry + -2 * Tolerance is var check && check > context.Now.Instant ? check : Instant.Never;
+    /// <remarks>
+    /// An expiry that waits for room in the log has no deadline. A single member has no heartbeats either, so it repeats the check.
+    /// </remarks>
+    public Instant PauseCheckBefore(Instant expiry)
+    {
+        if (expiry == Instant.Never)
+            return Instant.Never;
+        var (check, now) = (expiry + -2 * Tolerance, context.Now.Instant);
+        return check > now ? check : context.Raft.IsAlone ? now + 2 * Tolerance : Instant.Never;
+    }
 
     /// <summary>
     /// Detects that the host calls later than the deadline. Touches may still wait in the host's queue, so sessions are expired only after
