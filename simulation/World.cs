@@ -361,7 +361,7 @@ internal sealed class World : IEventTarget
         get
         {
             foreach (var id in Scenario.Core)
-                if (Members[NodeOf(id)] is { IsReading: true } or { IsFarBehind: true })
+                if (Members[NodeOf(id)] is { IsUp: false, IsGivenUp: false } or { IsReading: true } or { IsFarBehind: true })
                     return true;
             return false;
         }
