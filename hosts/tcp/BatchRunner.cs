@@ -208,7 +208,7 @@ internal sealed class BatchRunner : IBatchRunner
     {
         // If the connection has failed, its read loop must continue to the end. The client stays stalled, so that the kernel creates no
         // replies for it.
-        var isOver = client.Output.IsOver;
+        var isOver = client.HungUp || client.Output.IsOver;
         client.Hold(isOver ? HoldReasons.All : HoldReasons.UnreadReplies, false);
         if (client.Queue.IsStalled && !isOver)
         {

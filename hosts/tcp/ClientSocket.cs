@@ -48,14 +48,13 @@ internal sealed class ClientSocket
     private readonly ClientServices _services;
     private FrameSplitter _splitter;
     private int _receiveBytes = ReceiveBytesMin;
-    private int _counted;   // size of a buffer that has grown for a large request
+    private RequestBudget.Share? _largeRequest;
     private HoldReasons _held;
     private int _queuedBytes;
     private TaskCompletionSource? _release;
     private bool _begun;
     private volatile bool _hungUp;
     private volatile bool _stops;
-    private bool _givenUp;
     private int _directions = 2;
 
     public ClientSocket(Transport transport, IPEndPoint remote, ReadOnlyMemory<byte> verifiedIdentities, ClientServices services)
@@ -66,7 +65,7 @@ internal sealed class ClientSocket
         _splitter = new(services.FrameBytesMax);
         Remote = remote;
         TlsIdentities = verifiedIdentities;
-        Output = new(transport, services.Budget) { Drained = OnDrained, Ended = EndDirection };
+        Output = new(transport, services.Budget) { Drained = OnDrained, Ended = EndDirection, Evicted = OnRepliesEvicted };
     }
 
     /// <summary>The client's endpoint. IPv4 addresses mapped to IPv6 are converted back.</summary>
@@ -114,15 +113,13 @@ internal sealed class ClientSocket
         EndDirection();
     }
 
-    /// <summary>
-    /// Pauses or resumes reading. A connection that is being closed is not paused, since the loop must reach its end. Kernel thread only.
-    /// </summary>
+    /// <summary>Pauses or resumes reading. A connection that is being closed is not paused, since the loop must reach its end.</summary>
     public void Hold(HoldReasons reason, bool hold)
     {
         TaskCompletionSource? release;
-        hold &= !_hungUp && !Output.IsOver;
+        hold &= !Output.IsOver;
         lock (_gate)
-            release = Change(reason, hold);
+            release = Change(reason, hold && !_hungUp);   // under the lock, since another thread may abort the connection
         release?.SetResult();
     }
 
@@ -150,28 +147,16 @@ internal sealed class ClientSocket
         Hold(HoldReasons.All, false);
         Output.Flush();
         if (!Output.End())
-            _ = GiveUpLater();
-    }
-
-    /// <summary>Resets the connection because the client does not read its replies.</summary>
-    public void GiveUp()
-    {
-        if (Interlocked.Exchange(ref _givenUp, true))
-            return;
-        _hungUp = true;
-        Hold(HoldReasons.All, false);
-        if (_stops)
-            HostLog.LeftUnread(_services.Log, Remote, Output.UnsentBytes);
-        else
-        {
-            HostLog.SlowReader(_services.Log, Remote, Output.UnsentBytes);
-            HostMeters.SlowReaders.Add(1);
-        }
-        Abort();
+            _ = EvictLater();
     }
 
     /// <summary>Resets the connection.</summary>
-    public void Abort() => _transport.Dispose();
+    public void Abort()
+    {
+        _hungUp = true;
+        Hold(HoldReasons.All, false);
+        _transport.Dispose();
+    }
 
     /// <summary>
     /// Receives until the client closes the connection. Returns what was wrong with the received bytes; empty if nothing.
@@ -188,8 +173,7 @@ internal sealed class ClientSocket
                     await release;
                 if (held == buffer.Length)
                     buffer = Larger(buffer, held);
-                if (!Count(buffer))
-                    return "the incomplete requests of all clients use too much memory (quorate.maxPartialRequestBytes)";
+                Count(buffer.Length);
                 var received = await _inputs.Receive(buffer.AsMemory(held));
                 if (received == 0)
                     return "";
@@ -226,19 +210,20 @@ internal sealed class ClientSocket
         finally
         {
             ReceiveBuffers.Return(buffer);
-            _services.Requests.Change(-_counted);
+            Count(0);
         }
     }
 
-    /// <summary>Counts the current buffer if it is a large one. Returns false if large buffers take too much memory.</summary>
-    private bool Count(byte[] buffer)
+    /// <summary>Counts the size of the current buffer if it is a large one.</summary>
+    private void Count(int bufferBytes)
     {
-        var counted = buffer.Length > 2 * ReceiveBytesMax ? buffer.Length : 0;
-        if (counted == _counted)
-            return true;
-        var change = counted - _counted;
-        _counted = counted;
-        return _services.Requests.Change(change);
+        if (bufferBytes > 2 * ReceiveBytesMax)
+            _services.Requests.Set(_largeRequest ??= new() { Evicted = OnRequestEvicted }, bufferBytes);
+        else if (_largeRequest is not null)
+        {
+            _services.Requests.Set(_largeRequest, 0);
+            _largeRequest = null;
+        }
     }
 
     /// <summary>Finds the length of all complete frames, or of one four-letter word, and what ended the search.</summary>
@@ -297,6 +282,25 @@ internal sealed class ClientSocket
 
     private void OnDrained() => _services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.Tick, this));
 
+    private void OnRepliesEvicted(long unsentBytes)
+    {
+        if (_stops)
+            HostLog.LeftUnread(_services.Log, Remote, unsentBytes);
+        else
+        {
+            HostLog.SlowReader(_services.Log, Remote, unsentBytes);
+            HostMeters.SlowReaders.Add(1);
+        }
+        Abort();
+    }
+
+    private void OnRequestEvicted()
+    {
+        HostLog.ClientRefused(
+            _services.Log, Remote, "the incomplete requests of all clients use too much memory (quorate.maxPartialRequestBytes)");
+        Abort();
+    }
+
     private void EndDirection()
     {
         if (Interlocked.Decrement(ref _directions) > 0)
@@ -305,11 +309,10 @@ internal sealed class ClientSocket
         Ended?.Invoke();
     }
 
-    private async Task GiveUpLater()
+    private async Task EvictLater()
     {
         await Task.Delay(CloseTimeout);
-        if (!Output.IsOver)
-            GiveUp();
+        Output.Evict();
     }
 
     /// <summary>

@@ -50,16 +50,6 @@ internal sealed class Clients
         client.Queue.Id = ConnectionId.None;
     }
 
-    /// <summary>Returns the connection with the most unsent bytes that is not being closed; null if there are no unsent bytes.</summary>
-    public ClientSocket? MostUnsent()
-    {
-        var (found, most) = ((ClientSocket?)null, 0L);
-        for (var i = 0; i < _used; i++)
-            if (_table[i] is { HungUp: false } client && client.Output.UnsentBytes is var unsent && unsent > most)
-                (found, most) = (client, unsent);
-        return found;
-    }
-
     /// <summary>Returns all connections, in the order of the table.</summary>
     public IEnumerable<ClientSocket> All()
     {

@@ -58,7 +58,8 @@ internal static class ConfigKeys
             "bytes of received requests that wait (a sixteenth of the memory, at most 64 MiB); above, clients that send are paused",
             1024, BytesMax, "bytes", static (l, n) => l with { QueuedRequestBytes = n }),
         Limit("quorate.maxPartialRequestBytes",
-            "bytes of requests received in part (an eighth of the memory, at most 16 GiB); above, clients are disconnected",
+            "bytes of requests received in part (an eighth of the memory, at most 16 GiB); above, the client that has sent "
+                + "nothing for the longest time is disconnected",
             1024, BytesMax, "bytes", static (l, n) => l with { PartialRequestBytes = n }),
         Limit("quorate.maxUncommittedBytes",
             "bytes of uncommitted writes (a 32nd of the memory, at most 64 MiB); above, clients that write are paused",
@@ -67,8 +68,8 @@ internal static class ConfigKeys
             "bytes of replies that one client has not read (a sixteenth of the memory, at most 32 MiB); above, it is disconnected",
             1024, BytesMax, "bytes", static (l, n) => l with { UnreadBytesPerConnection = n }),
         Limit("quorate.maxUnreadBytes",
-            "bytes of replies that all clients have not read (an eighth of the memory, at most 256 MiB); above, the client with the most "
-                + "is disconnected",
+            "bytes of replies that all clients have not read (an eighth of the memory, at most 256 MiB); above, the client that has read "
+                + "nothing for the longest time is disconnected",
             1024, BytesMax, "bytes", static (l, n) => l with { UnreadBytes = n }),
         Limit("quorate.maxReadBytesPerBatch",
             "bytes of replies to reads that one client gets in a batch (131072); above, its further reads wait for the next batch",

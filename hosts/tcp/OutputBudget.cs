@@ -1,20 +1,19 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Limits for the memory of unsent replies, per client and for all clients together.</summary>
+/// <remarks>Each limit can be exceeded by one reply, since its size is not known before.</remarks>
 /// <param name="congestion">Above this many unsent bytes, further requests of the client wait.</param>
-/// <param name="each">
-/// At this many unsent bytes, the client is disconnected. One more reply may be added, since its size is not known before.
-/// </param>
-/// <param name="all">
-/// At this many unsent bytes of all clients together, a client is disconnected if a reply would make it congested, unless it has no unsent
-/// bytes yet. The clients with the most unsent bytes are disconnected as well (<see cref="IsExhausted"/>).
-/// </param>
+/// <param name="each">Above this many unsent bytes, the client is disconnected.</param>
+/// <param name="all">Above this many unsent bytes of all clients together, those that have waited longest are disconnected.</param>
 internal sealed class OutputBudget(long congestion, long each, long all)
 {
     private long _unsentBytes;
 
     /// <summary>The number of unsent bytes above which a client's requests wait.</summary>
     public long Congestion { get; } = congestion;
+
+    /// <summary>The outputs that wait for their clients to read.</summary>
+    public WaitingConnections<SocketOutput> Waiting { get; } = new();
 
     /// <summary>The unsent bytes of all clients.</summary>
     public long UnsentBytes => Interlocked.Read(ref _unsentBytes);
@@ -28,7 +27,7 @@ internal sealed class OutputBudget(long congestion, long each, long all)
     /// </summary>
     public bool Take(long already, int bytes)
     {
-        if (already > each || (already > 0 && already + bytes > Congestion && IsExhausted))
+        if (already > each)
             return false;
         Interlocked.Add(ref _unsentBytes, bytes);
         return true;
@@ -36,4 +35,11 @@ internal sealed class OutputBudget(long congestion, long each, long all)
 
     /// <summary>Removes bytes that were sent or dropped.</summary>
     public void Give(int bytes) => Interlocked.Add(ref _unsentBytes, -bytes);
+
+    /// <summary>Evicts the outputs that have waited longest, until the others are within the limit.</summary>
+    public void MakeRoom()
+    {
+        while (IsExhausted && Waiting.TakeOldest() is { } output)
+            output.Evict();
+    }
 }

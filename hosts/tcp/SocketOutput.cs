@@ -21,8 +21,11 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
     private byte[] _filling = [];
     private int _filled;
     private bool _sending;
+    private int _takenBytes;
+    private LinkedListNode<SocketOutput>? _node;
     private bool _ending;
     private bool _over;
+    private bool _isEvicted;
     private long _unsentBytes;
 
     /// <summary>Called each time the output is no longer <see cref="Congested"/>.</summary>
@@ -30,6 +33,9 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
 
     /// <summary>Called once, when the output has ended.</summary>
     public required Action Ended { get; init; }
+
+    /// <summary>Called by <see cref="Evict"/> with the number of bytes that were dropped. It must reset the connection.</summary>
+    public Action<long>? Evicted { get; init; }
 
     /// <summary>Whether data were appended since the last flush. Kernel thread only.</summary>
     public bool Unflushed { get; set; }
@@ -100,7 +106,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
         }
         catch (Exception e) when (Transport.IsEnd(e))
         {
-            Break(buffer, length);
+            Break(buffer);
         }
     }
 
@@ -122,12 +128,29 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
         return true;
     }
 
+    /// <summary>Drops all unsent data, because the peer does not read them. Nothing can be appended any more.</summary>
+    /// <remarks>The budget gets the bytes back at once. Until the pending send fails, it would otherwise evict further outputs.</remarks>
+    public void Evict()
+    {
+        long dropped;
+        lock (_gate)
+        {
+            if (_over || _isEvicted)
+                return;
+            dropped = UnsentBytes;
+            _ending = _isEvicted = true;
+            Forget();
+        }
+        Evicted?.Invoke(dropped);
+    }
+
     private async Task SendRest(byte[] buffer, int sent, int length)
     {
         try
         {
             do
             {
+                budget.Waiting.Add(_node ??= new(this));
                 while (sent < length)
                     sent += await transport.Send(buffer.AsMemory(sent, length - sent));
                 sent = 0;
@@ -136,7 +159,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
         }
         catch (Exception e) when (Transport.IsEnd(e))
         {
-            Break(buffer, length);
+            Break(buffer);
         }
     }
 
@@ -147,15 +170,18 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
     {
         ArrayPool<byte>.Shared.Return(buffer);
         HostMeters.BytesSent.Add(length);
-        var sent = length;
+        int sent;
         bool more, isLast;
         lock (_gate)
         {
+            sent = ReleaseTaken();
             more = _sending = HasMore;
             isLast = !more && _ending && !_over;
             _over |= isLast;
             if (more)
                 (buffer, length) = Take();
+            else
+                budget.Waiting.Remove(_node);
         }
         Settle(sent);
         if (isLast)
@@ -164,10 +190,10 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
     }
 
     /// <summary>Ends the output after a failed send. The receiving side detects the failure as well.</summary>
-    private void Break(byte[] buffer, int length)
+    private void Break(byte[] buffer)
     {
         ArrayPool<byte>.Shared.Return(buffer);
-        Settle(length);
+        budget.Waiting.Remove(_node);
         lock (_gate)
         {
             _over = true;
@@ -183,9 +209,17 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
         Ended();
     }
 
+    /// <summary>Gives the bytes of the buffer that was taken last back to the budget, once. Returns their number.</summary>
+    private int ReleaseTaken()
+    {
+        var bytes = _takenBytes;
+        _takenBytes = 0;
+        budget.Give(bytes);
+        return bytes;
+    }
+
     private void Settle(int bytes)
     {
-        budget.Give(bytes);
         var left = Interlocked.Add(ref _unsentBytes, -bytes);
         // Use the result of this subtraction: a separate read could miss a concurrent append, and the client would wait forever.
         if (left <= budget.Congestion && left + bytes > budget.Congestion)
@@ -197,8 +231,8 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
     private (byte[] Buffer, int Length) Take()
     {
         if (_full.TryDequeue(out var full))
-            return (full, FullBytes);
-        var taken = (_filling, _filled);
+            return (full, _takenBytes = FullBytes);
+        var taken = (_filling, _takenBytes = _filled);
         _filling = [];
         _filled = 0;
         return taken;
@@ -206,11 +240,11 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
 
     private void Forget()
     {
+        Settle(ReleaseTaken());
         while (HasMore)
         {
-            var (buffer, length) = Take();
-            ArrayPool<byte>.Shared.Return(buffer);
-            Settle(length);
+            ArrayPool<byte>.Shared.Return(Take().Buffer);
+            Settle(ReleaseTaken());
         }
     }
 

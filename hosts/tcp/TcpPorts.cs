@@ -21,13 +21,13 @@ internal readonly struct TcpPorts(
         recorded?.Reply(to, frames);
         if (clients.Find(to) is not { } client)
             return;
+        if (budget.IsExhausted)
+            MakeRoom();
         if (!client.Output.Append(frames))
         {
-            client.GiveUp();
+            client.Output.Evict();
             return;
         }
-        if (budget.IsExhausted && clients.MostUnsent() is { } other && other != client)
-            other.GiveUp();
         client.Queue.HasReply = true;
         ScheduleFlush(client);
     }
@@ -53,6 +53,14 @@ internal readonly struct TcpPorts(
     {
         recorded?.Disk(in request, bytes);
         disk.Begin(in request, bytes);
+    }
+
+    /// <summary>Sends the replies of this batch early: only then is it known which clients do not read.</summary>
+    private void MakeRoom()
+    {
+        foreach (var client in unflushed)
+            client.Output.Flush();
+        budget.MakeRoom();
     }
 
     private void ScheduleFlush(ClientSocket client)

@@ -78,8 +78,8 @@ public sealed record Limits
     public long QueuedRequestBytes { get; init; } = 64L << 20;
 
     /// <summary>
-    /// Bytes of large requests that are received in part, of all connections. Beyond it, a connection that needs more is closed. Limit of
-    /// the host.
+    /// Bytes of large requests that are received in part, of all connections. Beyond it, the connection that has sent nothing for the
+    /// longest time is closed. Limit of the host.
     /// </summary>
     public long PartialRequestBytes { get; init; } = 16L << 30;
 
@@ -90,7 +90,8 @@ public sealed record Limits
     public long UnreadBytesPerConnection { get; init; } = 32L << 20;
 
     /// <summary>
-    /// Bytes of replies and events that all clients have not read. Beyond it, the connection with the most is closed. Limit of the host.
+    /// Bytes of replies and events that all clients have not read. Beyond it, the connection that has read nothing for the longest time is
+    /// closed. Limit of the host.
     /// </summary>
     public long UnreadBytes { get; init; } = 256L << 20;
 

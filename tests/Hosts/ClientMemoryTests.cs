@@ -12,9 +12,10 @@ namespace Quorate.Tests.Hosts;
 /// </summary>
 public sealed class ClientMemoryTests : IDisposable
 {
-    private const int Ping = 11, AddWatch = 106;
+    private const int GetData = 4, Ping = 11, AddWatch = 106;
     private const int Recursive = 1;
     private const int Clients = 8;
+    private const int Length = 1_000_000;
 
     private readonly TempFolder _folder = new();
     private readonly LogLines _log = new();
@@ -33,7 +34,6 @@ public sealed class ClientMemoryTests : IDisposable
     [Fact]
     public async Task Incomplete_requests_use_a_limited_amount_of_memory()
     {
-        const int Length = 1_000_000;
         await using var server = await Start(static limits => limits with { PartialRequestBytes = 4 << 20 });
         using var other = await Other(server);
         for (var i = 0; i < Clients; i++)
@@ -44,10 +44,32 @@ public sealed class ClientMemoryTests : IDisposable
         await _log.Has("the incomplete requests of all clients use too much memory (quorate.maxPartialRequestBytes)", Cancel);
         await GoesOn(other);
 
-        // When they are gone, a large request finds room again. The server may notice it later than this client.
-        _greedy.ForEach(static socket => socket.Dispose());
-        for (var begun = Environment.TickCount64; !await Creates(server, "/large", Length / 2);)
-            Assert.True(Environment.TickCount64 - begun < 60_000);
+        // The incomplete requests still fill the limit. They make room for a client that completes its request.
+        Assert.Equal(0, (await other.Create("/large", new byte[Length], 0, Cancel)).Error);
+    }
+
+    [Fact]
+    public async Task Clients_that_do_not_read_make_room_for_a_client_that_reads()
+    {
+        await using var server = await Start(static limits => limits with { UnreadBytes = 4 << 20 });
+        using var other = await Other(server);
+        Assert.Equal(0, (await other.Create("/large", new byte[Length], 0, Cancel)).Error);
+        var reply = (await other.Get("/large", Cancel)).Frame;
+        var request = new JuteBytes().Int(1).Int(GetData).Text("/large").Bool(false).ToFrame();
+        for (var i = 0; i < 3 * Clients; i++)
+        {
+            var socket = await Greedy(server);
+            await Send(socket, request);
+            await QuorateServerTests.Exactly(socket, new byte[1]);
+        }
+        await _log.Has("it does not read", Cancel);
+
+        // This client has the most unsent bytes when the server needs room for the replies to the other client.
+        var reader = await Greedy(server);
+        await Send(reader, (byte[])[.. request, .. request, .. request]);
+        await QuorateServerTests.Exactly(reader, new byte[1]);
+        await GoesOn(other);
+        await QuorateServerTests.Exactly(reader, new byte[(3 * reply.Length) - 1]);
     }
 
     /// <summary>Events are sent whether or not a client reads, so they can fill the memory of a server.</summary>
@@ -87,23 +109,14 @@ public sealed class ClientMemoryTests : IDisposable
         Assert.Equal(0, (await other.Delete("/gone", Cancel)).Error);
     }
 
-    private static async Task<bool> Creates(RunningServer server, string path, int length)
-    {
-        try
-        {
-            using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
-            return (await client.Create(path, new byte[length], 0, Cancel)).Error == 0;
-        }
-        catch (IOException)
-        {
-            return false;
-        }
-    }
-
-    /// <summary>A client with a session that reads no more than the grant.</summary>
+    /// <summary>Opens a session on a socket with small buffers, so that the system holds little of what is not read.</summary>
     private async Task<Socket> Greedy(RunningServer server)
     {
-        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096 };
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+        {
+            ReceiveBufferSize = 4096,
+            SendBufferSize = 64 << 10,
+        };
         _greedy.Add(socket);
         await socket.ConnectAsync(IPAddress.Loopback, server.Port, Cancel);
         await Send(socket, new JuteBytes().Int(0).Long(0).Int(40_000).Long(0).Buffer(new byte[16]).Bool(false).ToFrame());

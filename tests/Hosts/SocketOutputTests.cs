@@ -98,13 +98,43 @@ public sealed class SocketOutputTests : IDisposable
     }
 
     [Fact]
-    public void At_the_limit_for_all_clients_only_congested_ones_are_disconnected()
+    public void At_the_limit_for_all_clients_only_the_longest_without_progress_is_evicted()
     {
-        Assert.True(_budget.Take(0, 5001));
-        Assert.True(_output.Append(Bytes(0, 100)));
-        Assert.False(_output.Append(Bytes(0, 1)));
-        Assert.True(_budget.IsExhausted);
-        Assert.True(new SocketOutput(_transport, _budget) { Drained = () => { }, Ended = () => { } }.Append(Bytes(0, 101)));
+        var budget = new OutputBudget(congestion: 1000, each: 1 << 20, all: 300_000);
+        var evicted = new List<(string Name, long Bytes)>();
+        using var reading = Waiting("reading", 200_000);
+        using var stopped = Waiting("stopped", 10_000);
+        using var newest = Waiting("newest", 160_000);
+        reading.MakeRoom(1 << 16);
+
+        // The send of the evicted output is still pending at the second call.
+        budget.MakeRoom();
+        budget.MakeRoom();
+        Assert.Equal([("stopped", 10_000)], evicted);
+        Assert.Equal(360_000 - (1 << 16), budget.UnsentBytes);
+
+        stopped.Broken = true;
+        stopped.MakeRoom(1);
+        while (reading.IsWaiting)
+            reading.MakeRoom(1 << 16);
+        while (newest.IsWaiting)
+            newest.MakeRoom(1 << 16);
+        Assert.Equal((0L, 1), (budget.UnsentBytes, _ended));
+        Assert.Null(budget.Waiting.TakeOldest());
+
+        FakeTransport Waiting(string name, int bytes)
+        {
+            var transport = new FakeTransport { Room = 0 };
+            var output = new SocketOutput(transport, budget)
+            {
+                Drained = static () => { },
+                Ended = () => _ended++,
+                Evicted = dropped => evicted.Add((name, dropped)),
+            };
+            Assert.True(output.Append(Bytes(0, bytes)));
+            output.Flush();
+            return transport;
+        }
     }
 
     [Fact]

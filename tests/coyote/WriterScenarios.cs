@@ -21,6 +21,27 @@ public class WriterScenarios
     public void Congestion_checked_before_the_subtraction_is_missed() =>
         Exploration.Finds(Race.CongestionBeforeSubtraction, WaitUntilDrained, "Deadlock");
 
+    [Fact]
+    public void An_eviction_during_a_send_returns_each_byte_to_the_budget_once() => Exploration.Holds(EvictWhileSending);
+
+    private static async Task EvictWhileSending()
+    {
+        var ended = new TaskCompletionSource();
+        var budget = new OutputBudget(1000, 1000, 0);
+        var output = new SocketOutput(new SlowSocket(2, []), budget) { Drained = static () => { }, Ended = ended.SetResult };
+        for (var round = 0; round < 3; round++)
+        {
+            output.Append(new byte[5]);
+            output.Flush();
+            await Task.Yield();
+        }
+        budget.MakeRoom();
+        output.End();
+        await ended.Task;
+        Specification.Assert(budget.UnsentBytes == 0, "{0} bytes are still counted", budget.UnsentBytes);
+        Specification.Assert(budget.Waiting.TakeOldest() is null, "an output that has ended still waits");
+    }
+
     private static async Task AppendAndEnd()
     {
         const int Rounds = 5, Bytes = 3;

@@ -1,0 +1,46 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The connections that hold memory while they wait for their clients, in the order of their last progress. Thread-safe.</summary>
+/// <remarks>
+/// At a limit, the server closes the connection that has waited longest. The size of a request or reply is no guide: a healthy client that
+/// has just begun with a large reply holds more memory than a client that stopped in the middle of it.
+/// </remarks>
+/// <typeparam name="T">The part of a connection that holds the memory.</typeparam>
+internal sealed class WaitingConnections<T>
+    where T : class
+{
+    private readonly object _gate = new();
+    private readonly LinkedList<T> _waiting = [];
+
+    /// <summary>Adds a connection as the newest, or moves it there. Only the thread that serves the connection may call this.</summary>
+    public void Add(LinkedListNode<T> connection)
+    {
+        lock (_gate)
+        {
+            connection.List?.Remove(connection);
+            _waiting.AddLast(connection);
+        }
+    }
+
+    /// <summary>Removes a connection if it is in the list. Only the thread that serves the connection may call this.</summary>
+    public void Remove(LinkedListNode<T>? connection)
+    {
+        // Most calls find nothing to remove. They need no lock, since no other thread adds this connection.
+        if (connection?.List is null)
+            return;
+        lock (_gate)
+            connection.List?.Remove(connection);
+    }
+
+    /// <summary>Removes and returns the connection that has waited longest; null if none waits.</summary>
+    public T? TakeOldest()
+    {
+        lock (_gate)
+        {
+            if (_waiting.First is not { } oldest)
+                return null;
+            _waiting.RemoveFirst();
+            return oldest.Value;
+        }
+    }
+}
