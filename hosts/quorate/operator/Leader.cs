@@ -8,6 +8,7 @@ internal static class Leader
     private const int Anyone = 0;
 
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan RepeatEvery = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     public static Command Command() => new("leader", "Moves the leadership to another member.") { Move() };
@@ -37,9 +38,15 @@ internal static class Leader
                     return await OperatorCommand.Refuse(
                         (to == Anyone ? "No other member can lead." : $"Member {to} cannot lead.")
                         + " A leader must be a voter, and connected. See: quorate status");
-                await member.MoveLeadership(to, cancel);
+                var nextRequest = TimeSpan.Zero;
                 for (var waited = TimeSpan.Zero; waited < Timeout; waited += LookEvery)
                 {
+                    // A leader ignores the request until its first entry is committed, and abandons a transfer that takes too long.
+                    if (waited >= nextRequest && status.Leader is not null)
+                    {
+                        await member.MoveLeadership(to, cancel);
+                        nextRequest = waited + RepeatEvery;
+                    }
                     status = await member.Status(cancel);
                     if (status.Leader is { } leader && (to == Anyone ? leader != old : leader == to))
                     {
