@@ -13,6 +13,9 @@ internal sealed class ConsoleLog : ILoggerProvider
 {
     private const int LinesWaiting = 4096;
 
+    /// <summary>How long the exit waits for the last lines. They say why the server ended, so a busy machine must not lose them.</summary>
+    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(5);
+
     private readonly Channel<string> _lines =
         Channel.CreateBounded<string>(new BoundedChannelOptions(LinesWaiting) { SingleReader = true });
 
@@ -31,7 +34,7 @@ internal sealed class ConsoleLog : ILoggerProvider
     public void Dispose()
     {
         _lines.Writer.TryComplete();
-        _writer.Wait(TimeSpan.FromSeconds(1));
+        _writer.Wait(ExitTimeout);
     }
 
     private async Task WriteLines()
