@@ -86,12 +86,11 @@ public class ClientExtensionsTests
             break;
         }
         Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync(Cancel)).Status);
-        var suspended = new TaskCompletionSource();
-        connection.StateChanged += _ => suspended.TrySetResult();
         foreach (var member in ensemble.Members)
             member.Kill();
-        await suspended.Task.WaitAsync(Cancel);
-        Assert.Equal(HealthStatus.Degraded, (await health.CheckHealthAsync(Cancel)).Status);
+        while ((report = await health.CheckHealthAsync(Cancel)).Status == HealthStatus.Healthy)
+            await Task.Delay(5, Cancel);
+        Assert.Equal(HealthStatus.Degraded, report.Status);
         Assert.False(client!.Ended.IsCompleted);
     }
 

@@ -180,7 +180,12 @@ public sealed class InstanceTests : IDisposable
     {
         using var folder = new TempFolder();
         var port = ServerProcess.FreePort();
-        var server = new ServerOptions { DataDir = folder.Path, Clients = new("127.0.0.1", port, "clientPort") };
+        var server = new ServerOptions
+        {
+            DataDir = folder.Path,
+            Clients = new("127.0.0.1", port, "clientPort"),
+            SlowFlush = TimeSpan.FromHours(1),
+        };
         var holds = new TaskCompletionSource();
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Logging.AddProvider(_log);

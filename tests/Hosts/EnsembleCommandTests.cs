@@ -37,7 +37,11 @@ public sealed partial class EnsembleCommandTests : IDisposable
         for (var id = 1; id <= 3; id++)
             Assert.Equal(Text(id), File.ReadAllText(_folder[$"member-{id}/data/myid"]).Trim());
         Assert.DoesNotContain(greeting, line => line.Contains(" | ", StringComparison.Ordinal));
-        Assert.Contains("Serving: ", File.ReadAllText(_folder["member-1/log"]), StringComparison.Ordinal);
+        for (var looks = 1; !File.ReadAllText(_folder["member-1/log"]).Contains("Serving: ", StringComparison.Ordinal); looks++)
+        {
+            Assert.True(looks < 3000, "The log of member 1 does not say that it serves.");
+            await Task.Delay(20, Cancel);
+        }
         Assert.Empty(PrivateFilesTests.OpenToOthers(_folder["member-1"]));
         Assert.True(File.ReadAllText(_folder["peer-secret"]).Length > 40);
         Assert.Empty(PrivateFilesTests.OpenToOthers(_folder.Path));

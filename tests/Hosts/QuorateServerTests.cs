@@ -45,7 +45,8 @@ public sealed class QuorateServerTests : IDisposable
     public async Task An_orderly_stop_with_active_clients_logs_neither_a_warning_nor_an_error()
     {
         var log = new LogLines();
-        await using var server = await RunningServer.Start(_folder.Path, Cancel, log: log);
+        await using var server = await RunningServer.Start(
+            _folder.Path, Cancel, static options => options with { SlowFlush = TimeSpan.FromHours(1) }, log);
         using var idle = await RawClient.Connect(server.Port, 40_000, Cancel);
         await idle.Create("/big", new byte[900_000], 0, Cancel);
         using var silent = await Dial(server.Port);

@@ -15,12 +15,13 @@ public sealed class RateLimitedLoggerTests
     public async Task A_few_lines_are_logged_and_the_rest_is_counted()
     {
         var lines = new LogLines();
-        var limited = new RateLimitedLogger(lines, linesMax: 2, TimeSpan.FromMilliseconds(300));
+        var interval = TimeSpan.FromSeconds(2);   // each burst must fit into it, also on a busy machine
+        var limited = new RateLimitedLogger(lines, linesMax: 2, interval);
         foreach (var line in Enumerable.Range(0, 10).Select(static i => $"line {i}"))
             HostLog.Note(limited, LogLevel.Information, line);
         Assert.Equal(["Information: line 0", "Information: line 1"], lines.All);
         Assert.StartsWith("Information: Omitted 8 more lines", await lines.Has("more lines", Cancel), StringComparison.Ordinal);
-        await Task.Delay(310, Cancel);
+        await Task.Delay(interval / 10, Cancel);
         HostLog.Note(limited, LogLevel.Information, "later");
         await lines.Has("later", Cancel);
         for (var level = LogLevel.Information; level <= LogLevel.Error; level++)

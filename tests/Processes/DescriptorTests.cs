@@ -60,7 +60,7 @@ public sealed class DescriptorTests
         {
             silent.ForEach(static socket => socket.Dispose());
         }
-        using var next = await RawClient.Connect(server.Port, Timeout, cancel);
+        using var next = await ConnectWhenAccepted(server, cancel);
         Assert.Equal(0, (await next.Exists("/a", cancel)).Error);
         Assert.Equal(0, await server.Terminate(cancel));
     }
@@ -81,6 +81,22 @@ public sealed class DescriptorTests
         await Limit(server, 1000, cancel);
         await writing;
         Assert.Equal(0, await server.Terminate(cancel));
+    }
+
+    /// <summary>Connects again while the server refuses. It releases the descriptors of closed connections a little later.</summary>
+    private static async Task<RawClient> ConnectWhenAccepted(ServerProcess server, CancellationToken cancel)
+    {
+        for (var waited = Stopwatch.StartNew(); ; await Task.Delay(20, cancel))
+        {
+            try
+            {
+                return await RawClient.Connect(server.Port, Timeout, cancel);
+            }
+            catch (IOException) when (waited.Elapsed < TimeSpan.FromSeconds(60))
+            {
+                // The connection was refused.
+            }
+        }
     }
 
     /// <summary>Writes more than two segments of the journal.</summary>

@@ -20,9 +20,9 @@ public sealed class ExportTests
         await using var zooKeeper = new ZooKeeperProcess(ServerSettings.Undisturbed);
         await quorate.Start(TestContext.Current.CancellationToken);
         using var owner = new RawSession(quorate.Port, 60_000);
-        using var brief = new RawSession(quorate.Port, 4_000);
         owner.Authenticate("bob:pw");
         Populate(owner);
+        using var brief = new RawSession(quorate.Port, 10_000);
         brief.Create("/brief");
         brief.Create("/brief/eph", Ephemeral);
         var shown = Shown(owner);

@@ -98,8 +98,9 @@ public sealed class JobTests : IAsyncLifetime
         first.Signal(Signals.Continue);
         while (!first.Output.Contains("waits for its turn", StringComparison.Ordinal))
             await Task.Delay(20, cancel);
+        token = Tokens()[^1];
         second.Signal(Signals.Terminate);
-        await NextWrites(Tokens()[^1], cancel);   // the first one runs again
+        await NextWrites(token, cancel);   // the first one runs again
     }
 
     [Fact(Timeout = 300_000)]
@@ -129,9 +130,10 @@ public sealed class JobTests : IAsyncLifetime
             Signals.Send(first.Child, Signals.Stop);
         network.Cut();
         await NextWrites(token, cancel);
+        token = Tokens()[^1];
         network.Heal();
         second.Signal(Signals.Terminate);
-        await NextWrites(Tokens()[^1], cancel);   // the first one runs again
+        await NextWrites(token, cancel);   // the first one runs again
     }
 
     /// <summary>SIGTERM comes before the end of the lease. So a program that obeys at once ends while the lease is valid.</summary>

@@ -18,9 +18,9 @@ public sealed class OperatorCommandTests
     public async Task A_lost_disk_is_replaced_while_a_client_keeps_writing()
     {
         var cancel = TestContext.Current.CancellationToken;
-        await using var trio = Trio.OfQuorate();
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
         await trio.Start(cancel);
-        Assert.Equal(0, (await Run(trio.Members[0], "status")).Code);
+        await IsHealthy(trio, trio.Members[0]);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var writer = new ConstantWriter(trio.Members[1]);
         var writing = writer.Write(stop.Token);
@@ -29,8 +29,10 @@ public sealed class OperatorCommandTests
         await lost.Kill();
         lost.Wipe();
         File.WriteAllText(Path.Combine(lost.Data, "myid"), "3");
-        await trio.Until(async () => (await Run(trio.Members[0], "status")).Code == 1, "the loss is noticed", cancel);
-        Assert.Contains("quorate members replace 3", (await Run(trio.Members[0], "status")).Output, StringComparison.Ordinal);
+        await trio.Until(
+            async () => await Run(trio.Members[0], "status") is (1, var advice)
+                && advice.Contains("quorate members replace 3", StringComparison.Ordinal),
+            "status advises to replace the member", cancel);
         using (var replacing = new CommandProcess("members", "replace", "3", "--dir", trio.Members[0].Data))
         {
             await trio.Until(() => replacing.Output.Contains("Waiting for the new server 3", StringComparison.Ordinal), "it waits", cancel);
@@ -39,8 +41,8 @@ public sealed class OperatorCommandTests
             Assert.Equal(0, await replacing.Exit(cancel));
             Assert.Contains("Member 3 takes part again.", replacing.Output, StringComparison.Ordinal);
         }
+        await IsHealthy(trio, trio.Members[0]);
         await writer.Continues(trio);
-        Assert.Equal((0, ""), ((await Run(trio.Members[0], "status")).Code, writer.Fault));
 
         await trio.Members[0].Kill();      // now the new disk is needed for a majority
         await writer.Continues(trio);
@@ -52,21 +54,21 @@ public sealed class OperatorCommandTests
     public async Task An_operator_can_transfer_leadership_and_remove_and_add_members()
     {
         var cancel = TestContext.Current.CancellationToken;
-        await using var trio = Trio.OfQuorate();
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
         await trio.Start(cancel);
         foreach (var (through, to) in ((int, int)[])[(0, 3), (1, 2), (0, 1)])
         {
+            await IsHealthy(trio, trio.Members[through]);
             Assert.Equal(0, (await Run(trio.Members[through], "leader", "move", $"{to}")).Code);
-            Assert.Equal("leader", await trio.Members[to - 1].Mode(cancel));
+            await trio.Leader(cancel, trio.Members[to - 1]);
         }
         Assert.Equal(1, (await Run(trio.Members[0], "leader", "move", "9")).Code);
 
         var third = (await List(trio.Members[0]))[2].GetProperty("address").GetString();
         Assert.Equal(0, (await Run(trio.Members[0], "members", "remove", "3")).Code);
-        Assert.Equal(2, (await List(trio.Members[1])).Length);
+        await trio.Until(async () => (await List(trio.Members[1])).Length == 2, "member 2 knows of the removal", cancel);
         Assert.Equal(0, (await Run(trio.Members[1], "members", "add", $"server.3={third};{trio.Members[2].Port}")).Code);
-        await trio.Serves(trio.Members[2], cancel);
-        Assert.Equal(0, (await Run(trio.Members[2], "status")).Code);
+        await IsHealthy(trio, trio.Members[2]);
         Assert.Equal(1, (await Run(trio.Members[0], "members", "replace", "3")).Code);     // it has its data
     }
 
@@ -108,14 +110,25 @@ public sealed class OperatorCommandTests
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var writer = new ConstantWriter(server);
         var writing = writer.Write(stop.Token);
-        var (code, output) = await Run(server, "top", "--json");
-        Assert.Equal(0, code);
-        using var sample = JsonDocument.Parse(output);
+        using var sample = JsonDocument.Parse(await TopWithWriter("--json"));
         Assert.True(sample.RootElement.GetProperty("writes").GetProperty("count").GetInt64() > 0);
         Assert.Equal(ConstantWriter.Path, sample.RootElement.GetProperty("paths")[0].GetProperty("name").GetString());
-        Assert.Contains(ConstantWriter.Path, (await Run(server, "top")).Output, StringComparison.Ordinal);
+        await TopWithWriter();
         await stop.CancelAsync();
         await writing;
+
+        // A sample covers one second, and a single flush can take longer.
+        async Task<string> TopWithWriter(params string[] options)
+        {
+            for (var samples = 1; ; samples++)
+            {
+                var (code, output) = await Run(server, ["top", .. options]);
+                Assert.Equal(0, code);
+                if (output.Contains(ConstantWriter.Path, StringComparison.Ordinal))
+                    return output;
+                Assert.True(samples < 10, output);
+            }
+        }
     }
 
     [Fact(Timeout = 300_000)]
@@ -134,6 +147,10 @@ public sealed class OperatorCommandTests
         TestContext.Current.TestOutputHelper?.WriteLine($"{string.Join(' ', arguments)}: {code}\n{output}{errors}");
         return (code, output);
     }
+
+    /// <summary>Waits until quorate status reports no problem. A member can serve before all its links are up.</summary>
+    private static Task IsHealthy(Trio trio, ServerProcess member) =>
+        trio.Until(async () => (await Run(member, "status")).Code == 0, "status reports no problem", Cancel);
 
     private static async Task<JsonElement[]> List(ServerProcess member) =>
         [.. (await Run(member, "members", "list", "--json")).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)

@@ -7,10 +7,9 @@ public sealed class OutdatedFolderTests
     public async Task An_outdated_member_stops_and_both_logs_say_why_and_what_to_do()
     {
         var cancel = TestContext.Current.CancellationToken;
-        await using var trio = Trio.OfQuorate();
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
         await trio.Start(cancel);
-        var leader = await trio.Leader(cancel);
-        var outdated = trio.Others(leader)[0];
+        var outdated = trio.Others(await trio.Leader(cancel))[0];
         await outdated.Terminate(cancel);
         var copy = Directory.GetFiles(outdated.Data).ToDictionary(static file => file, File.ReadAllBytes);
         await trio.Restart(outdated, cancel);
@@ -25,7 +24,7 @@ public sealed class OutdatedFolderTests
         outdated.Launch();
         Assert.Equal(2, await outdated.Ended(cancel));
         Assert.True(await outdated.Prints("quorate members replace", TimeSpan.FromSeconds(10), cancel));
-        Assert.True(await leader.Prints("its disk was reset to an older copy", TimeSpan.FromSeconds(10), cancel));
+        await trio.Logs("its disk was reset to an older copy", trio.Others(outdated), cancel);
         outdated.Launch();
         Assert.Equal(1, await outdated.Ended(cancel));
     }

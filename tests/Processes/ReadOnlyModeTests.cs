@@ -30,11 +30,11 @@ public sealed class ReadOnlyModeTests
         foreach (var other in trio.Others(survivor))
             await other.Kill();
         await trio.Until(() => script.IsCompleted || File.Exists(Path.Combine(markers.Path, "read")), "the client has read", cancel);
-        Assert.Equal("read-only", await survivor.Mode(cancel));
+        await trio.Until(async () => await survivor.Mode(cancel) == "read-only", "the survivor is read-only", cancel);
         foreach (var other in trio.Others(survivor))
             other.Launch();
         await script;
-        Assert.Equal("rw", await survivor.Word("isro", cancel));
+        await trio.Until(async () => await survivor.Word("isro", cancel) == "rw", "the survivor accepts writes", cancel);
     }
 
     private static async Task<string?> Zxid(ServerProcess member, CancellationToken cancel) =>

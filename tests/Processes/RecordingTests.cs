@@ -24,7 +24,7 @@ public sealed class RecordingTests
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "SIGSTOP and SIGCONT have other numbers there");
         var cancel = TestContext.Current.CancellationToken;
-        await using var trio = Trio.OfQuorate();
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
         await trio.Start(cancel);
         await AllRecord(trio, cancel);
         var leader = await trio.Leader(cancel);

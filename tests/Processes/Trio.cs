@@ -16,6 +16,9 @@ internal sealed class Trio : IAsyncDisposable
     /// </summary>
     private static readonly (string, string) KeepsClients = ("quorate.leaderlessTimeout", "3600000");
 
+    /// <summary>Keeps the leader through the stalls of a busy machine, for tests that depend on which member leads.</summary>
+    public static readonly (string, string) KeepsLeader = ("quorate.electionTimeout", "3000");
+
     private readonly ServerProcess[] _members;
     private readonly MemberLinks? _links;
 
@@ -90,6 +93,10 @@ internal sealed class Trio : IAsyncDisposable
     /// <summary>Waits until a condition is true.</summary>
     public Task Until(Func<bool> condition, string what, CancellationToken cancel) =>
         Until(() => Task.FromResult(condition()), what, cancel);
+
+    /// <summary>Waits until one of the given members has logged a text. A line may arrive later than the replies.</summary>
+    public Task Logs(string text, ServerProcess[] among, CancellationToken cancel) =>
+        Until(() => among.Any(member => member.Output.Contains(text, StringComparison.Ordinal)), $"a member logs \"{text}\"", cancel);
 
     public ServerProcess[] Others(params ServerProcess[] members) => [.. _members.Except(members)];
 

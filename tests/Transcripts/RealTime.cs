@@ -16,10 +16,10 @@ internal static class RealTime
     {
         for (var playings = 1; ; playings++)
         {
-            var (difference, begun) = new Replayer(target).Play(transcript);
+            var (difference, ended) = new Replayer(target).Play(transcript);
             if (difference is null)
                 return null;
-            var lateness = begun[^1] - Due(transcript, begun.Count);
+            var lateness = ended[^1] - Due(transcript, ended.Count);
             if (lateness <= Late)
                 return difference;
             if (playings == PlayingsMax)
@@ -27,11 +27,11 @@ internal static class RealTime
         }
     }
 
-    /// <summary>Returns the expected start of an event, for a server without delays.</summary>
+    /// <summary>Returns the expected end of an event, for a server without delays.</summary>
     private static TimeSpan Due(Transcript transcript, int events)
     {
         using var kernel = new MemoryTarget(KernelTranscriptTests.Recorded);
-        var begun = new Replayer(kernel).Play(transcript).Begun;
-        return begun[Math.Min(events, begun.Count) - 1];
+        var ended = new Replayer(kernel).Play(transcript).Ended;
+        return ended[Math.Min(events, ended.Count) - 1];
     }
 }

@@ -5,8 +5,8 @@ namespace Quorate.Tests.Transcripts;
 
 /// <summary>The result of a replay.</summary>
 /// <param name="Difference">The first difference, with its line, or null.</param>
-/// <param name="Begun">The start of each event, relative to the first. Events after a difference are missing.</param>
-internal sealed record Playing(string? Difference, IReadOnlyList<TimeSpan> Begun);
+/// <param name="Ended">The end of each event, relative to the start. Events after a difference are missing.</param>
+internal sealed record Playing(string? Difference, IReadOnlyList<TimeSpan> Ended);
 
 /// <summary>Replays a transcript on a server and reports differences.</summary>
 internal sealed class Replayer(ITranscriptTarget target)
@@ -40,19 +40,20 @@ internal sealed class Replayer(ITranscriptTarget target)
 
         public Playing Play(Transcript transcript)
         {
-            var (note, start, begun) = ("", target.Clock, new List<TimeSpan>());
+            var (note, start, ended) = ("", target.Clock, new List<TimeSpan>());
             foreach (var step in transcript.Events)
             {
-                begun.Add(target.Clock - start);
-                if (Difference(step) is { } difference)
+                var difference = Difference(step);
+                ended.Add(target.Clock - start);
+                if (difference is not null)
                 {
                     var where = string.Create(CultureInfo.InvariantCulture, $"{transcript.Name} line {step.Line} (after: {note})");
-                    return new($"{where}: {difference}", begun);
+                    return new($"{where}: {difference}", ended);
                 }
                 if (step is SendEvent send)
                     note = send.Note;
             }
-            return new(null, begun);
+            return new(null, ended);
         }
 
         public void CloseAll()

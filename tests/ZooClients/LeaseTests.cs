@@ -120,6 +120,7 @@ public class LeaseTests
         await using var client = await ZooClient.ConnectAsync(At(ensemble, time), Cancel);
         Assert.True(time.Next > second);
         var held = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
+        Assert.True(held.MayAct);   // takes the client's lock, and so waits until the timer is set
         Assert.True(time.Next <= second);
         await held.DisposeAsync();
         time.Pass(second);

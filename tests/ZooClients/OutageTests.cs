@@ -63,10 +63,11 @@ public abstract class OutageTests : IAsyncLifetime
     [Fact]
     public async Task When_the_server_has_lost_its_data_the_session_ends_and_another_follows()
     {
+        await using (var writer = await ZooClient.ConnectAsync(Options, Cancel))
+            for (var i = 0; i < 100; i++)
+                await writer.CreateAsync($"/lost-{i}", cancellationToken: Cancel);
         await using var connection = new QuorateConnection(Options with { SessionTimeout = TimeSpan.FromSeconds(3) });
         var client = await connection.GetAsync(Cancel);
-        for (var i = 0; i < 100; i++)
-            await client.CreateAsync($"/lost-{i}", cancellationToken: Cancel);
         await using var election = client.Election("/master");
         var master = await election.AcquireLeadershipAsync(Cancel);
 

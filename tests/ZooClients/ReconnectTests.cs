@@ -129,7 +129,13 @@ public class ReconnectTests
         ensemble.Members[0].Kill();
         await watch.DisposeAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(60), Cancel);
         ensemble.Members[0].Restart();
-        Assert.False(await RecipeRetries.Retry(() => client.HasWatchAsync("/w", WatcherType.Any, Cancel)));
+
+        // The removal continues in the background, so a question can overtake it.
+        for (var looks = 1; await RecipeRetries.Retry(() => client.HasWatchAsync("/w", WatcherType.Any, Cancel)); looks++)
+        {
+            Assert.True(looks < 3000, "The watch was not removed.");
+            await Task.Delay(20, Cancel);
+        }
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Quorate.Kernel.Wire;
 using Quorate.Tests.Clients;
 using Quorate.Tests.Transcripts;
@@ -44,6 +45,7 @@ internal sealed class ScriptedServer : ClientTransport
     private sealed class Link(ScriptedServer server, ILinkOwner owner) : IClientLink
     {
         private readonly Lock _gate = new();
+        private readonly ConcurrentQueue<byte[]> _answers = new();
         private bool _hasSession;
 
         public void Send(ReadOnlySpan<byte> bytes)
@@ -51,14 +53,21 @@ internal sealed class ScriptedServer : ClientTransport
             server.ThrowIfAsked(nameof(Send));
             foreach (var frame in ClientEffectText.Frames(bytes.ToArray()))
                 if (AnswerTo(frame) is { } answer)
-                    ThreadPool.QueueUserWorkItem(_ =>
-                    {
-                        lock (_gate)
-                            owner.Received(new JuteBytes().Buffer(answer).ToArray());
-                    });
+                {
+                    _answers.Enqueue(answer);
+                    ThreadPool.QueueUserWorkItem(_ => DeliverOldest());
+                }
         }
 
         public void Close() => server.ThrowIfAsked(nameof(Close));
+
+        /// <summary>Keeps the order of the replies, although work items may overtake each other.</summary>
+        private void DeliverOldest()
+        {
+            lock (_gate)
+                if (_answers.TryDequeue(out var answer))
+                    owner.Received(new JuteBytes().Buffer(answer).ToArray());
+        }
 
         private byte[]? AnswerTo(byte[] frame)
         {

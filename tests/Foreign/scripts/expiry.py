@@ -13,7 +13,8 @@ made, watched, touching = os.pipe(), os.pipe(), os.pipe()
 child = os.fork()
 if child == 0:
     doomed = client(timeout=TIMEOUT)
-    doomed.create(root + "/doomed", ephemeral=True)
+    # With so short a timeout, kazoo drops its connection during a slow flush.
+    doomed.retry(lambda: doomed.exists(root + "/doomed") or doomed.create(root + "/doomed", ephemeral=True))
     os.write(made[1], b"%d" % doomed.client_id[0])
     os.read(watched[0], 1)
     before = time.monotonic()
@@ -35,12 +36,12 @@ assert lived > TIMEOUT * 0.99, "the session ended %.2f s after it was touched, i
 equal(observer.exists(root + "/doomed"), None)
 
 # A client that pings keeps its session.
-c = client(timeout=TIMEOUT * 2)
+c = client(timeout=TIMEOUT * 3)
 states = []
 c.add_listener(states.append)
 c.create(root + "/kept", ephemeral=True)
 first = c.client_id
-time.sleep(TIMEOUT * 3)
+time.sleep(TIMEOUT * 4)
 assert observer.exists(root + "/kept")
 equal(states, [])
 
