@@ -37,7 +37,7 @@ internal sealed class BatchRunner : IBatchRunner
     private readonly Clients _clients = new();
     private readonly Peers _peers = new();
     private readonly LoadDetector _load = new();
-    private readonly List<ClientSocket> _unflushed = [];
+    private readonly ClientsToFlush _unflushed = new();
     private readonly List<ClientSocket> _closing = [];
     private readonly List<ClientSocket> _stalled = [];
     private readonly Queue<ClientSocket> _scheduled = new();
@@ -329,12 +329,9 @@ internal sealed class BatchRunner : IBatchRunner
     {
         // First send to the members: a write is answered only after a majority has stored it.
         _peers.Flush();
-        foreach (var client in _unflushed)
-        {
-            client.Output.Unflushed = false;
-            client.Output.Flush();
+        _unflushed.Flush();
+        foreach (var client in _unflushed.All)
             Replied(client);
-        }
         _unflushed.Clear();
         foreach (var client in _closing)
         {

@@ -173,13 +173,16 @@ internal sealed class ClientSocket
                     await release;
                 if (held == buffer.Length)
                     buffer = Larger(buffer, held);
-                Count(buffer.Length);
+                if (!_hungUp)   // an evicted connection must not take its memory again
+                    Count(buffer.Length);
                 var received = await _inputs.Receive(buffer.AsMemory(held));
                 if (received == 0)
                     return "";
                 HostMeters.BytesReceived.Add(received);
                 if (_hungUp)
                     continue;
+                if (_largeRequest is not null && !Output.Congested)   // a congested client is paused by its own fault
+                    _services.Requests.Protect(_largeRequest);
                 held += received;
                 Adapt(held, buffer.Length);
 

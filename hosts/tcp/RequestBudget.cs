@@ -7,23 +7,28 @@ internal sealed class RequestBudget(long max)
     private long _taken;
 
     /// <summary>
-    /// Sets the memory that a connection uses while it waits for more bytes. Above the limit, evicts the other connections that have waited
-    /// longest.
+    /// Sets the memory that a connection uses while it waits for more bytes. Above the limit, evicts the connections that have waited
+    /// longest, and this connection last. A single request may exceed the limit.
     /// </summary>
     public void Set(Share share, int bytes)
     {
-        _waiting.Remove(share.Node);
         Interlocked.Add(ref _taken, bytes - share.Exchange(bytes));
         if (bytes == 0)
-            return;
-        while (Interlocked.Read(ref _taken) > max && _waiting.TakeOldest() is { } other)
         {
-            // Its buffer is released a moment later. Counting it until then would evict further connections.
-            Interlocked.Add(ref _taken, -other.Exchange(0));
-            other.Evicted();
+            _waiting.Remove(share.Node);
+            return;
         }
         _waiting.Add(share.Node);
+        while (Interlocked.Read(ref _taken) > Math.Max(max, bytes) && _waiting.TakeOldest() is { } oldest)
+        {
+            // Its buffer is released a moment later. Counting it until then would evict further connections.
+            Interlocked.Add(ref _taken, -oldest.Exchange(0));
+            oldest.Evicted();
+        }
     }
+
+    /// <summary>Protects a connection from eviction until its next <see cref="Set"/>, because it waits for the server.</summary>
+    public void Protect(Share share) => _waiting.Remove(share.Node);
 
     /// <summary>The memory of one connection.</summary>
     internal sealed class Share

@@ -8,7 +8,7 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="budget">The limit for unsent replies.</param>
 /// <param name="recorded">The digest for the recording; null if there is none.</param>
 internal readonly struct TcpPorts(
-    Clients clients, List<ClientSocket> unflushed, Peers peers, DiskThread disk, OutputBudget budget, EffectDigest? recorded) : IPorts
+    Clients clients, ClientsToFlush unflushed, Peers peers, DiskThread disk, OutputBudget budget, EffectDigest? recorded) : IPorts
 {
     public void Send(ServerId to, ReadOnlySpan<byte> frame)
     {
@@ -22,14 +22,17 @@ internal readonly struct TcpPorts(
         if (clients.Find(to) is not { } client)
             return;
         if (budget.IsExhausted)
-            MakeRoom();
+        {
+            unflushed.Flush();   // early, since only a send shows which clients do not read
+            budget.MakeRoom();
+        }
         if (!client.Output.Append(frames))
         {
             client.Output.Evict();
             return;
         }
         client.Queue.HasReply = true;
-        ScheduleFlush(client);
+        unflushed.Add(client);
     }
 
     public void HangUp(ConnectionId connection)
@@ -46,28 +49,12 @@ internal readonly struct TcpPorts(
         client.Hold(HoldReasons.Kernel, hold);
         client.Queue.IsHeld = hold;
         if (!hold)
-            ScheduleFlush(client);
+            unflushed.Add(client);
     }
 
     public void Disk(in Effect request, ReadOnlySpan<byte> bytes)
     {
         recorded?.Disk(in request, bytes);
         disk.Begin(in request, bytes);
-    }
-
-    /// <summary>Sends the replies of this batch early: only then is it known which clients do not read.</summary>
-    private void MakeRoom()
-    {
-        foreach (var client in unflushed)
-            client.Output.Flush();
-        budget.MakeRoom();
-    }
-
-    private void ScheduleFlush(ClientSocket client)
-    {
-        if (client.Output.Unflushed)
-            return;
-        client.Output.Unflushed = true;
-        unflushed.Add(client);
     }
 }
