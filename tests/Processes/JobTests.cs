@@ -115,6 +115,19 @@ public sealed class JobTests : IAsyncLifetime
         await NextWrites(token, cancel);
     }
 
+    /// <summary>As with pkill -9 quorate. The process that writes is a child of the program.</summary>
+    [Fact(Timeout = 120_000)]
+    public async Task The_program_and_its_children_end_if_quorate_and_its_guard_are_killed_together()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var command = Start("lock", program: "sleep 600 & echo $! >> \"$0\"; wait");
+        var child = await Writes(cancel);
+        command.Signal(Signals.Stop);   // so that it cannot react to the end of the guard
+        Signals.Send(command.Child, Signals.Kill);
+        command.Signal(Signals.Kill);
+        await Ends(child, cancel);
+    }
+
     /// <summary>The guard is stopped as well in the second case. Then quorate itself has to end the program.</summary>
     [Theory(Timeout = 300_000)]
     [InlineData(false)]
@@ -189,8 +202,16 @@ public sealed class JobTests : IAsyncLifetime
 
     private static async Task Ends(long process, CancellationToken cancel)
     {
-        while (Directory.Exists($"/proc/{process}"))
-            await Task.Delay(20, cancel);
+        try
+        {
+            // An orphan stays a zombie in a container whose first process does not wait for it.
+            while (!File.ReadAllText($"/proc/{process}/stat").Contains(") Z ", StringComparison.Ordinal))
+                await Task.Delay(20, cancel);
+        }
+        catch (IOException)
+        {
+            // The process is gone.
+        }
     }
 
     private long[] Tokens() =>

@@ -7,7 +7,7 @@ namespace Quorate.Cli.Jobs;
 /// <summary>A program that runs only while this process holds a lease, and everything that the program starts.</summary>
 /// <remarks>
 /// Two processes keep the deadline: this one, and a <see cref="JobGuard"/> that starts the program. If one of them is stopped or killed,
-/// the other ends the program before another client can get the lease.
+/// the other ends the program before another client can get the lease. If both are killed, a <see cref="GroupKillPipe"/> ends it.
 /// </remarks>
 internal sealed class Job : IDisposable
 {
@@ -19,6 +19,7 @@ internal sealed class Job : IDisposable
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly AnonymousPipeServerStream _pipe = new(PipeDirection.Out, HandleInheritability.Inheritable);
+    private readonly AnonymousPipeServerStream _killPipe = new(PipeDirection.Out, HandleInheritability.Inheritable);
     private readonly StreamWriter _deadlines;
     private readonly Func<TimeSpan> _timeLeft;
     private readonly TimeSpan _grace;
@@ -34,11 +35,13 @@ internal sealed class Job : IDisposable
     {
         (_timeLeft, _grace) = (timeLeft, grace);
         _deadlines = new(_pipe) { AutoFlush = true };
-        var start = OwnProgram.With([JobGuard.Name, _pipe.GetClientHandleAsString(), "--", .. command]);
+        var start = OwnProgram.With(
+            [JobGuard.Name, _pipe.GetClientHandleAsString(), _killPipe.GetClientHandleAsString(), "--", .. command]);
         foreach (var (name, value) in environment)
             start.Environment[name] = value;
         _guard = OwnProgram.Start(start);
         _pipe.DisposeLocalCopyOfClientHandle();
+        _killPipe.DisposeLocalCopyOfClientHandle();
         Send(Deadlines());
     }
 
@@ -51,6 +54,7 @@ internal sealed class Job : IDisposable
     {
         _guard.Dispose();
         _pipe.Dispose();
+        _killPipe.Dispose();
     }
 
     /// <summary>

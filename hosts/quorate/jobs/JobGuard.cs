@@ -30,16 +30,18 @@ internal static class JobGuard
     public static Command Command()
     {
         var pipe = new Argument<string>("PIPE");
+        var killPipe = new Argument<int>("KILL_PIPE");
         var program = new Argument<string[]>("COMMAND") { Arity = ArgumentArity.OneOrMore };
-        var command = new Command(Name, "Runs a program for quorate lock, elect and register.") { pipe, program };
+        var command = new Command(Name, "Runs a program for quorate lock, elect and register.") { pipe, killPipe, program };
         command.Hidden = true;
-        command.SetAction(parsed => Run(parsed.GetRequiredValue(pipe), parsed.GetRequiredValue(program)));
+        command.SetAction(parsed => Run(parsed.GetRequiredValue(pipe), parsed.GetValue(killPipe), parsed.GetRequiredValue(program)));
         return command;
     }
 
-    private static int Run(string pipe, string[] arguments)
+    private static int Run(string pipe, int killPipe, string[] arguments)
     {
         UnixProcess.EnterNewGroup();
+        using var writingEnd = GroupKillPipe.Arm(killPipe);
         // The signals that end the program reach the guard as well, since both belong to the group.
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, static context => context.Cancel = true);
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, static context => context.Cancel = true);
