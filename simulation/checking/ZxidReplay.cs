@@ -45,6 +45,8 @@ internal sealed class ZxidReplay(CommittedHistory history, bool readsAreLineariz
         else if (hasFloor
             && (operation.Request.IsWrite && operation.Request is not Request.Reconfig ? answer.Zxid <= lowest : answer.Zxid < lowest))
             Report($"The reply to {operation} shows zxid {answer.Zxid}; before the call, {lowest} had been seen.");
+        else if (operation.Request is Request.Reconfig && answer.Error == ErrorCode.Ok)
+            CompareReconfig(operation, answer);
         else
             Compare(operation, answer, entry);
     }
@@ -84,6 +86,15 @@ internal sealed class ZxidReplay(CommittedHistory history, bool readsAreLineariz
         };
         if (expected is not null && AnswerComparison.Difference(expected, answer) is { } difference)
             Report($"The reply to {operation} at zxid {answer.Zxid}: {difference}.");
+    }
+
+    /// <summary>The reply waits until the change is complete, and has the zxid of that moment. Only its Stat names its own entry.</summary>
+    private void CompareReconfig(Operation operation, Answer answer)
+    {
+        var own = answer.Stat?.Mzxid ?? Zxid.Zero;
+        if (own > answer.Zxid || CommittedHistory.Find(own) is not { Request: Request.Reconfig, Answer: ErrorCode.Ok } entry
+            || entry.Session != operation.Session)
+            Report($"The reply to {operation} at zxid {answer.Zxid} is Ok, but its session has no successful reconfig at {own}.");
     }
 
     private static string Text(ErrorCode? error) => error?.ToString() ?? "nothing";

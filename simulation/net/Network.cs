@@ -14,6 +14,7 @@ internal sealed class Network
     {
         public int Cuts;
         public TrueTime ClogUntil;
+        public TrueTime DelayedUntil;   // of data that a clog holds back; later data of its connection wait behind it
         public TrueTime LineFreeAt;
         public RandomStream Chance;
     }
@@ -47,9 +48,13 @@ internal sealed class Network
     public bool IsCutEitherWay(int a, int b) => IsCut(a, b) || IsCut(b, a);
 
     /// <summary>Returns whether the network between two computers has no fault in either direction.</summary>
-    public bool IsClear(int a, int b) =>
-        !IsCutEitherWay(a, b) && !IsFiltered(a, b) && _directions[a * _nodes + b].ClogUntil <= _world.Now
-            && _directions[b * _nodes + a].ClogUntil <= _world.Now;
+    public bool IsClear(int a, int b) => !IsCutEitherWay(a, b) && !IsFiltered(a, b) && !IsClogged(a, b) && !IsClogged(b, a);
+
+    private bool IsClogged(int from, int to)
+    {
+        ref var direction = ref _directions[from * _nodes + to];
+        return TrueTime.Later(direction.ClogUntil, direction.DelayedUntil) > _world.Now;
+    }
 
     private bool IsFiltered(int a, int b)
     {
@@ -67,7 +72,10 @@ internal sealed class Network
         var sent = TrueTime.Later(_world.Now, direction.LineFreeAt) + new TimeSpan(bytes * TimeSpan.TicksPerSecond / plan.BytesPerSecond);
         direction.LineFreeAt = sent;
         var at = sent + plan.Floor + direction.Chance.Exponential(plan.Tail);
-        return at >= direction.ClogUntil ? at : direction.ClogUntil + direction.Chance.Exponential(plan.Tail);
+        if (at >= direction.ClogUntil)
+            return at;
+        direction.DelayedUntil = direction.ClogUntil;
+        return direction.ClogUntil + direction.Chance.Exponential(plan.Tail);
     }
 
     /// <summary>
@@ -122,7 +130,7 @@ internal sealed class Network
         return null;
     }
 
-    /// <summary>Ends the clogging of a direction.</summary>
+    /// <summary>Ends the clogging of a direction. Data that it has delayed still arrive at the planned end.</summary>
     public void Unclog(int from, int to) => _directions[from * _nodes + to].ClogUntil = default;
 
     /// <summary>Returns the link between two members.</summary>

@@ -124,6 +124,19 @@ public class WorldCheckerTests
         world.RunUntil(world.Now + 2 * world.Scenario.Settings.ElectionTimeout);
     }));
 
+    [Fact]
+    public void A_link_is_not_clear_while_frames_wait_for_the_planned_end_of_a_clog()
+    {
+        var world = new World(Small(), checkers: []);
+        var end = world.Now + TimeSpan.FromSeconds(1);
+        world.Network.Clog(0, 1, end);
+        world.Network.Arrival(0, 1, bytes: 1);
+        world.Network.Unclog(0, 1);
+        Assert.False(world.Network.IsClear(1, 0));
+        world.RunUntil(end);
+        Assert.True(world.Network.IsClear(1, 0));
+    }
+
     /// <summary>Returns the findings of the checker before and after its time limit, with an action in between.</summary>
     private static string? StalledLeaderFinding(Action<World, LeaderProgress> duringStall)
     {

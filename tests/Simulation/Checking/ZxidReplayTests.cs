@@ -1,5 +1,6 @@
 using Quorate.Kernel.Machines;
 using Quorate.Simulation.Checking;
+using Quorate.Simulation.Histories;
 using static Quorate.Tests.Simulation.Checking.Requests;
 
 namespace Quorate.Tests.Simulation.Checking;
@@ -51,6 +52,23 @@ public class ZxidReplayTests
         a.Write(Create("/x"));
         a.Write(Set("/x", "1"), answer => answer with { Stat = answer.Stat!.Value with { Version = 7 } });
         Assert.NotNull(_builder.Finding<ZxidReplay>());
+    }
+
+    /// <summary>While the change runs, a reconfig of the former connection is refused. The reply has the zxid of that refusal.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_reconfig_is_judged_by_the_entry_that_its_Stat_names(bool namesRefusal)
+    {
+        var request = new Request.Reconfig(null, "3", null, -1);
+        var a = _builder.AddClient(1);
+        a.Reconnect(lost: a.Ask(request));
+        var operation = a.Ask(request);
+        var own = _builder.Append(CommandKind.Write, a.Session, a.Attachment, 1, request, ErrorCode.Ok);
+        var refusal = _builder.Append(CommandKind.Write, a.Session, a.Attachment - 1, 1, request);
+        Assert.Equal(ErrorCode.SessionMoved, refusal.Answer);
+        a.Return(operation, new(ErrorCode.Ok, refusal.Zxid) { Stat = default(Stat) with { Mzxid = (namesRefusal ? refusal : own).Zxid } });
+        Assert.Equal(namesRefusal, _builder.Finding<ZxidReplay>() is not null);
     }
 
     [Fact]
