@@ -22,7 +22,8 @@ internal sealed class LeaderlessClients(World world) : Checker
     private readonly TrueTime[] _since = [.. world.Members.Select(static _ => TrueTime.Never)];
 
     /// <summary>Returns how long a client may wait at a member without a leader. The member's clock may be slow.</summary>
-    public static TimeSpan WaitLimit(World world) => world.Scenario.Settings.LeaderlessTimeout * 5 / 3 * 1.1 + Slack;
+    public static TimeSpan WaitLimit(World world) =>
+        world.Scenario.Settings.LeaderlessTimeout * 5 / 3 * Math.Max(1.1, 1 / (1 - world.Scenario.Drift / 1e6)) + Slack;
 
     /// <inheritdoc/>
     public override void Became(ServerId member, Role role, Term term, ServerId leader) => _since[world.NodeOf(member)] = TrueTime.Never;
