@@ -87,6 +87,10 @@ internal static class Tools
 
     public static void NeedGit() => Need(Candidates("git").Any(), "git");
 
+    /// <summary>Skips the test without a shell, or without script, which gives the shell a terminal.</summary>
+    public static void NeedShell(string shell) =>
+        Need(OperatingSystem.IsLinux() && Candidates(shell).Any() && Candidates("script").Any(), $"{shell} and bsdutils (script)");
+
     public static void NeedRumur() => Need(Candidates("rumur").Any() && CCompiler is not null, "rumur and gcc");
 
     public static void NeedJava() => Need(Java is not null && JavaCompiler is not null, "a JDK");

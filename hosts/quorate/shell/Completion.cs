@@ -9,8 +9,14 @@ internal static class Completion
     {
         ["bash"] = """
             _quorate() {
-                local IFS=$'\n'
-                COMPREPLY=($(compgen -W "$(quorate "[suggest:$COMP_POINT]" "$COMP_LINE" 2>/dev/null)" -- "${COMP_WORDS[COMP_CWORD]}"))
+                # Clients choose the names of znodes, and bash inserts a completion as it is. So special characters are escaped.
+                # Names are left out if a backslash does not protect them inside quotes or backquotes.
+                local line=${COMP_LINE:0:COMP_POINT} word=${2%%\\ *} name
+                line=${line%"$2"}${word//\\/}
+                COMPREPLY=()
+                while IFS= read -r name; do
+                    [[ $name == "$2"* ]] && COMPREPLY+=("$name")
+                done < <(quorate "[suggest:${#line}]" "$line" 2>/dev/null | sed '/[$`\\!"'\'']/d; s/[][ #&()*;<>?^{|}~]/\\&/g')
             }
             complete -o default -F _quorate quorate
             """,

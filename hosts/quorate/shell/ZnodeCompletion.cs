@@ -28,7 +28,9 @@ internal static class ZnodeCompletion
         var folder = word[..(word.LastIndexOf('/') + 1)];
         await using var opened = SessionOptions.Shared is null ? await session.ConnectAsync(context.ParseResult, late.Token) : null;
         var children = await (opened ?? SessionOptions.Shared!).GetChildrenAsync(folder.Length == 1 ? folder : folder[..^1], late.Token);
-        return [.. children.Names.Select(name => folder + name).Where(name => name.StartsWith(word, StringComparison.Ordinal))
+        // Shells read a completion from each line, and show it on the terminal.
+        return [.. children.Names.Select(name => folder + name)
+            .Where(name => name.StartsWith(word, StringComparison.Ordinal) && !name.Any(char.IsControl))
             .Select(static name => new CompletionItem(name))];
     }
 }
