@@ -229,13 +229,18 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
         if ((connection.Inherited.On(path) & kind) == 0 && rules.RestoresWatches(operation.Client))
             Report($"{operation} contains {kind} {path}, which was not armed.");
         connection.Inherited.Remove(path, kind);
-        if (missed is null || path == PathRules.Config)
+        if (missed is null || path == PathRules.Config || IsHidden(operation, path))
             connection.Table.Add(path, kind);
         else if (connection.CaughtUp.FirstOrDefault() is { } seen && seen.What == missed && seen.Path == path)
             connection.CaughtUp.RemoveAt(0);
         else
             Report($"{operation} was answered, but {missed} {path}, missed since zxid {connection.Seen}, was not delivered.");
     }
+
+    /// <summary>Returns whether a znode exists when a request is answered, and its client may not read it.</summary>
+    private bool IsHidden(Operation operation, string path) =>
+        CommittedHistory.Model.Find(path, operation.Answer!.Zxid) is { } znode
+        && !AccessRules.Allows(znode.Acl, Permissions.Read, _identities.Of(operation.Client, operation.Connection), rules.Settings.SkipAcl);
 
     private WatchEvent? MissedData(string path, Zxid seen, Zxid at) => CommittedHistory.Model.Find(path, at) switch
     {
@@ -269,7 +274,8 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
                 Set(add.Path, add.Recursive ? WatchModel.Kinds.Recursive : WatchModel.Kinds.Persistent);
                 break;
             case Request.Watches watches when WatchModel.KindsOf(watches.Type) is var kinds and not WatchModel.Kinds.None:
-                if (isThere != ((table.On(watches.Path) & kinds) != 0))
+                var visible = IsHidden(operation, watches.Path) ? kinds & ~WatchModel.Kinds.OneShot : kinds;
+                if (isThere != ((table.On(watches.Path) & visible) != 0))
                     Report($"{operation} returned {answer.Error}, but {table.On(watches.Path)} is armed there.");
                 if (watches.Op == OpCode.RemoveWatches)
                 {

@@ -85,12 +85,50 @@ public class WatchReplayTests
         Assert.Equal(0, _world.Front.WatchCount);
     }
 
-    [Fact]
-    public void Catch_up_is_not_filtered_by_permission()
+    [Theory]
+    [InlineData(null)]
+    [InlineData("/other")]
+    public void A_client_gets_missed_events_only_for_znodes_that_it_may_read(string? persistent)
     {
-        _writer.Call(RequestFrames.SetAcl(1, "/changed", w => RequestFrames.Acl(w, (16, "world", "anyone"))));
-        _client.Send(RequestFrames.SetWatches(_seen, ["/changed"], [], []));
+        Hide("/changed", "/new", "/kids");
+        var request = RequestFrames.SetWatches(
+            _seen, ["/changed", "/deleted"], ["/new"], ["/kids"], persistent is null ? null : [persistent], []);
+        _client.Send(request);
         _world.Settle();
-        Assert.Equal("NodeDataChanged /changed", _client.Take().Event);
+        Assert.Equal(["NodeDeleted /deleted", "-8 Ok"], _client.TakeAll());
+        _writer.Send(request);
+        _world.Settle();
+        Assert.Equal(
+            ["NodeDataChanged /changed", "NodeDeleted /deleted", "NodeCreated /new", "NodeChildrenChanged /kids", "-8 Ok"],
+            _writer.TakeAll());
+    }
+
+    [Theory]
+    [InlineData(OpCode.CheckWatches)]
+    [InlineData(OpCode.RemoveWatches)]
+    public void Asking_for_a_watch_does_not_reveal_whether_an_unreadable_znode_has_changed(OpCode op)
+    {
+        Hide("/changed", "/same", "/kids2");
+        _client.Call(RequestFrames.SetWatches(_seen, ["/changed", "/same", "/kids2"], [], []));
+        _writer.Call(RequestFrames.SetData(1, "/kids2", "x"));
+        foreach (var path in (string[])["/changed", "/same", "/kids2"])
+            Assert.Equal(ErrorCode.NoWatcher, _client.Call(RequestFrames.PathInt(2, op, path, 3)).Error);
+    }
+
+    [Fact]
+    public void A_client_that_authenticates_after_setWatches_keeps_its_watches()
+    {
+        Hide("/same");
+        _client.Call(RequestFrames.SetWatches(_seen, ["/same"], [], []));
+        _client.Call(RequestFrames.Auth("digest", "bob:pw"));
+        _writer.Call(RequestFrames.SetData(1, "/same", "x"));
+        Assert.Equal(["NodeDataChanged /same"], _client.TakeAll());
+    }
+
+    private void Hide(params string[] paths)
+    {
+        _writer.Call(RequestFrames.Auth("digest", "bob:pw"));
+        foreach (var path in paths)
+            Assert.Equal(ErrorCode.Ok, _writer.Call(RequestFrames.SetAcl(1, path, w => RequestFrames.Acl(w, (31, "auth", "")))).Error);
     }
 }

@@ -9,7 +9,8 @@ internal static class TranscriptFiles
     /// <summary>
     /// Transcripts for which Quorate replies differently on purpose (kernel/docs/semantics.md#differences-from-zookeeper).
     /// </summary>
-    private static readonly string[] NotCopied = ["acl_invalid", "conn_reattach_wrong_password_kicks_open_connection"];
+    private static readonly string[] NotCopied =
+        ["acl_invalid", "conn_reattach_wrong_password_kicks_open_connection", "setwatches_catch_up_not_filtered"];
 
     /// <summary>All transcripts of 3.9.5.</summary>
     public static TheoryData<string> Recorded => [.. Names("vectors")];

@@ -1,4 +1,5 @@
 using Quorate.Kernel.Machines;
+using Quorate.Kernel.Trees;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Kernel.Fronts;
@@ -54,6 +55,11 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
         while (table.Bytes > limits.WatchBytes)
             MakeRoom(effects);
     }
+
+    /// <summary>Returns whether a znode exists that a client may not read. That a znode is missing is no secret: exists tells it.</summary>
+    public bool IsHidden(Connection connection, ReadOnlySpan<byte> path) =>
+        machine.Tree.Find(path) is var slot and not Tree.None
+        && !machine.Access.Allows(machine.Tree.Acls, machine.Tree.AclOf(slot), Permissions.Read, connection.Identities, settings.SkipAcl);
 
     /// <summary>Lists every watch on data with its session, until the list is full.</summary>
     public void ListData(IAdminListing to)

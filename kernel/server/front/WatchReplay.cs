@@ -9,8 +9,8 @@ namespace Quorate.Kernel.Fronts;
 /// that it has missed are sent at once; the other watches are set again (docs/protocol.md#setwatches).
 /// </summary>
 /// <remarks>
-/// As in ZooKeeper, events for missed changes have the zxid −1 and are not filtered by permission. Later events of the watches set here are
-/// filtered.
+/// Events for missed changes have the zxid −1. A znode that the client may not read counts as unchanged. Its watch is set for every zxid
+/// that the client names, so the request reveals nothing about it.
 /// </remarks>
 internal sealed class WatchReplay(WatchManager watches, Connections connections, Machine machine)
 {
@@ -40,7 +40,7 @@ internal sealed class WatchReplay(WatchManager watches, Connections connections,
     {
         if (connection.IsGone)
             return;
-        if (missed is null)
+        if (missed is null || watches.IsHidden(connection, path))
         {
             watches.Set(connection, path, kind, effects);
             return;

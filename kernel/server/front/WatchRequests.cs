@@ -50,7 +50,11 @@ internal sealed class WatchRequests(WatchManager watches, WatchTable table, Watc
         var request = PathIntRequest.Read(ref reader);
         if (reader.Failed || !TryKinds(request.Value, out var kinds))
             return ErrorCode.MarshallingError;
-        return !request.PathIsNull && table.TryRemove(connection.Slot, request.Path, kinds) ? ErrorCode.Ok : ErrorCode.NoWatcher;
+        if (request.PathIsNull)
+            return ErrorCode.NoWatcher;
+        var answer = Find(connection, request.Path, kinds);
+        table.TryRemove(connection.Slot, request.Path, kinds);
+        return answer;
     }
 
     private ErrorCode Check(Connection connection, ReadOnlySpan<byte> record)
@@ -59,7 +63,19 @@ internal sealed class WatchRequests(WatchManager watches, WatchTable table, Watc
         var request = PathIntRequest.Read(ref reader);
         if (reader.Failed || !TryKinds(request.Value, out var kinds))
             return ErrorCode.MarshallingError;
-        return !request.PathIsNull && (table.KindsOf(connection.Slot, request.Path) & kinds) != 0 ? ErrorCode.Ok : ErrorCode.NoWatcher;
+        return request.PathIsNull ? ErrorCode.NoWatcher : Find(connection, request.Path, kinds);
+    }
+
+    /// <summary>
+    /// Looks for a watch of a connection. A change removes one-shot watches, so they are not found on a znode that the client may not
+    /// read: the client would learn when the znode changes.
+    /// </summary>
+    private ErrorCode Find(Connection connection, ReadOnlySpan<byte> path, WatchKinds kinds)
+    {
+        var found = table.KindsOf(connection.Slot, path) & kinds;
+        if (watches.IsHidden(connection, path))
+            found &= WatchKinds.Lasting;
+        return found != WatchKinds.None ? ErrorCode.Ok : ErrorCode.NoWatcher;
     }
 
     /// <summary>Converts a watcher type of the protocol as ZooKeeper 3.9 does: 1 and 2 are the one-shot kinds only.</summary>
