@@ -13,7 +13,7 @@ namespace Quorate.Hosts.Tcp;
 /// <remarks>
 /// When a file is created or deleted, its folder is flushed before the request completes (kernel/docs/design.md#failed-disk-requests). The
 /// space of a journal segment is reserved when it is created. So a full disk is reported before the segment is used, and its writes need no
-/// allocation.
+/// allocation. Older segments first give back what they have not used (kernel/docs/design.md#bounded-disk-use).
 /// <para>
 /// If the process has no file descriptor left, the disk has not failed: the request waits until there is one.
 /// </para>
@@ -28,6 +28,9 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
 
     private const FileShare Shared = FileShare.ReadWrite | FileShare.Delete;
     private const int TriesPerLine = 200;
+
+    /// <summary>The space beyond its length that a segment may keep, because a file system rounds up to its blocks.</summary>
+    private const int SpareBytesMax = 64 << 10;
 
     private static readonly TimeSpan DescriptorWait = TimeSpan.FromMilliseconds(50);
 
@@ -185,6 +188,8 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
 
     private SafeFileHandle Create(DiskFile file)
     {
+        if (file.Kind == DiskFileKind.Journal)
+            ReleaseReserved();
         var reserved = file.Kind == DiskFileKind.Journal ? segmentBytes : 0;
         var handle = WithDescriptor(
             PathOf(file), path => new FileStream(path, PrivateFiles.Options(FileMode.CreateNew, Shared, reserved)).SafeFileHandle);
@@ -193,6 +198,17 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
             _padding = new(file, segmentBytes);
         WithDescriptor(FolderOf(file.Kind), FileSync.FlushFolder);
         return handle;
+    }
+
+    /// <summary>
+    /// Frees the blocks behind the end of each segment, which is never written again. Recovery has opened those of earlier processes.
+    /// </summary>
+    private void ReleaseReserved()
+    {
+        foreach (var (file, handle) in _open)
+            if (file.Kind == DiskFileKind.Journal && RandomAccess.GetLength(handle) is var length
+                && (DiskSpace.OfFile(PathOf(file)) ?? long.MaxValue) > length + SpareBytesMax)
+                RandomAccess.SetLength(handle, length);
     }
 
     private static void Pad(SafeFileHandle handle, SegmentPadding padding, long offset, IReadOnlyList<ReadOnlyMemory<byte>> written)

@@ -24,6 +24,7 @@ internal sealed class OperatorQueries(
         status = status with
         {
             DataLogDir = folder.LogPath == folder.Path ? null : folder.LogPath,
+            UsedBytes = DiskSpace.OfFolders(folder.Path, folder.LogPath),
             FreeBytes = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace),
         };
         var setup = Diagnosis.SetupProblems(status, options, list, listeners.Peers);

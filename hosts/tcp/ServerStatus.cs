@@ -23,6 +23,9 @@ internal sealed record ServerStatus
 
     public string? DataLogDir { get; init; }
 
+    /// <summary>The blocks that all files in the folders of data and journal take, in bytes. Recordings there count, too.</summary>
+    public long UsedBytes { get; init; }
+
     /// <summary>The free space on the device of the data folder, or of the journal if that has less.</summary>
     public long FreeBytes { get; init; }
 
@@ -91,7 +94,7 @@ internal sealed record MemberStatus
     /// <summary>The number of connected clients.</summary>
     public int? Connections { get; init; }
 
-    /// <summary>The size of its journal and its snapshots.</summary>
+    /// <summary>The size of its journal and its snapshots, with the space that is reserved for the open segment.</summary>
     public long? DiskBytes { get; init; }
 }
 

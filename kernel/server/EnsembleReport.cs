@@ -58,7 +58,7 @@ public sealed class MemberReport
 /// <param name="Mode">The mode, as in srvr: standalone, leader, follower, observer or read-only; empty if it serves no clients.</param>
 /// <param name="Applied">The index of the last entry that it has applied.</param>
 /// <param name="Connections">The number of client connections.</param>
-/// <param name="DiskBytes">The size of its journal and its snapshots.</param>
+/// <param name="DiskBytes">The bytes of its journal and its snapshots, with the space reserved for the open segment.</param>
 public sealed record MemberState(string Mode, LogIndex Applied, int Connections, long DiskBytes)
 {
     /// <summary>The format version that its disk has recorded.</summary>

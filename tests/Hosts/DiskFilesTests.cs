@@ -39,6 +39,24 @@ public sealed class DiskFilesTests : IDisposable
     }
 
     [Fact]
+    public void Only_the_newest_segment_keeps_its_reserved_space()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "requires the blocks of files");
+        var (second, third) = (Journal with { Number = 0x2b }, Journal with { Number = 0x2c });
+        using (var earlier = new DiskFiles(_folder.Path, _folder["log"], 1 << 20, TimeSpan.FromSeconds(10), NullLogger.Instance))
+            earlier.Write(Journal, 0, ["before a crash"u8.ToArray()]);
+        Assert.SkipWhen(DiskSpace.OfFile(_folder["log/journal-000000000000002a"]) < 1 << 20, "the file system reserves nothing");
+        var buffer = new byte[20];
+        _files.Read(Journal, 0, buffer, out _);
+        _files.Write(second, 0, ["before a truncation"u8.ToArray()]);
+        _files.Write(third, 0, ["open"u8.ToArray()]);
+
+        Assert.InRange(DiskSpace.OfFolders(_folder.Path, _folder["log"]), 1 << 20, 5 << 18);
+        _files.Read(second, 0, buffer, out var found);
+        Assert.Equal("before a truncation"u8, buffer.AsSpan(0, found));
+    }
+
+    [Fact]
     public void Reading_a_missing_file_does_not_create_it()
     {
         Assert.Equal(DiskOutcome.Missing, _files.Read(Superblock, 0, new byte[1], out _));

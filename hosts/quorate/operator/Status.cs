@@ -48,7 +48,7 @@ internal static class Status
             PrintMembers(output, status);
         output.Line("");
         output.Line($"data      {ReportRows.Count(status.Znodes, "znode")}, {ReportRows.Count(status.Sessions, "session")}");
-        output.Line($"folder    {status.DataDir}, {Diagnosis.Bytes(status.FreeBytes)} free");
+        output.Line($"folder    {status.DataDir}, {Diagnosis.Bytes(status.UsedBytes)} used, {Diagnosis.Bytes(status.FreeBytes)} free");
         if (status.DataLogDir is { } journal)
             output.Line($"journal   {journal}");
         if (status.Upgrade is { IsCommitted: false } upgrade)

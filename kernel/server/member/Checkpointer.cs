@@ -18,6 +18,9 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     /// </summary>
     private const int PinnedSnapshots = 2;
 
+    /// <summary>The number of short segments after which a snapshot is due (docs/design.md#bounded-disk-use).</summary>
+    private const int ShortSegmentsMax = 32;
+
     private const int VisitsPerBatch = 1024, VisitsPerEntry = 16, VisitsMax = 4 * 1024;
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(1);
 
@@ -26,6 +29,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     private readonly SnapshotWriter _writer = new(context.Limits.SnapshotBytesInFlight, context.Tickets);
     private Digest _digestAtStart;
     private Instant _begunAt;
+    private LogIndex _begunAfter;
     private long _entries, _bytes;   // of the log since the last snapshot began
     private long _entriesAtLastPart;
     private long _lastSnapshotBytes;
@@ -48,9 +52,13 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     /// proportional to the size of the tree.
     /// </summary>
     private bool IsDue =>
-        IsRequested ||
+        IsRequested || HasManyShortSegments ||
         ((_entries >= _settings.SnapshotEveryEntries || _bytes >= _settings.SnapshotEveryBytes) &&
             _bytes >= _lastSnapshotBytes - SmallSnapshot);
+
+    private bool HasManyShortSegments =>
+        _entries > 0 && context.HardState.State.Snapshot.Position.Index is var named
+        && context.Journal.ShortSegmentsAfter(named > _begunAfter ? named : _begunAfter) >= ShortSegmentsMax;
 
     /// <summary>Requests a snapshot. It starts when the one under way has ended.</summary>
     public void Request() => IsRequested = true;
@@ -83,7 +91,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         IsRequested = false;
         _entries = _bytes = _entriesAtLastPart = 0;
         _digestAtStart = machine.Digest;
-        _begunAt = context.Now.Instant;
+        (_begunAt, _begunAfter) = (context.Now.Instant, _raft.Log.Last);
         var position = new LogPosition(machine.AppliedIndex, machine.AppliedTerm, _raft.Log.ChainAt(machine.AppliedIndex));
         Span<byte> header = stackalloc byte[SnapshotFraming.HeaderLength];
         SnapshotFraming.WriteHeader(header, position.Chain);

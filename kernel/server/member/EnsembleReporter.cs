@@ -20,7 +20,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
 
     private MemberState OwnState => new(
         admin.IsServing || admin.IsReadOnly ? admin.Mode : "", _raft.Applied, admin.ConnectionCount,
-        admin.DiskBytes.Journal + admin.DiskBytes.Snapshots)
+        admin.DiskBytes.Journal + context.Journal.ReservedBytes + admin.DiskBytes.Snapshots)
     {
         Format = context.HardState.DurableFormat,
         NewestFormat = context.Settings.NewestFormat,

@@ -100,6 +100,9 @@ internal sealed class Journal
         }
     }
 
+    /// <summary>The room that is left in the open segment, in bytes. A host reserves it on the disk.</summary>
+    public long ReservedBytes => _segmentIsOpen ? Math.Max(0, _segmentBytes - _offset) : 0;
+
     /// <summary>The initial value of the header checksums of this member's records.</summary>
     public uint Salt { get; }
 
@@ -221,6 +224,17 @@ internal sealed class Journal
         for (var i = 0; i < count; i++)
             _drops.Drop(effects, new(DiskFileKind.Journal, _segments[i].Number));
         _segments.RemoveRange(0, count);
+    }
+
+    /// <summary>
+    /// Returns the number of segments that begin after an entry and were ended less than half full, by a start or a truncation.
+    /// </summary>
+    public int ShortSegmentsAfter(LogIndex index)
+    {
+        var count = 0;
+        for (var i = _segments.Count - 2; i >= 0 && _segments[i].First > index; i--)
+            count += _segments[i].Bytes < _segmentBytes / 2 ? 1 : 0;
+        return count;
     }
 
     /// <summary>Returns whether an entry is flushed and in an existing segment.</summary>
