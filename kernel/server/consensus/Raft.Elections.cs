@@ -76,6 +76,12 @@ internal sealed partial class Raft
     /// </summary>
     private bool MayCampaign => MayBeNeeded && IsIntact && !HasMembershipToApply;
 
+    /// <summary>
+    /// Whether this member may vote for another. The only voter elects itself instead. Another leader could replace entries that recovery
+    /// takes for committed (docs/design.md#the-only-voter).
+    /// </summary>
+    private bool MayVote => !_repairTarget.IsUnknown && !(IsSoleVoter && IsIntact);
+
     private VoteRequest OwnVoteRequest(Term term) => new(term, Log.Last, Log.LastTerm, _isForced);
 
     /// <summary>Resets the election timer with a new random delay.</summary>
@@ -167,7 +173,7 @@ internal sealed partial class Raft
         if (_repairTarget.IsUnknown)
             return;
         var isFree = ballot.Term > Term || (ballot.Term == Term && (VotedFor == default || VotedFor == from));
-        var granted = isFree && !HasOtherLeader(from, now) && IsUpToDate(ballot);
+        var granted = MayVote && isFree && !HasOtherLeader(from, now) && IsUpToDate(ballot);
         if (granted && _isPreVoting && Outranks(from, ballot))
         {
             // Two candidates at the same time would split the votes, so the one with the lower rank yields.
@@ -206,7 +212,7 @@ internal sealed partial class Raft
     private bool IsAskedForVote(ServerId from, in PeerMessage message, ClockReading now)
     {
         var ballot = VoteRequest.Read(message.Body);
-        return ballot.Term == message.Term && !_repairTarget.IsUnknown
+        return ballot.Term == message.Term && MayVote
             && (message.Term <= Term || ballot.Forced || !HasOtherLeader(from, now));
     }
 
