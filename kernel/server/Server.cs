@@ -80,7 +80,7 @@ public sealed class Server : IReplica
         _installer = new(_context, _checkpointer, _logWriter, _forwarder, _proposer);
         _upkeep = new(_context, _proposer);
         _divergence = new(_context);
-        _applier = new(_context, _forwarder, _checkpointer, _nonMembers, _divergence, _upkeep);
+        _applier = new(_context, _forwarder, _checkpointer, _nonMembers, _divergence, _upkeep, new(_context, _forwarder, _proposer));
         _recovery = new(_context, _applier, _logWriter, _proposer, _bootstrap);
         _leaderless = new(_context);
         _shutdown = new(_context, _checkpointer);
@@ -197,6 +197,7 @@ public sealed class Server : IReplica
     {
         _isStarted = true;
         _admin.StartedAt = _context.Now.Instant;
+        _forwarder.Start();
         _recovery.Begin(effects);
     }
 

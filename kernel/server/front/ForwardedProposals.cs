@@ -36,7 +36,7 @@ internal sealed class ForwardedProposals(Limits limits)
     private readonly Ring<Proposal> _proposals = new(int.MaxValue);
     private readonly List<Proposal> _takenBack = [];
     private readonly Dictionary<SessionId, ulong> _newest = [];   // the ticket of each session's newest proposal
-    private ulong _lastTicket;
+    private ulong _ticketsAfter, _lastTicket;
     private long _bytes;
     /// <summary>
     /// The maximum number of proposals that are not in the log yet. It is small compared with the log; otherwise proposals would wait
@@ -65,6 +65,12 @@ internal sealed class ForwardedProposals(Limits limits)
     /// The time since which the oldest proposal that is not in the log has been the oldest, or at which it was last sent.
     /// </summary>
     public Instant Since { get; private set; } = Instant.Never;
+
+    /// <summary>Lets the tickets begin after a number.</summary>
+    public void BeginTicketsAfter(ulong number) => _ticketsAfter = _lastTicket = number;
+
+    /// <summary>Returns whether <see cref="NextTicket"/> has returned a ticket.</summary>
+    public bool HasIssued(ulong ticket) => ticket > _ticketsAfter && ticket <= _lastTicket;
 
     /// <summary>Returns a ticket for the next proposal.</summary>
     public ulong NextTicket() => ++_lastTicket;

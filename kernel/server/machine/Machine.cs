@@ -59,6 +59,9 @@ internal sealed partial class Machine
         }
     }
 
+    /// <inheritdoc cref="ProposalSequences.LastStartOf"/>
+    public uint LastStartOf(ServerId member, ulong birth) => _members.LastStartOf(member, birth);
+
     /// <summary>Applies the next entry.</summary>
     /// <param name="entry">The position and time of the entry.</param>
     /// <param name="command">The command of the entry.</param>

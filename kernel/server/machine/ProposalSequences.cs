@@ -28,6 +28,10 @@ internal sealed class ProposalSequences
         return ApplyStatus.Applied;
     }
 
+    /// <summary>Returns the newest start under which a disk has proposed anything; 0 if there is none.</summary>
+    public uint LastStartOf(ServerId member, ulong birth) =>
+        _members[member.Value].Incarnation is var known && known.Birth == birth ? known.Starts : 0;
+
     /// <summary>The number of members that have proposed anything.</summary>
     public int Count
     {

@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>Applies committed entries to the machine, and passes the results to the parts that wait for them.</summary>
 internal sealed class Applier(
     ServerContext context, ProposalForwarder forwarder, Checkpointer checkpointer, NonMembers nonMembers, DivergenceCheck divergence,
-    LeaderUpkeep upkeep)
+    LeaderUpkeep upkeep, IncarnationCheck incarnation)
 {
     /// <summary>The bytes of an entry that count as much as a changed znode (<see cref="Limits.WorkPerBatch"/>).</summary>
     private const int BytesPerWork = 64;
@@ -41,6 +41,7 @@ internal sealed class Applier(
         {
             var entry = _raft.Log[_raft.Applied.Next];
             var command = CommandCodec.Read(entry.Body);
+            incarnation.Review(command, effects);
             if (!context.Front.MayApply(command))
             {
                 HasBacklog = true;

@@ -10,6 +10,9 @@ namespace Quorate.Kernel.Members;
 /// </summary>
 internal sealed class ProposalForwarder(ServerContext context, OperatorNotes notes)
 {
+    /// <summary>No process uses this many tickets in a millisecond.</summary>
+    private const ulong TicketsPerMillisecond = 1 << 20;
+
     private readonly Raft _raft = context.Raft;
     private readonly ForwardedProposals _proposals = new(context.Limits);
     private Instant _sendAt = Instant.Origin;   // the earliest time to send again after a refusal
@@ -33,6 +36,16 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorNotes not
 
     /// <summary>The number of proposals.</summary>
     public int Count => _proposals.Count;
+
+    /// <summary>
+    /// Begins the tickets at a number that follows from the clock. They then differ from those of a process that had the same incarnation,
+    /// before the disk went back to an older copy (docs/design.md#starts-that-a-disk-has-forgotten).
+    /// </summary>
+    public void Start() => _proposals.BeginTicketsAfter((ulong)context.Now.Wall.Milliseconds * TicketsPerMillisecond);
+
+    /// <summary>Returns whether this process has proposed a command in its present incarnation.</summary>
+    public bool IsOwn(in Command command) =>
+        command.Origin == context.Settings.Id && command.Incarnation == context.Incarnation && _proposals.HasIssued(command.Ticket);
 
     /// <summary>Returns the number for the next proposal of this member.</summary>
     public ulong NextTicket() => _proposals.NextTicket();
@@ -83,7 +96,7 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorNotes not
         _sendAt = context.Now.Instant;
     }
 
-    /// <summary>Removes all proposals, because a received snapshot has replaced the state.</summary>
+    /// <summary>Removes all proposals, because a new incarnation begins.</summary>
     public void Clear() => _proposals.Clear();
 
     /// <summary>
@@ -93,7 +106,7 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorNotes not
     {
         // An entry can be applied before it is written here. If it was not executed then, its proposal is sent again and does not count
         // as logged.
-        if (_proposals.IsUnderWay && entry.Index > _raft.Applied && CommandCodec.Read(entry.Body) is var command && context.IsOwn(command))
+        if (_proposals.IsUnderWay && entry.Index > _raft.Applied && CommandCodec.Read(entry.Body) is var command && IsOwn(command))
             _proposals.Logged(command.Ticket, context.Now.Instant);
     }
 
@@ -104,7 +117,7 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorNotes not
     public void Truncating(LogIndex keep)
     {
         for (var index = keep.Next; index <= _raft.Log.Last; index = index.Next)
-            if (CommandCodec.Read(_raft.Log[index].Body) is var command && context.IsOwn(command))
+            if (CommandCodec.Read(_raft.Log[index].Body) is var command && IsOwn(command))
                 _proposals.TakeBack(CommandCodec.WithoutDecision(_raft.Log[index].Body));
         Resend();
     }
@@ -114,7 +127,7 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorNotes not
     /// </summary>
     public void Applied(in Command command, in Outcome outcome)
     {
-        if (context.IsOwn(command))
+        if (IsOwn(command))
             if (outcome.Status == ApplyStatus.Gap)
                 _proposals.GapFound(command.Ticket, context.Now.Instant);
             else if (_proposals.Applied(command.Ticket) > CommandCodec.Length(command))

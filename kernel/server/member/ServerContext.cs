@@ -106,10 +106,6 @@ internal sealed class ServerContext(Settings settings, Limits limits, SeededRand
     public void SendPeer(ServerId to, PeerKind kind, ReadOnlySpan<byte> body, Effects effects) =>
         effects.Send(to, PeerCodec.Write(effects, kind, Raft.Identity, Raft.Term, body));
 
-    /// <summary>Returns whether this member has proposed a command in its present run.</summary>
-    public bool IsOwn(in Command command) =>
-        command.Ticket != 0 && command.Origin == Settings.Id && command.Incarnation == Incarnation;
-
     /// <summary>Creates the front for the present state of the machine. It has no client connections yet.</summary>
     public void OpenFront(IProposer proposer)
     {

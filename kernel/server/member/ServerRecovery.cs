@@ -22,6 +22,7 @@ internal sealed class ServerRecovery : IRecoverySink
     private bool _isAlone;
     private LogIndex _recoveredCommit;
     private bool _ringIsTooSmall;
+    private bool _isUnderRepair;
 
     /// <summary>Creates the recovery.</summary>
     public ServerRecovery(ServerContext context, Applier applier, LogWriter logWriter, Proposer proposer, Bootstrap bootstrap)
@@ -32,9 +33,15 @@ internal sealed class ServerRecovery : IRecoverySink
         _recovery = new(context.Tickets, this);
     }
 
-    void IRecoverySink.Superblock(SuperblockState state) =>
+    void IRecoverySink.Superblock(SuperblockState state)
+    {
         (_birth, _ensemble, _isAlone) = (state.Birth, state.Ensemble, BootstrapsAlone(state)
             || (Membership.TryDecode(state.Membership, out var membership) && membership.IsSoleVoter(_settings.Id, state.Birth)));
+        _isUnderRepair = !state.RepairTarget.IsNone;
+    }
+
+    /// <summary>Whether this member elects itself at once, so that no entry of it is replaced (docs/design.md#the-only-voter).</summary>
+    private bool ElectsItself => _isAlone && !_isUnderRepair;
 
     /// <summary>Whether the folder belongs to no ensemble and no other members are configured.</summary>
     private bool BootstrapsAlone(SuperblockState state) => state.Ensemble == 0 && _settings.Ensemble.Count <= 1;
@@ -83,7 +90,7 @@ internal sealed class ServerRecovery : IRecoverySink
         // leaves a single voter starts the rule again.
         if (Reconfigurer.MembershipIn(body) is { } membership)
             _isAlone = membership.IsSoleVoter(_settings.Id, _birth);
-        var committed = _isAlone ? entry.Index : entry.Commit;
+        var committed = ElectsItself ? entry.Index : entry.Commit;
         if (committed > _recoveredCommit)
             _recoveredCommit = committed;
         while (log.Base < log.Last && log.Base < _recoveredCommit)
@@ -187,6 +194,7 @@ internal sealed class ServerRecovery : IRecoverySink
         }
         if (BootstrapsAlone(state) && !TryBootstrapOn(ref state, effects))
             return;
+        state = state.After(_context.Machine.LastStartOf(_settings.Id, state.Birth));
         Begin(state with { Starts = state.Starts + 1 }, folder.Superblock, folder.Journal, folder.Snapshots, folder.NextSnapshot, effects);
     }
 
@@ -206,7 +214,7 @@ internal sealed class ServerRecovery : IRecoverySink
             _trace.Note(NoteLevel.Warning, 0,
                 "Writes are acknowledged before they are on the disk (forceSync=no): "
                 + "a crash of the server or its machine loses the latest writes.");
-        if (_isAlone)
+        if (ElectsItself)
             _context.HardState.WriteWithTerm(state);
         else
             _context.HardState.Write(HardStateChange.Start, state, effects);

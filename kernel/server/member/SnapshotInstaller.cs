@@ -128,7 +128,8 @@ internal sealed class SnapshotInstaller(
         var hardState = context.HardState;
         hardState.Write(
             HardStateChange.ReceivedSnapshot,
-            hardState.State.Installed(pointer, context.Journal.NextSegment, hardState.MembershipOf(_loading!.Machine)), effects);
+            hardState.State.After(_loading!.Machine.LastStartOf(context.Settings.Id, hardState.State.Birth))
+                .Installed(pointer, context.Journal.NextSegment, hardState.MembershipOf(_loading.Machine)), effects);
         _raft.Failpoints?.Pass(Failpoint.SnapshotReceived);
     }
 

@@ -83,6 +83,9 @@ internal sealed record SuperblockState
         RepairTarget = RepairTarget.IsReachedAt(snapshot.Position) ? RepairTarget.None : RepairTarget,
     };
 
+    /// <summary>Returns this state after a start that the log knows. An older copy of a disk has not counted it.</summary>
+    public SuperblockState After(uint start) => this with { Starts = Math.Max(Starts, start) };
+
     /// <summary>Returns this state with a newer snapshot. <paramref name="kept"/> snapshots are kept in total.</summary>
     public SuperblockState WithSnapshot(in SnapshotPointer newest, int kept)
     {
