@@ -23,6 +23,7 @@ internal static class SpecialWorlds
         <= 270 => WithRepairBySnapshot(WithRepairByObserver(Quiet(scenario))),
         <= 300 => WithInterruptedRepair(Quiet(scenario)),
         <= 320 => WithBreaksBetweenEvents(Quiet(scenario)),
+        <= 350 => WithAcceptedCopy(Quiet(scenario)),
         _ => null,
     };
 
@@ -137,6 +138,25 @@ internal static class SpecialWorlds
         Faults = [Parse($"at 3s revert {scenario.Ids.Except(scenario.Core).First()} for 2s")],
         Expectations = [new(ScenarioValueText.Name(RunEvent.Failures), 1)],
     };
+
+    /// <summary>
+    /// Resets a disk to a copy from before its last start, when the other members have restarted and cannot refuse it. They have all
+    /// writes, and their restarts in turn send clients to the member before and after.
+    /// </summary>
+    private static Scenario WithAcceptedCopy(Scenario scenario) => WithClients(scenario with
+    {
+        Members = 3,
+        Observers = 0,
+        Core = [new(1), new(2)],
+        Storm = TimeSpan.FromSeconds(13),
+        Faults =
+        [
+            Parse("at 2.5s revert 3 for 6.5s"), Parse("at 3s kill 3 for 200ms"),
+            Parse("at 4.5s kill 1 for 200ms"), Parse("at 5.5s kill 2 for 200ms"),
+            Parse("at 7s kill 3 for 2.5s"), Parse("at 8s kill 1 for 500ms"), Parse("at 8s kill 2 for 500ms"),
+            Parse("at 11.5s kill 1 for 200ms"), Parse("at 12.5s kill 2 for 200ms"),
+        ],
+    }, Writer.Name, 3);
 
     /// <summary>
     /// Leaves a damaged voter, a voter that is behind, and an observer. No voter can be elected until the observer has repaired the first.

@@ -337,6 +337,9 @@ internal enum Mutants
     [Planted("Installed snapshots", 3, "After installing a snapshot, a member numbers proposals anew in its old incarnation.")]
     InstallKeepsIncarnation,
 
+    [Planted("Starts that a disk has forgotten", 3, "A member with an older copy of its disk keeps an incarnation that the log knows.")]
+    ForgottenStartsIgnored,
+
     [Planted("Installed snapshots", 3, "A member keeps its former membership when it installs a snapshot.")]
     InstallKeepsMembership,
 
@@ -399,6 +402,9 @@ internal enum Mutants
 
     [Planted("Watch events", 3, "A client that reconnects gets no event for a watched znode that was created in between.")]
     MissedCreationLost,
+
+    [Planted("Watch events", 3, "A client that reconnects gets missed events of znodes that it may not read.")]
+    MissedEventsIgnoreAcl,
 
     [Planted("The tree", 3, "A failed multi triggers watches for the operations that were undone.")]
     FailedMultiTriggers,
