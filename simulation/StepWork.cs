@@ -1,11 +1,11 @@
 using Quorate.Kernel;
+using Quorate.Kernel.Ground;
 
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The work of a step, or of the end of a batch, compared with the state of the server and the size of its input. Each entry, kept
-/// proposal, session and watch may be visited a fixed number of times. Nested loops over them exceed this limit long before they become
-/// slow.
+/// The work of a step, or of the end of a batch, compared with the state of the server and the size of its input and its replies. Each
+/// item and each byte may be touched a fixed number of times. Nested loops over them exceed this limit long before they become slow.
 /// </summary>
 /// <param name="server">The server before the step.</param>
 /// <param name="inputBytes">
@@ -13,18 +13,14 @@ namespace Quorate.Simulation;
 /// </param>
 internal readonly struct StepWork(Server server, int inputBytes)
 {
-    private const int VisitsEach = 16, VisitsAnyway = 1024;
+    private const int TouchesEach = 16, WorkAnyway = 1024 * WorkMeter.ItemBytes;
 
-    /// <summary>The size of the smallest entry.</summary>
-    private const int EntryBytes = 64;
-
-    private readonly long _visits = server.Visits, _holdings = server.Holdings;
+    private readonly long _work = server.Work, _holdings = server.Holdings, _sent = server.BytesSent;
 
     /// <summary>Returns what is wrong with the step that began when this value was created, or null.</summary>
     public string? Check()
     {
-        var (visits, holdings) = (server.Visits - _visits, Math.Max(_holdings, server.Holdings) + inputBytes / EntryBytes);
-        return visits <= VisitsAnyway + VisitsEach * holdings ? null
-            : $"made {visits} visits to {holdings} entries, proposals, sessions and watches.";
+        var (work, size) = (server.Work - _work, Math.Max(_holdings, server.Holdings) + inputBytes + Math.Max(0, server.BytesSent - _sent));
+        return work <= WorkAnyway + TouchesEach * size ? null : $"touched {work} bytes, with {size} bytes of state, input and replies.";
     }
 }

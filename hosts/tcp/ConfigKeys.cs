@@ -92,7 +92,7 @@ internal static class ConfigKeys
         Limit("quorate.maxEntriesPerBatch", "writes that are applied in a batch (1024); further ones wait for the next batch",
             1, 1_000_000, "writes", static (l, n) => l with { EntriesPerBatch = (int)n }),
         Limit("quorate.maxWorkPerBatch",
-            "changed znodes, sent replies and units of 64 bytes for the writes of a batch (16384); further writes wait for the next batch",
+            "items visited and units of 64 bytes touched for the writes of a batch (65536); further writes wait for the next batch",
             1, int.MaxValue, "units", static (l, n) => l with { WorkPerBatch = (int)n }),
         Limit("quorate.maxTlsHandshakes",
             "TLS handshakes of clients at a time (512); above, the oldest is ended if it is slow, else the new one",

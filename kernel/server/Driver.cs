@@ -13,6 +13,9 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     /// <summary>The number of reply bytes after which the remaining reads wait for the next batch.</summary>
     private const int BatchBytes = 4 << 20;
 
+    /// <summary>The work after which they wait, too. A read can take much work and have a short reply.</summary>
+    private const int BatchWork = BatchBytes * Fronts.ReadWindow.WorkPerByte;
+
     private readonly Effects _effects = new();
     private readonly ReplyWriter _reply = new();
     private TPorts _ports = ports;
@@ -33,11 +36,11 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     /// </remarks>
     public void EndBatch()
     {
-        var made = 0;
+        var (made, workEnd) = (0, _reply.Work + BatchWork);
         do
         {
             var read = 0;
-            for (; read < server.ReadyReads && _reply.Length < SliceBytes; read++)
+            for (; read < server.ReadyReads && _reply.Length < SliceBytes && _reply.Work < workEnd; read++)
                 server.Answer(read, _reply);
             made += _reply.Length;
             server.FinishReads(read, _effects);
@@ -45,7 +48,7 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
             if (made >= SliceBytes)
                 Perform();
         }
-        while ((server.ReadyReads > 0 || server.HasBacklog) && made < BatchBytes);
+        while ((server.ReadyReads > 0 || server.HasBacklog) && made < BatchBytes && _reply.Work < workEnd);
         server.EndBatch(_effects);
         Perform();
     }

@@ -130,10 +130,10 @@ public sealed record Limits
     public int EntriesPerBatch { get; init; } = 1024;
 
     /// <summary>
-    /// Work of the entries applied per batch: the number of changed znodes, sent frames, and units of 64 bytes of entries. At the limit,
+    /// Work of the entries applied per batch: items visited, and units of 64 bytes touched (docs/design.md#work). At the limit,
     /// further entries wait for the next batch.
     /// </summary>
-    public int WorkPerBatch { get; init; } = 1 << 14;
+    public int WorkPerBatch { get; init; } = 1 << 16;
 
     /// <summary>Bytes of proposed but uncommitted entries. Beyond it, the server stops reading from connections that write.</summary>
     public long UncommittedBytes { get; init; } = 64L << 20;

@@ -155,21 +155,17 @@ public sealed class Server : IReplica
     internal Membership Membership => _raft.Membership;
     internal TimeSpan ElectionTimeout => _raft.ElectionTimeout;
     internal LogIndex LogEnd => _raft.Log.Last;
+    internal long BytesSent => _context.Front?.Statistics.BytesSent ?? 0;
     internal bool RefusesClients => _leaderless.RefusesClients;
     internal bool HasPendingReconfig => _pendingReconfig.Command is not null;
 
-    /// <summary>
-    /// The number of visits so far to log entries, forwarded proposals, sessions and watches. A step may visit every item a few times;
-    /// quadratic work is an error.
-    /// </summary>
-    /// <remarks>
-    /// The containers count their visits themselves, so every loop over them is counted. Watches count only if they do not match an event:
-    /// notifications of matching watches are requested by clients.
-    /// </remarks>
-    internal long Visits => _raft.Log.Visits + _forwarder.Visits + Machine.Sessions.Visits + (_context.Front?.Visits ?? 0);
+    /// <summary>The work so far, in bytes touched (docs/design.md#work). The containers count it themselves.</summary>
+    internal long Work => (_raft.Log.Visits + _forwarder.Visits) * WorkMeter.ItemBytes + Machine.Work + (_context.Front?.Work ?? 0);
 
-    /// <summary>The number of these items. <see cref="Limits"/> bounds all of them.</summary>
-    internal long Holdings => _raft.Log.Count + _forwarder.Count + Machine.Sessions.Rows + (_context.Front?.WatchCount ?? 0);
+    /// <summary>What the server holds, in the unit of <see cref="Work"/>. <see cref="Limits"/> bounds all of it.</summary>
+    internal long Holdings =>
+        (_raft.Log.Count + _forwarder.Count + Machine.Sessions.Rows + Machine.Tree.Count + (_context.Front?.ItemCount ?? 0L))
+        * WorkMeter.ItemBytes + _raft.Log.BytesAfter(_raft.Log.Base) + Machine.Tree.Bytes + Machine.Tree.Acls.Bytes;
 
     /// <summary>Processes an input: advances the time, then handles the input.</summary>
     public void Step(in Input input, Effects effects)

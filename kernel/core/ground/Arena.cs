@@ -14,6 +14,7 @@ public sealed class Arena
 {
     private readonly int _retainedMax;
     private byte[] _bytes;
+    private long _removed;
 
     /// <summary>
     /// Creates an arena of <paramref name="initial"/> bytes. <see cref="Clear"/> releases arrays larger than <paramref name="kept"/> bytes.
@@ -26,6 +27,9 @@ public sealed class Arena
 
     /// <summary>The number of bytes appended since the last <see cref="Clear"/>.</summary>
     public int Length { get; private set; }
+
+    /// <summary>The number of bytes ever appended, including those that were removed again.</summary>
+    internal long Appended => _removed + Length;
 
     /// <summary>The bytes of a slice.</summary>
     public Span<byte> this[Slice slice] => _bytes.AsSpan(slice.Offset, slice.Length);
@@ -55,13 +59,14 @@ public sealed class Arena
     public void CutTo(int length)
     {
         Invariant.Holds(length >= 0 && length <= Length);
+        _removed += Length - length;
         Length = length;
     }
 
     /// <summary>Removes all bytes.</summary>
     public void Clear()
     {
-        Length = 0;
+        CutTo(0);
         if (_bytes.Length > _retainedMax)
             _bytes = new byte[_retainedMax];
     }

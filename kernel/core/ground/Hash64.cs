@@ -65,4 +65,25 @@ internal static class Hash64
     /// <remarks>The low half is multiplied separately, because the compiler would pass it through memory.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Fold(ulong a, ulong b) => Math.BigMul(a, b, out _) ^ (a * b);
+
+    /// <summary>A keyed hash of growing prefixes. It reads each byte once, so the hashes of all levels of a path cost as much as one.</summary>
+    public struct Prefixes(ulong key)
+    {
+        private readonly ulong _key = key;
+        private ulong _state = key;
+
+        /// <summary>The number of bytes that the next call need not read.</summary>
+        public int Consumed { get; private set; }
+
+        /// <summary>Returns the hash of <paramref name="bytes"/>, which must begin with the bytes of the last call.</summary>
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public uint Of(ReadOnlySpan<byte> bytes)
+        {
+            var state = _state;
+            foreach (var word in MemoryMarshal.Cast<byte, ulong>(bytes[Consumed..]))
+                state = Fold(state ^ word, WordSalt ^ _key);
+            (_state, Consumed) = (state, bytes.Length - bytes.Length % sizeof(ulong));
+            return (uint)Bits(StateOf(bytes.Length, Fold(state ^ Tail(bytes), TailSalt ^ _key)));
+        }
+    }
 }

@@ -63,7 +63,7 @@ internal sealed class EntryLog(Limits limits, int more = 0)
 
     public int Count => (int)(Last.Value - Base.Value);
 
-    /// <summary>The number of header accesses, for <see cref="Server.Visits"/>.</summary>
+    /// <summary>The number of header accesses, for <see cref="Server.Work"/>.</summary>
     public long Visits { get; private set; }
 
     public Entry this[LogIndex index]

@@ -23,6 +23,9 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     /// <summary>The time of the current step.</summary>
     public ClockReading Now { get; set; }
 
+    /// <summary>The work for the frames that were received and sent.</summary>
+    public WorkMeter Work { get; } = new();
+
     /// <summary>The number of open connections.</summary>
     public int Count => _usedSlots - _freeCount - _closedWithWatches.Count;
 
@@ -175,6 +178,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         connection.Statistics.Sent++;
         statistics.PacketsSent++;
         statistics.BytesSent += frame.Length;
+        Work.Visit(frame.Length);
     }
 
     /// <summary>Appends the frame written since the arena's end was at <paramref name="start"/> to a connection's output.</summary>
@@ -187,6 +191,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         connection.Statistics.Received++;
         statistics.PacketsReceived++;
         statistics.BytesReceived += bytes;
+        Work.Visit(bytes);
     }
 
     /// <summary>Counts an answered request.</summary>

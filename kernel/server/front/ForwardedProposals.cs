@@ -75,7 +75,7 @@ internal sealed class ForwardedProposals(Limits limits)
     /// <summary>Returns a ticket for the next proposal.</summary>
     public ulong NextTicket() => ++_lastTicket;
 
-    /// <summary>The number of proposals visited, for <see cref="Server.Visits"/>.</summary>
+    /// <summary>The number of proposals visited, for <see cref="Server.Work"/>.</summary>
     public long Visits => _proposals.Visits;
 
     /// <summary>The number of proposals in the queue.</summary>

@@ -69,8 +69,11 @@ internal sealed class Front
     /// <summary>The number of data watches and child watches. A persistent watch counts as both.</summary>
     public int WatchCount => _watchTable.DataCount + _watchTable.ChildCount;
 
-    /// <summary>The number of watches that events were compared with and did not match, for <see cref="Server.Visits"/>.</summary>
-    public long Visits => _watches.Visits;
+    /// <summary>The number of connections, unanswered requests and watches.</summary>
+    public int ItemCount => ConnectionCount + OutstandingRequests + WatchCount;
+
+    /// <summary>The work so far for reads, watches and frames, in bytes touched.</summary>
+    public long Work => _pipeline.ReadWork + _watchTable.Work.Bytes + _connections.Work.Bytes;
 
     /// <summary>The number of connections with data watches, of paths with data watches, and of data watches.</summary>
     public (int Connections, int Paths, int Watches) DataWatches =>

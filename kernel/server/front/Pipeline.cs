@@ -28,6 +28,9 @@ internal sealed class Pipeline(
     /// <summary>Whether reads wait for room in their window.</summary>
     public bool AnyReadWaits => _readWindow.AnyWaits;
 
+    /// <summary>The work of the answered reads, in bytes touched.</summary>
+    public long ReadWork { get; private set; }
+
     /// <summary>Forgets the reads that wait, because all connections are closed.</summary>
     public void ClearReadWindow() => _readWindow.Clear();
 
@@ -337,7 +340,8 @@ internal sealed class Pipeline(
         Invariant.Holds(read.Writer is not null);
         context.Statistics.ResponseSize.Add(read.Answer.Length - sizeof(int) - ReplyHeader.Length);
         context.Audit.Read(read.Connection, read.Request.Op, ready.Record(read), read.Writer.Arena[read.Answer]);
-        _readWindow.Answered(read.Connection, read.Answer.Length);
+        _readWindow.Answered(read.Connection, read.Answer.Length, read.Work);
+        ReadWork += read.Work;
         connections.Reply(read.Connection, effects.Arena.Append(read.Writer.Arena[read.Answer]), effects);
         if (read.ReadWatch == ReadWatch.None)
             return;

@@ -15,6 +15,9 @@ internal sealed class ReadWindow(Limits limits)
     /// <summary>The window of a new connection.</summary>
     public const int InitialWindow = 2;
 
+    /// <summary>The bytes touched that count as a byte of an answer.</summary>
+    public const int WorkPerByte = 8;
+
     private readonly Ring<Connection> _exhausted = new(int.MaxValue);
     private ulong _batch;
 
@@ -25,12 +28,12 @@ internal sealed class ReadWindow(Limits limits)
     public bool MayAdmit(Connection connection) =>
         connection.AdmittedReads < connection.Window && !connection.HasUsedReadBatch && !connection.IsStalled;
 
-    /// <summary>Counts the bytes of an answer.</summary>
-    public void Answered(Connection connection, int bytes)
+    /// <summary>Counts an answer by its bytes, or by its work if that is more than such an answer usually takes.</summary>
+    public void Answered(Connection connection, int bytes, long work)
     {
         if (connection.ReadBatch != _batch)
             (connection.ReadBatch, connection.ReadBatchBytes) = (_batch, 0);
-        connection.ReadBatchBytes += bytes;
+        connection.ReadBatchBytes += (int)Math.Max(bytes, work / WorkPerByte);
         if (connection.ReadBatchBytes < limits.AnswerBytesPerBatch || connection.HasUsedReadBatch)
             return;
         connection.HasUsedReadBatch = true;

@@ -26,9 +26,17 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
     /// <param name="op">The operation.</param>
     /// <param name="record">The request's record.</param>
     /// <param name="writer">Receives the frame.</param>
-    /// <param name="access">The access decisions of this thread.</param>
+    /// <param name="access">The access decisions of this thread. Its meter receives the work.</param>
     /// <returns>The watch to set when the reply is sent.</returns>
     public ReadWatch Answer(Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, JuteWriter writer, Access access)
+    {
+        var before = writer.Arena.Appended;
+        var arming = Write(connection, xid, op, record, writer, access);
+        access.Work.Visit(record.Length + writer.Arena.Appended - before);
+        return arming;
+    }
+
+    private ReadWatch Write(Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, JuteWriter writer, Access access)
     {
         if (op == OpCode.MultiRead)
         {
@@ -46,7 +54,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
             OpCode.GetChildren or OpCode.GetChildren2 => GetChildren(connection, access, op, ref reader, writer, ref arming),
             OpCode.GetAcl => GetAcl(connection, access, ref reader, writer),
             OpCode.GetAllChildrenNumber => GetAllChildrenNumber(connection, access, ref reader, writer),
-            OpCode.GetEphemerals => GetEphemerals(connection, ref reader, writer),
+            OpCode.GetEphemerals => GetEphemerals(connection, access.Work, ref reader, writer),
             OpCode.WhoAmI => WhoAmI(connection, writer),
             OpCode.Reconfig => RefuseReconfig(ref reader),
             OpCode.Sync => ErrorCode.MarshallingError,   // a sync that can be decoded is not handled as a read
@@ -97,8 +105,9 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
         var error = FindPermitted(connection, access, request.Path, reader.Failed || request.PathIsNull, Permissions.Read, out var slot);
         if (error != ErrorCode.Ok)
             return error;
-        if (!TryWriteChildren(slot, writer))
+        if (HasLongList(slot))
             return ErrorCode.SystemError;
+        WriteChildren(slot, writer, access.Work);
         if (op == OpCode.GetChildren2)
             machine.Tree.StatOf(slot).Write(writer);
         arming = request.Watch ? ReadWatch.Child : ReadWatch.None;
@@ -129,27 +138,50 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
         return error;
     }
 
-    private ErrorCode GetEphemerals(Connection connection, ref JuteReader reader, JuteWriter writer)
+    private ErrorCode GetEphemerals(Connection connection, WorkMeter work, ref JuteReader reader, JuteWriter writer)
     {
         var prefix = PathRequest.Read(ref reader).Path;
         if (reader.Failed)
             return ErrorCode.MarshallingError;
         if (IsBlank(prefix))
             prefix = "/"u8;
-        var count = 0;
-        var gap = writer.Gap();
+        if (!TryCountEphemerals(connection.Session, prefix, work, out var count))
+            return ErrorCode.SystemError;
+        writer.Int(count);
         var tree = machine.Tree;
-        for (var slot = tree.FirstEphemeral(connection.Session); slot != Tree.None; slot = tree.NextEphemeral(slot))
+        for (var slot = tree.FirstEphemeral(connection.Session); count > 0; slot = tree.NextEphemeral(slot))
         {
+            work.Visit();
             if (!tree.PathOf(slot).StartsWith(prefix))
                 continue;
             writer.Buffer(tree.PathOf(slot));
-            if (writer.Position - gap > limits.ListBytes)
-                return ErrorCode.SystemError;
-            count++;
+            count--;
         }
-        writer.Patch(gap, count);
         return ErrorCode.Ok;
+    }
+
+    /// <summary>
+    /// Counts the ephemerals with a prefix; returns false if their list exceeds the limit. Long comparisons with other paths count
+    /// towards the limit too, since neither request nor reply pays for them.
+    /// </summary>
+    private bool TryCountEphemerals(SessionId session, ReadOnlySpan<byte> prefix, WorkMeter work, out int count)
+    {
+        const int shortComparison = 256;
+        var (tree, bytes) = (machine.Tree, (long)sizeof(int));
+        count = 0;
+        for (var slot = tree.FirstEphemeral(session); slot != Tree.None; slot = tree.NextEphemeral(slot))
+        {
+            var path = tree.PathOf(slot);
+            var common = path.CommonPrefixLength(prefix);
+            work.Visit(common);
+            if (common == prefix.Length)
+                (count, bytes) = (count + 1, bytes + sizeof(int) + path.Length);
+            else
+                bytes += Math.Max(0, common - shortComparison);
+            if (bytes > limits.ListBytes)
+                return false;
+        }
+        return true;
     }
 
     private static ErrorCode WhoAmI(Connection connection, JuteWriter writer)
@@ -199,26 +231,24 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
     {
         var start = writer.Position;
         var reader = new JuteReader(record);
+        using var request = access.BeginRequest();
         for (var header = MultiHeader.Read(ref reader); !header.Done; header = MultiHeader.Read(ref reader))
         {
             var path = ReadRequest.Read(ref reader).Path;
             var error = FindPermitted(connection, access, path, malformed: false, Permissions.Read, out var slot);
-            if (writer.Position - start > limits.MultiReadBytes)
+            if (writer.Position - start > limits.MultiReadBytes
+                || (error == ErrorCode.Ok && header.Op == OpCode.GetChildren && HasLongList(slot)))
                 error = ErrorCode.SystemError;
             if (error != ErrorCode.Ok)
             {
                 MultiHeader.WriteError(writer, error);
                 continue;
             }
-            var result = writer.Position;
             MultiHeader.Write(writer, header.Op, ErrorCode.Ok);
             if (header.Op == OpCode.GetData)
                 WriteData(slot, writer);
-            else if (!TryWriteChildren(slot, writer))
-            {
-                writer.Arena.CutTo(result);
-                MultiHeader.WriteError(writer, ErrorCode.SystemError);
-            }
+            else
+                WriteChildren(slot, writer, access.Work);
         }
     }
 
@@ -229,6 +259,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
         slot = Tree.None;
         if (malformed)
             return ErrorCode.MarshallingError;
+        access.Work.Visit(path.Length);
         slot = machine.Tree.Find(path);
         if (slot == Tree.None)
             return ErrorCode.NoNode;
@@ -245,18 +276,19 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
         machine.Tree.StatOf(slot).Write(writer);
     }
 
-    /// <summary>Writes the names of the children; returns false if they exceed the limit.</summary>
-    private bool TryWriteChildren(int slot, JuteWriter writer)
+    /// <summary>Whether the names of the children exceed the limit. No child is visited, since the error would not pay for it.</summary>
+    private bool HasLongList(int slot) =>
+        machine.Tree.ChildCountOf(slot) is > 0 and var count && sizeof(int) * (count + 1L) + machine.Tree.NameBytesOf(slot) > limits.ListBytes;
+
+    private void WriteChildren(int slot, JuteWriter writer, WorkMeter work)
     {
-        var (tree, start) = (machine.Tree, writer.Position);
+        var tree = machine.Tree;
         writer.Int(tree.ChildCountOf(slot));
         for (var child = tree.FirstChild(slot); child != Tree.None; child = tree.NextSibling(child))
         {
+            work.Visit();
             writer.Buffer(tree.NameOf(child));
-            if (writer.Position - start > limits.ListBytes)
-                return false;
         }
-        return true;
     }
 
     /// <summary>Writes an ACL for a client that may read but not administer the znode: the hashes of digest entries are hidden.</summary>

@@ -34,10 +34,10 @@ internal sealed class ReadyReads(Reads reads)
         ref var ready = ref _reads[_first + read];
         if (ready.Connection.IsGone || WatchRequests.Covers(ready.Request.Op))
             return;
-        var start = reply.Arena.Length;
+        var (start, work) = (reply.Arena.Length, reply.Work);
         ready.ReadWatch = reads.Answer(ready.Connection, ready.Request.Xid, ready.Request.Op, Record(ready), reply.Writer, reply.Access);
         ready.Answer = new(start, reply.Arena.Length - start);
-        ready.Writer = reply;
+        (ready.Writer, ready.Work) = (reply, reply.Work - work);
     }
 
     /// <summary>
@@ -93,5 +93,6 @@ internal struct ReadyRead
     public Request Request;
     public ReplyWriter? Writer;
     public Slice Answer;
+    public long Work;
     public ReadWatch ReadWatch;
 }

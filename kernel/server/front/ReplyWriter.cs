@@ -15,6 +15,9 @@ public sealed class ReplyWriter
     /// <summary>The access decisions of the thread.</summary>
     internal Access Access { get; } = new();
 
+    /// <summary>The work of all answers so far, in bytes touched.</summary>
+    internal long Work => Access.Work.Bytes;
+
     /// <summary>The size of the answers, in bytes.</summary>
     public int Length => Arena.Length;
 

@@ -23,19 +23,21 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
 
     private const int WatchesAtOnce = 1024;
 
+    /// <summary>
+    /// The work for the watches of one transaction. It limits what sends no notification: watches of other kinds, several watches of a
+    /// connection for one event, and clients that may not read the znode. Beyond it, the connections of further watches are closed.
+    /// </summary>
+    internal const long WorkMax = 128 << 20;
+
     private readonly record struct TriggeredEvent(WatchEvent What, Slice Path, int Acl);
 
     private ulong _event;
-    private long _aclEntriesUntil;
+    private long _aclEntriesUntil, _workUntil;
     private int _notifications;   // of the present transaction
     private long _notificationBytes;
     private Slice _frame;
 
-    /// <summary>
-    /// The number of watches that events were compared with and did not match, for <see cref="Server.Visits"/>. Watches that match are not
-    /// counted, because their cost is what clients have asked for.
-    /// </summary>
-    public long Visits { get; private set; }
+    private long Work => table.Work.Bytes + machine.Access.Work.Bytes;
 
     /// <summary>
     /// Sets a watch. At a limit a connection is closed: this one if it has too many watches, or the one whose watches take the most memory.
@@ -81,7 +83,7 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
     public void Trigger(Changes changes, Effects effects)
     {
         _aclEntriesUntil = machine.Access.EntriesRead + limits.AclEntriesPerTransaction;
-        (_notifications, _notificationBytes) = (0, 0);
+        (_notifications, _notificationBytes, _workUntil) = (0, 0, Work + WorkMax);
         for (var i = 0; i < changes.Count && table.Count > 0; i++)
         {
             ref readonly var change = ref changes[i];
@@ -123,34 +125,42 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
         _event++;
         _frame = default;
         var path = changes.Paths[triggered.Path];
-        Notify(triggered, path, kinds, changes, effects);
+        var first = table.FirstFor(path, kinds, out var onlyLasting);
+        Notify(triggered, first, onlyLasting, kinds, changes, effects);
         if ((kinds & WatchKinds.Recursive) == 0)
             return;
-        var above = triggered.Path;
-        while (table.RecursiveCount > 0 && above.Length > 1)
-        {
-            above = ParentOf(changes, above);
-            Notify(triggered, changes.Paths[above], WatchKinds.Recursive, changes, effects);
-        }
+        // From the root down, so that each level hashes only its own name.
+        var hash = table.PathHash;
+        for (var end = 1; end < path.Length && table.RecursiveCount > 0; end = NextLevel(path, end))
+            Notify(triggered, table.FirstAbove(path[..end], ref hash), onlyLasting: true, WatchKinds.Recursive, changes, effects);
     }
 
-    private void Notify(in TriggeredEvent triggered, ReadOnlySpan<byte> path, WatchKinds kinds, Changes changes, Effects effects)
+    private static int NextLevel(ReadOnlySpan<byte> path, int end) =>
+        path[(end + 1)..].IndexOf((byte)'/') is var slash and >= 0 ? end + 1 + slash : path.Length;
+
+    private void Notify(in TriggeredEvent triggered, int first, bool onlyLasting, WatchKinds kinds, Changes changes, Effects effects)
     {
-        int next;
-        for (var watch = table.FirstFor(path, kinds, out var onlyLasting); watch != WatchTable.None; watch = next)
+        for (int watch = first, next; watch != WatchTable.None; watch = next)
         {
             next = table[watch].NextOfPath;
             if (onlyLasting && (table[watch].Kinds & WatchKinds.Lasting) == 0)
                 return;
+            var connection = connections[table[watch].Connection];   // null if it is closed and its watches are not removed yet
+            if (connection is null || Work > _workUntil)
+            {
+                table.RemoveKinds(watch, WatchKinds.All);
+                if (connection is not null)
+                    connections.Refuse(connection, "one transaction matched too many watches; use smaller multis or fewer watches", effects);
+                continue;
+            }
             var matching = table[watch].Kinds & kinds;
             if (matching == WatchKinds.None)
             {
-                Visits++;
+                table.Work.Visit();
                 continue;
             }
-            var connection = connections[table[watch].Connection];   // null if it is closed and its watches are not removed yet
             table.RemoveKinds(watch, matching & WatchKinds.OneShot);
-            if (connection is null || connection.LastEvent == _event)
+            if (connection.LastEvent == _event)
                 continue;
             connection.LastEvent = _event;
             if (!MayRead(connection, triggered.Acl, effects))
@@ -188,12 +198,12 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
     private bool MayRead(Connection connection, int acl, Effects effects)
     {
         var (access, lists) = (machine.Access, machine.Tree.Acls);
-        if (!lists.IsLong(acl))
-            return access.Allows(lists, acl, Permissions.Read, connection.Identities, settings.SkipAcl);
+        if (acl == AclTable.OpenToAll)
+            return true;
         var serial = lists.SerialOf(acl);
         if (connection.LastAcl.Serial != serial)
         {
-            if (access.EntriesRead >= _aclEntriesUntil)
+            if (lists.IsLong(acl) && access.EntriesRead >= _aclEntriesUntil)
             {
                 connections.Refuse(
                     connection,

@@ -20,6 +20,12 @@ internal sealed class WatchPaths
 
     public WatchPaths(ulong hashKey) => (_hashKey, _chains) = (hashKey, new(_paths));
 
+    /// <summary>The work on paths and watches.</summary>
+    public WorkMeter Work { get; } = new();
+
+    /// <summary>The hash of the paths, before its first byte.</summary>
+    public Hash64.Prefixes Hash => new(_hashKey);
+
     /// <summary>The number of watched paths.</summary>
     public int Count => _chains.Count;
 
@@ -34,6 +40,9 @@ internal sealed class WatchPaths
 
     /// <summary>Finds the number of a path, or <see cref="None"/>.</summary>
     public int Find(ReadOnlySpan<byte> bytes) => Count == 0 ? None : Find(bytes, HashOf(bytes));
+
+    /// <summary>Finds a path that has recursive watches, or <see cref="None"/>. Continues the hash of a shorter prefix.</summary>
+    public int FindRecursive(ReadOnlySpan<byte> bytes, ref Hash64.Prefixes hash) => Find(bytes, HashOf(bytes, ref hash), onlyRecursive: true);
 
     /// <summary>Returns the number of a path, and adds the path if it is new.</summary>
     public int Intern(ReadOnlySpan<byte> bytes)
@@ -66,18 +75,31 @@ internal sealed class WatchPaths
         _paths.Return(path);
     }
 
-    private int Find(ReadOnlySpan<byte> bytes, uint hash)
+    private int Find(ReadOnlySpan<byte> bytes, uint hash, bool onlyRecursive = false)
     {
         for (var path = _chains.First(hash); path != None; path = _paths[path].Next)
         {
             ref readonly var found = ref _paths[path];
-            if (found.Hash == hash && found.Length == bytes.Length && _blocks.Read(found.Block, found.Length).SequenceEqual(bytes))
+            if (found.Hash != hash || found.Length != bytes.Length || (onlyRecursive && found.RecursiveWatches == 0))
+                continue;
+            Work.Touch(bytes.Length);
+            if (Bytes(path).SequenceEqual(bytes))
                 return path;
         }
         return None;
     }
 
-    private uint HashOf(ReadOnlySpan<byte> bytes) => (uint)Hash64.Bytes(bytes, _hashKey);
+    private uint HashOf(ReadOnlySpan<byte> bytes)
+    {
+        var hash = Hash;
+        return HashOf(bytes, ref hash);
+    }
+
+    private uint HashOf(ReadOnlySpan<byte> bytes, ref Hash64.Prefixes hash)
+    {
+        Work.Visit(bytes.Length - hash.Consumed);
+        return hash.Of(bytes);
+    }
 }
 
 /// <summary>A watched path and the ends of its list of watches.</summary>
@@ -87,7 +109,7 @@ internal struct WatchedPath : IHashed
     public int Length;
     public long Block;
     public int First, Last;
-    public int DataWatches;
+    public int DataWatches, RecursiveWatches;
     public int Next;
     public WatchKinds OneShots;   // the kinds of one-shot watches that may be in the list; there are none of other kinds
 

@@ -65,6 +65,12 @@ internal sealed class WatchTable
     /// <summary>The number of pairs that have a recursive watch. While it is 0, events need not visit the parents.</summary>
     public int RecursiveCount { get; private set; }
 
+    /// <summary>The work on paths and watches.</summary>
+    public WorkMeter Work => _paths.Work;
+
+    /// <summary>The hash for <see cref="FirstAbove"/>, before its first byte.</summary>
+    public Hash64.Prefixes PathHash => _paths.Hash;
+
     /// <summary>The number of watched paths.</summary>
     public int PathCount => _paths.Count;
 
@@ -131,6 +137,10 @@ internal sealed class WatchTable
         return watched.First;
     }
 
+    /// <summary>Finds the first watch on a level of a path, if the level has recursive watches. Continues the hash of the level above.</summary>
+    public int FirstAbove(ReadOnlySpan<byte> level, ref Hash64.Prefixes hash) =>
+        _paths.FindRecursive(level, ref hash) is var number && number == WatchPaths.None ? None : _paths[number].First;
+
     /// <summary>Returns the connection whose watches, with their paths, take the most memory.</summary>
     public int Largest()
     {
@@ -166,7 +176,10 @@ internal sealed class WatchTable
         if (Has(kinds, data) != Has(old, data))
             CountData(_watches[watch], Has(kinds, data) - Has(old, data));
         ChildCount += Has(kinds, child) - Has(old, child);
-        RecursiveCount += Has(kinds, WatchKinds.Recursive) - Has(old, WatchKinds.Recursive);
+        var recursive = Has(kinds, WatchKinds.Recursive) - Has(old, WatchKinds.Recursive);
+        RecursiveCount += recursive;
+        _paths[_watches[watch].Path].RecursiveWatches += recursive;
+        Work.Visit();
         _watches[watch].Kinds = kinds;
         if (Has(kinds, WatchKinds.Lasting) != Has(old, WatchKinds.Lasting))
             Move(watch, toFront: Has(kinds, WatchKinds.Lasting) == 1);

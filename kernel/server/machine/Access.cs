@@ -23,6 +23,10 @@ internal sealed class Access
     private readonly ProvenIdentities _identities = new();
     private Dictionary<ulong, Permissions> _remembered = [];   // by the serial number of the list
     private AclTable? _lists;
+    private bool _isInRequest, _knowsRequester;
+
+    /// <summary>The work of the decisions. A thread that answers reads also counts them here.</summary>
+    public WorkMeter Work { get; } = new();
 
     /// <summary>The number of list entries that were compared with identities.</summary>
     public long EntriesRead { get; private set; }
@@ -43,15 +47,36 @@ internal sealed class Access
     /// <summary>Whether the identities include the super user.</summary>
     public bool IsSuper(AclTable lists, ReadOnlySpan<byte> identities)
     {
+        if (_knowsRequester)
+            return _identities.IsSuper;
+        Work.Touch(identities.Length);
         if (!_identities.Are(identities) || _lists != lists)
             Begin(lists, identities);
+        _knowsRequester = _isInRequest;
         return _identities.IsSuper;
+    }
+
+    /// <summary>
+    /// Begins a request with many operations. All decisions must be for the same identities until the result is disposed, since they are
+    /// compared only once.
+    /// </summary>
+    public Request BeginRequest()
+    {
+        _isInRequest = true;
+        return new(this);
+    }
+
+    /// <summary>The scope of <see cref="BeginRequest"/>.</summary>
+    public readonly ref struct Request(Access access)
+    {
+        public void Dispose() => access._isInRequest = access._knowsRequester = false;
     }
 
     private void Begin(AclTable lists, ReadOnlySpan<byte> identities)
     {
         _lists = lists;
         _identities.Set(identities, lists.HashKey);
+        Work.Touch(identities.Length + _identities.Count * WorkMeter.ItemBytes);
         if (_remembered.Count > RememberedCapacity)
             _remembered = [];   // clearing a large table takes time, and the next identities may follow soon
         else if (_remembered.Count > 0)
@@ -65,18 +90,29 @@ internal sealed class Access
         var serial = lists.SerialOf(list);
         if (_remembered.TryGetValue(serial, out var permissions))
             return permissions;
-        var index = lists.IndexOf(list);
-        EntriesRead += _identities.ComparisonsWith(index);
-        permissions = _identities.PermissionsIn(index, lists.BytesOf(list));
+        var bytes = lists.BytesOf(list);
+        permissions = bytes.Length < _identities.Length ? PermissionsOf(lists[list]) : PermissionsIn(lists.IndexOf(list), bytes);
         _remembered.Add(serial, permissions);
         return permissions;
+    }
+
+    private Permissions PermissionsIn(AclIndex index, ReadOnlySpan<byte> list)
+    {
+        Count(_identities.ComparisonsWith(index), _identities.Length);
+        return _identities.PermissionsIn(index, list);
+    }
+
+    private void Count(int entries, int bytes)
+    {
+        EntriesRead += entries;
+        Work.Touch((long)entries * WorkMeter.ItemBytes + bytes);
     }
 
     private Permissions PermissionsOf(AclList list)
     {
         if (list.Count == 0)
             return Everything;
-        EntriesRead += list.Count;
+        Count(list.Count, list.Bytes.Length);
         var granted = Permissions.None;
         foreach (var entry in list)
             if ((entry.Permissions & ~granted) != 0 && (IsAnyone(entry) || _identities.AreNamedBy(entry)))

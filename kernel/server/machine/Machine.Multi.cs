@@ -16,6 +16,7 @@ internal sealed partial class Machine
             return ErrorCode.MarshallingError;
         var start = reply.Position;
         var reader = new JuteReader(body);
+        using var request = Access.BeginRequest();
         Tree.Begin();
         for (var i = 0; i < count; i++)
         {

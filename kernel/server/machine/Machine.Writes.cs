@@ -9,8 +9,15 @@ namespace Quorate.Kernel.Machines;
 /// </remarks>
 internal sealed partial class Machine
 {
+    /// <summary>
+    /// The bytes by which auth entries may lengthen the lists of one multi. Each stands for all identities of the client, so a frame could
+    /// ask for a thousand times its size.
+    /// </summary>
+    internal const int ExpansionBytesMax = 4 << 20;
+
     private readonly Arena _fixed = new(256);    // ACL lists after validation
     private readonly Arena _path = new(256);     // final paths of sequential creates
+    private long _expansion;                     // of the lists of the present write
 
     /// <summary>The client, zxid, time and settings of a write.</summary>
     private readonly ref struct RequestContext
@@ -31,6 +38,7 @@ internal sealed partial class Machine
             return turn.Value;
         var start = reply.Position;
         var multi = command.Op == OpCode.Multi;
+        _expansion = 0;
         var requester = new RequestContext
         {
             Session = command.Session,
@@ -87,10 +95,8 @@ internal sealed partial class Machine
         var mode = CreateMode.Of(op, request.Flags);
         if (!Paths.MayBeCreated(request.Path))
             return ErrorCode.BadArguments;
-        _fixed.Clear();
-        if (AclRules.Fix(request.Acl, requester.Identities, requester.ReplicatedSettings, _limits, new(_fixed))
-            is var bad and not ErrorCode.Ok)
-            return bad;
+        if (!TryFix(requester, request.Acl))
+            return ErrorCode.InvalidAcl;
 
         var parent = Tree.Find(Paths.Parent(request.Path));
         if (parent == Tree.None)
@@ -136,6 +142,19 @@ internal sealed partial class Machine
         if (ephemeral && Tree.EphemeralCountOf(requester.Session) >= _limits.EphemeralsPerSession)
             return false;
         return !requester.Has(ReplicatedSettings.EnforceQuota) || Tree.Quotas.Allows(path, 1, dataLength);
+    }
+
+    /// <summary>Validates the ACL of the current operation, and converts it for storage.</summary>
+    private bool TryFix(in RequestContext requester, AclList given)
+    {
+        if (_expansion > ExpansionBytesMax)
+            return false;
+        _fixed.Clear();
+        var before = _fixed.Appended;
+        var error = AclRules.Fix(given, requester.Identities, requester.ReplicatedSettings, _limits, new(_fixed));
+        Tree.Work.Visit(given.Bytes.Length + _fixed.Appended - before);
+        _expansion += Math.Max(0, _fixed.Length - given.Bytes.Length);
+        return error == ErrorCode.Ok;
     }
 
     /// <summary>Whether the ACL of the current operation can be stored. A list that another znode has takes no extra space.</summary>
@@ -206,10 +225,8 @@ internal sealed partial class Machine
             return ErrorCode.MarshallingError;
         if (request.PathIsNull || !Paths.IsValid(request.Path))
             return ErrorCode.BadArguments;
-        _fixed.Clear();
-        if (AclRules.Fix(request.Acl, requester.Identities, requester.ReplicatedSettings, _limits, new(_fixed))
-            is var bad and not ErrorCode.Ok)
-            return bad;
+        if (!TryFix(requester, request.Acl))
+            return ErrorCode.InvalidAcl;
         var slot = Tree.Find(request.Path);
         if (slot == Tree.None)
             return ErrorCode.NoNode;

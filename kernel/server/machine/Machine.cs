@@ -33,6 +33,9 @@ internal sealed partial class Machine
     /// <summary>The access decisions of the thread that applies entries.</summary>
     public Access Access { get; } = new();
 
+    /// <summary>The work of the entries and snapshots so far, in bytes touched.</summary>
+    public long Work => Tree.Work.Bytes + Access.Work.Bytes + Sessions.Visits * WorkMeter.ItemBytes;
+
     /// <summary>The last zxid taken, which reply headers carry.</summary>
     public Zxid Zxid { get; private set; }
 
@@ -73,6 +76,7 @@ internal sealed partial class Machine
         Invariant.Holds(entry.Term >= AppliedTerm);
         Tree.Acls.Sweep();
         changes.Clear();
+        var replied = reply.Arena.Appended;
         var outcome = command.Kind switch
         {
             CommandKind.Open => Open(entry),
@@ -88,6 +92,7 @@ internal sealed partial class Machine
             CommandKind.DeleteContainer => DeleteContainer(entry.Time, command.Body, changes),
             _ => throw new BrokenInvariantException($"entry {entry.Index} has the unknown kind {command.Kind}"),
         };
+        Tree.Work.Visit(command.Identities.Length + command.Body.Length + reply.Arena.Appended - replied);
         changes.Zxid = Zxid;
         (AppliedIndex, AppliedTerm, AppliedTime) = (entry.Index, entry.Term, entry.Time);
         return outcome;

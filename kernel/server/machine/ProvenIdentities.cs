@@ -13,7 +13,7 @@ internal sealed class ProvenIdentities
     private readonly List<IpAddress> _addresses = [];
     private ulong _hashKey;
     private bool _areForAnySasl;
-    private int _count;
+    private int _mask = 3;              // only as many places are used and cleared as the present identities need
     private int[] _places = new int[4];   // offset of an identity + 1; 0 if empty
 
     /// <summary>The sasl identity that matches every sasl entry, as in ZooKeeper.</summary>
@@ -21,6 +21,12 @@ internal sealed class ProvenIdentities
 
     /// <summary>Whether the identities include the super user, for whom lists do not apply.</summary>
     public bool IsSuper { get; private set; }
+
+    /// <summary>The number of identities.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>The size of the encoded identities, in bytes.</summary>
+    public int Length => _identities.Length;
 
     /// <summary>Whether these are the current identities.</summary>
     public bool Are(ReadOnlySpan<byte> identities) => _identities.Written.SequenceEqual(identities);
@@ -44,11 +50,12 @@ internal sealed class ProvenIdentities
             if (identity.Scheme.SequenceEqual(Schemes.Ip) && IpAddress.TryParse(WithoutZone(identity.Id), out var address))
                 _addresses.Add(address);
         }
-        _count = count;
-        if (_places.Length < 2 * count)
-            _places = new int[(int)System.Numerics.BitOperations.RoundUpToPowerOf2((uint)count * 2)];
+        Count = count;
+        _mask = (int)System.Numerics.BitOperations.RoundUpToPowerOf2((uint)count * 2 + 1) - 1;
+        if (_places.Length <= _mask)
+            _places = new int[_mask + 1];
         else
-            Array.Clear(_places);
+            Array.Clear(_places, 0, _mask + 1);
         var reader = new JuteReader(identities);
         while (count-- > 0)
         {
@@ -79,7 +86,7 @@ internal sealed class ProvenIdentities
     }
 
     /// <summary>The number of entries that <see cref="PermissionsIn"/> compares.</summary>
-    public int ComparisonsWith(AclIndex index) => _count + _addresses.Count * index.Prefixes;
+    public int ComparisonsWith(AclIndex index) => Count + _addresses.Count * index.Prefixes;
 
     private bool HasAddressIn(ReadOnlySpan<byte> id)
     {
@@ -96,7 +103,7 @@ internal sealed class ProvenIdentities
     {
         for (var place = (int)Hash64.Bytes(id, _hashKey); ; place++)
         {
-            ref var found = ref _places[place & (_places.Length - 1)];
+            ref var found = ref _places[place & _mask];
             if (found == 0)
                 return ref found;
             var reader = new JuteReader(_identities.Written[(found - 1)..]);

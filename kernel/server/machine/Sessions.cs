@@ -48,7 +48,7 @@ internal sealed class Sessions
     /// <summary>The digest of all open sessions.</summary>
     public Digest Digest { get; private set; }
 
-    /// <summary>The number of row accesses, for <see cref="Server.Visits"/>.</summary>
+    /// <summary>The number of row accesses, for <see cref="Server.Work"/>.</summary>
     public long Visits { get; private set; }
 
     /// <summary>The session in a row; its id is none if the row is free.</summary>

@@ -10,9 +10,6 @@ internal sealed class Applier(
     ServerContext context, ProposalForwarder forwarder, Checkpointer checkpointer, NonMembers nonMembers, DivergenceCheck divergence,
     LeaderUpkeep upkeep, IncarnationCheck incarnation)
 {
-    /// <summary>The bytes of an entry that count as much as a changed znode (<see cref="Limits.WorkPerBatch"/>).</summary>
-    private const int BytesPerWork = 64;
-
     private readonly Raft _raft = context.Raft;
     private readonly ITrace _trace = context.Trace;
     private readonly Limits _limits = context.Limits;
@@ -27,7 +24,7 @@ internal sealed class Applier(
     /// <summary>Whether committed entries are left for the next batch.</summary>
     public bool HasMore => IsBatchFull && _raft.Applied < _raft.Committed;
 
-    private bool IsBatchFull => _entriesInBatch >= _limits.EntriesPerBatch || _workInBatch >= _limits.WorkPerBatch
+    private bool IsBatchFull => _entriesInBatch >= _limits.EntriesPerBatch || _workInBatch / WorkMeter.ItemBytes >= _limits.WorkPerBatch
         || (_entriesInBatch > 0 && _raft.Takes(Failpoint.SlowApply));
 
     /// <summary>Begins the next batch.</summary>
@@ -55,13 +52,13 @@ internal sealed class Applier(
     private void Apply(in Entry entry, in Command command, Effects effects)
     {
         var front = context.Front;
-        var sent = front.Statistics.PacketsSent;
+        var work = context.Machine.Work + front.Work;
         var outcome = Execute(entry, command);
         divergence.Applied(entry.Index, outcome.Zxid);
         front.Applied(command, outcome, _changes, _reply[outcome.Body], context.Now, effects);
         forwarder.Applied(command, outcome);
         _raft.AppliedThrough(entry.Index);
-        _workInBatch += _changes.Count + front.Statistics.PacketsSent - sent + entry.Body.Length / BytesPerWork;
+        _workInBatch += context.Machine.Work + front.Work - work;
         if (command.Kind == CommandKind.Membership)
             nonMembers.Recheck();
         front.Statistics.Commits++;
@@ -79,8 +76,9 @@ internal sealed class Applier(
     private Outcome Execute(in Entry entry, in Command command)
     {
         _reply.Clear();
+        var work = context.Machine.Work;
         var outcome = context.Machine.Apply(new(entry.Index, entry.Term, entry.Time), command, _changes, new(_reply));
-        checkpointer.Applied(entry.Body.Length);
+        checkpointer.Applied(entry.Body.Length, context.Machine.Work - work);
         if (_trace.SeesEntries)
             _trace.Applied(new()
             {

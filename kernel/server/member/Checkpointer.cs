@@ -21,6 +21,9 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     /// <summary>The number of short segments after which a snapshot is due (docs/design.md#bounded-disk-use).</summary>
     private const int ShortSegmentsMax = 32;
 
+    /// <summary>The bytes touched that count as a byte of the log. Ordinary entries stay below it.</summary>
+    private const int WorkPerByte = 32;
+
     private const int VisitsPerBatch = 1024, VisitsPerEntry = 16, VisitsMax = 4 * 1024;
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(1);
 
@@ -66,11 +69,11 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     /// <summary>Requests the last snapshot before the server stops, if anything was applied since the one before.</summary>
     public void RequestLast() => IsRequested = _entries > 0;
 
-    /// <summary>Counts an applied entry.</summary>
-    public void Applied(int bodyLength)
+    /// <summary>Counts an applied entry. One that takes much work counts as longer than it is, since a restart has to repeat the work.</summary>
+    public void Applied(int bodyLength, long work)
     {
         _entries++;
-        _bytes += bodyLength + JournalRecord.HeaderBytes;
+        _bytes += Math.Max(bodyLength + JournalRecord.HeaderBytes, work / WorkPerByte);
     }
 
     /// <summary>Starts a snapshot that is due, and writes the next part of the one under way.</summary>

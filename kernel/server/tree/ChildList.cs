@@ -10,6 +10,8 @@ internal struct ChildList : ISlot
     public int Descendants;
     /// <summary>The size of the data of these znodes, in bytes.</summary>
     public long DataBytes;
+    /// <summary>The size of the names of the children, in bytes.</summary>
+    public long NameBytes;
     public int Next;
 
     int ISlot.Next { readonly get => Next; set => Next = value; }

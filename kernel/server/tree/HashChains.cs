@@ -51,12 +51,11 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
         Count--;
     }
 
-    /// <summary>Empties all buckets.</summary>
+    /// <summary>Empties all buckets. The cost depends on their present number, not on the largest that the table ever had.</summary>
     public void Clear()
     {
-        foreach (var chunk in _chunks)
-            if (chunk is not null)
-                Array.Clear(chunk);
+        for (int chunk = 0, left = (1 << _level) + _split; left > 0; chunk++, left -= ChunkHeads)
+            Array.Clear(_chunks[chunk], 0, Math.Min(left, ChunkHeads));
         (_level, _split, Count) = (FirstLevel, 0, 0);
     }
 

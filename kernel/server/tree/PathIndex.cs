@@ -24,6 +24,19 @@ internal sealed class PathIndex(Slab<Znode> slots, Blobs blobs, ulong key)
         return Tree.None;
     }
 
+    /// <summary>Finds the slot of a path whose parent is known, or <see cref="Tree.None"/>.</summary>
+    public int FindChild(int parent, ReadOnlySpan<byte> path, uint hash)
+    {
+        var name = slots[parent].Path.Length;
+        for (var slot = _chains.First(hash); slot != Tree.None; slot = slots[slot].Next)
+        {
+            ref readonly var znode = ref slots[slot];
+            if (znode.Hash == hash && znode.Parent == parent && blobs[znode.Path][name..].SequenceEqual(path[name..]))
+                return slot;
+        }
+        return Tree.None;
+    }
+
     /// <summary>Adds a slot under its path.</summary>
     public void Add(int slot)
     {
@@ -34,5 +47,5 @@ internal sealed class PathIndex(Slab<Znode> slots, Blobs blobs, ulong key)
 
     public void Remove(int slot) => _chains.Remove(slot);
 
-    private uint HashOf(ReadOnlySpan<byte> path) => (uint)Hash64.Bytes(path, key);
+    private uint HashOf(ReadOnlySpan<byte> path) => new Hash64.Prefixes(key).Of(path);
 }

@@ -18,6 +18,7 @@ internal sealed class Quotas
         public bool HasStats;
         public QuotaValues Limits;
         public QuotaValues Stats;
+        public int Above;   // a saved quota whose subtree is known to contain this one
         public uint Hash;
         public int Next;
 
@@ -126,6 +127,9 @@ internal sealed class Quotas
     /// <summary>Whether a path is that of a limits znode of a quota.</summary>
     internal static bool IsLimits(ReadOnlySpan<byte> path) => IsQuotaZnode(path, Limits);
 
+    /// <summary>Whether a path is that of the limits or the stats of a quota.</summary>
+    internal static bool HasText(ReadOnlySpan<byte> path) => IsLimits(path) || IsQuotaZnode(path, Stats);
+
     private static bool Within(long figure, long delta, long limit) => delta == 0 || limit < 0 || figure + delta <= limit;
 
     private static bool IsQuotaZnode(ReadOnlySpan<byte> path, ReadOnlySpan<byte> name) =>
@@ -145,7 +149,7 @@ internal sealed class Quotas
         if (nearest.IsEmpty || FindQuotaZnode(nearest, Stats) is var stats && stats == Tree.None)
             return;
         RememberSubtree(nearest);
-        var figures = QuotaValues.Parse(_tree.DataOf(stats, out _));
+        var figures = _tree.QuotaValuesOf(stats);
         WriteStats(stats, figures.Count + count, figures.Bytes + bytes);
     }
 
@@ -166,24 +170,38 @@ internal sealed class Quotas
     /// <summary>
     /// Returns the length of the deepest path at or above <paramref name="path"/> that has an active quota; 0 if there is none.
     /// </summary>
+    /// <remarks>Each level hashes and compares only its own name, so the cost is that of the path, however deep it is.</remarks>
     private int Nearest(ReadOnlySpan<byte> path, bool former)
     {
         former &= _saved.Live > 0;
-        var nearest = 0;
-        for (var end = 1; end <= path.Length; end++)
+        var (nearest, above) = (0, Tree.None);
+        var (inTree, inSaved) = (new Hash64.Prefixes(_key), new Hash64.Prefixes(_key));
+        var folder = _tree.Find(SystemNodes.Quota);   // the znode for the present level; without it there is no quota below
+        _path.Clear();
+        _path.Append(SystemNodes.Quota);
+        for (int start = 0, end; start < path.Length && (former || folder != Tree.None); start = end)
         {
-            if (end < path.Length && path[end] != '/')
-                continue;
-            var subtree = path[..end];
-            if (former && Recall(subtree) is var known && known != Tree.None)
-                nearest = _saved[known].IsActive ? end : nearest;
-            else if (FindQuotaZnode(subtree, Limits) != Tree.None)
+            end = path[(start + 1)..].IndexOf((byte)'/') is var slash and >= 0 ? start + 1 + slash : path.Length;
+            _path.Append(path[start..end]);
+            folder = ChildOf(folder, ref inTree);
+            var known = former ? Recall(path[..end], HashOf(path[..end], ref inSaved), above) : Tree.None;
+            if (known != Tree.None ? _saved[known].IsActive : HasLimits(folder, inTree))
                 nearest = end;
-            else if (!former && FindQuotaZnode(subtree, default) == Tree.None)
-                break;   // without this znode there is no quota below it either
+            above = known == Tree.None ? above : known;
         }
         return nearest;
     }
+
+    private bool HasLimits(int folder, Hash64.Prefixes hash)
+    {
+        var name = _path.Append(Limits);
+        var limits = ChildOf(folder, ref hash);
+        _path.CutTo(name.Offset);
+        return limits != Tree.None;
+    }
+
+    private int ChildOf(int parent, ref Hash64.Prefixes hash) =>
+        parent == Tree.None ? Tree.None : _tree.FindChild(parent, _path.Written, HashOf(_path.Written, ref hash));
 
     private int FindQuotaZnode(ReadOnlySpan<byte> subtree, ReadOnlySpan<byte> name)
     {
@@ -191,6 +209,7 @@ internal sealed class Quotas
         _path.Append(SystemNodes.Quota);
         _path.Append(subtree);
         _path.Append(name);
+        _tree.Work.Visit(_path.Length);
         return _tree.Find(_path.Written);
     }
 
@@ -201,8 +220,8 @@ internal sealed class Quotas
         {
             IsActive = limits != Tree.None,
             HasStats = stats != Tree.None,
-            Limits = limits == Tree.None ? default : QuotaValues.Parse(_tree.DataOf(limits, out _)),
-            Stats = stats == Tree.None ? default : QuotaValues.Parse(_tree.DataOf(stats, out _)),
+            Limits = limits == Tree.None ? default : _tree.QuotaValuesOf(limits),
+            Stats = stats == Tree.None ? default : _tree.QuotaValuesOf(stats),
         };
     }
 
@@ -211,19 +230,42 @@ internal sealed class Quotas
         if (!_remembers || Recall(subtree) != Tree.None)
             return;
         var former = _saved.Take();
-        _saved[former] = Read(subtree) with { Subtree = _subtrees.Append(subtree), Hash = HashOf(subtree) };
+        _saved[former] = Read(subtree) with { Subtree = _subtrees.Append(subtree), Hash = HashOf(subtree), Above = Tree.None };
         _chains.Add(former);
     }
 
-    private int Recall(ReadOnlySpan<byte> subtree)
+    private int Recall(ReadOnlySpan<byte> subtree) => _saved.Live == 0 ? Tree.None : Recall(subtree, HashOf(subtree), Tree.None);
+
+    /// <summary>
+    /// Finds the saved quota of a subtree. <paramref name="above"/> is one that contains the subtree, or none. Their common bytes are
+    /// compared only once in a transaction.
+    /// </summary>
+    private int Recall(ReadOnlySpan<byte> subtree, uint hash, int above)
     {
-        if (_saved.Live == 0)
-            return Tree.None;
-        var former = _chains.First(HashOf(subtree));
-        while (former != Tree.None && !_subtrees[_saved[former].Subtree].SequenceEqual(subtree))
-            former = _saved[former].Next;
-        return former;
+        for (var former = _chains.First(hash); former != Tree.None; former = _saved[former].Next)
+        {
+            ref var saved = ref _saved[former];
+            if (saved.Hash != hash)
+                continue;
+            var equal = above != Tree.None && saved.Above == above ? _saved[above].Subtree.Length : 0;
+            _tree.Work.Visit(subtree.Length - equal);
+            if (!_subtrees[saved.Subtree][equal..].SequenceEqual(subtree[equal..]))
+                continue;
+            saved.Above = above == Tree.None ? saved.Above : above;
+            return former;
+        }
+        return Tree.None;
     }
 
-    private uint HashOf(ReadOnlySpan<byte> subtree) => (uint)Hash64.Bytes(subtree, _key);
+    private uint HashOf(ReadOnlySpan<byte> subtree)
+    {
+        var hash = new Hash64.Prefixes(_key);
+        return HashOf(subtree, ref hash);
+    }
+
+    private uint HashOf(ReadOnlySpan<byte> path, ref Hash64.Prefixes hash)
+    {
+        _tree.Work.Visit(path.Length - hash.Consumed);
+        return hash.Of(path);
+    }
 }

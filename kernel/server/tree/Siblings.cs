@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Trees;
 /// The order is defined because all members must list children in the same order. A child's ordinal is one more than that of the last child
 /// before it. So the order can be restored when slots are loaded from a snapshot in any order.
 /// </remarks>
-internal sealed class Siblings(Slab<Znode> slots)
+internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
 {
     private readonly Slab<ChildList> _lists = new();
 
@@ -17,6 +17,9 @@ internal sealed class Siblings(Slab<Znode> slots)
 
     /// <summary>Returns the number of children.</summary>
     public int CountOf(int parent) => slots[parent].Children is var list && list < 0 ? 0 : _lists[list].Count;
+
+    /// <summary>Returns the size of the names of the children.</summary>
+    public long NameBytesOf(int parent) => slots[parent].Children is var list && list < 0 ? 0 : _lists[list].NameBytes;
 
     /// <summary>Returns the number of znodes below a znode, at any depth, and the size of their data.</summary>
     public (int Znodes, long DataBytes) TotalsBelow(int parent)
@@ -31,6 +34,7 @@ internal sealed class Siblings(Slab<Znode> slots)
         for (var above = slots[slot].Parent; above >= 0; above = slots[above].Parent)
         {
             ref var list = ref _lists[slots[above].Children];
+            work.Visit();
             list.Descendants += znodes;
             list.DataBytes += dataBytes;
         }
@@ -59,6 +63,7 @@ internal sealed class Siblings(Slab<Znode> slots)
         (znode.PreviousSibling == Tree.None ? ref list.First : ref slots[znode.PreviousSibling].NextSibling) = child;
         (znode.NextSibling == Tree.None ? ref list.Last : ref slots[znode.NextSibling].PreviousSibling) = child;
         list.Count++;
+        list.NameBytes += NameLength(znode);
     }
 
     /// <summary>Removes a child. It keeps the links to its neighbours.</summary>
@@ -69,9 +74,10 @@ internal sealed class Siblings(Slab<Znode> slots)
         ref var list = ref _lists[parent.Children];
         (znode.PreviousSibling == Tree.None ? ref list.First : ref slots[znode.PreviousSibling].NextSibling) = znode.NextSibling;
         (znode.NextSibling == Tree.None ? ref list.Last : ref slots[znode.NextSibling].PreviousSibling) = znode.PreviousSibling;
+        list.NameBytes -= NameLength(znode);
         if (--list.Count > 0)
             return;
-        Invariant.Holds(list.Descendants == 0 && list.DataBytes == 0);
+        Invariant.Holds(list.Descendants == 0 && list.DataBytes == 0 && list.NameBytes == 0);
         _lists.Return(parent.Children);
         parent.Children = Tree.None;
     }
@@ -85,7 +91,7 @@ internal sealed class Siblings(Slab<Znode> slots)
         for (var child = list.First; child != Tree.None; child = slots[child].NextSibling)
             (children[count], ordinals[count++]) = (child, slots[child].Ordinal);
         Array.Sort(ordinals, children);
-        (list.First, list.Last, list.Count) = (Tree.None, Tree.None, 0);
+        (list.First, list.Last, list.Count, list.NameBytes) = (Tree.None, Tree.None, 0, 0);
         foreach (var child in children)
             Append(child);
     }
@@ -101,6 +107,8 @@ internal sealed class Siblings(Slab<Znode> slots)
             slot = slots[slot].Parent;
         return slot == top ? Tree.None : slots[slot].NextSibling;
     }
+
+    private int NameLength(in Znode child) => child.Path.Length - slots[child.Parent].Path.Length - 1;
 
     /// <summary>Returns the list of a parent, which is new for its first child.</summary>
     private ref ChildList ListFor(int parent)

@@ -38,6 +38,8 @@ internal sealed partial class Tree
             Invariant.Holds(_containersAndTtls.Contains(slot) == EphemeralType.IsDeletedByServer(znode.Owner));
             Invariant.Holds(Find(PathOf(slot)) == slot);
             Invariant.Holds(slot == Root ? znode.Parent == None : Find(Paths.Parent(PathOf(slot))) == znode.Parent);
+            if (HasSummary(slot) && Quotas.HasText(PathOf(slot)))
+                Invariant.Holds(QuotaValuesOf(slot) == QuotaValues.Parse(DataOf(slot, out _)));
             limits += Quotas.IsLimits(PathOf(slot)) ? 1 : 0;
         }
         Acls.CheckInvariants(references, out var lists, out var listBytes);
@@ -55,19 +57,20 @@ internal sealed partial class Tree
     private int CheckChildren(int parent)
     {
         var (previous, count, ordinal) = (None, 0, -1L);
-        var (znodes, dataBytes) = (0, 0L);
+        var (znodes, dataBytes, nameBytes) = (0, 0L, 0L);
         for (var child = FirstChild(parent); child != None; child = NextSibling(child))
         {
             ref readonly var znode = ref _slots[child];
             Invariant.Holds(znode.Parent == parent && znode.PreviousSibling == previous && znode.Ordinal > ordinal);
             (previous, ordinal) = (child, znode.Ordinal);
             count++;
+            nameBytes += NameOf(child).Length;
             var below = TotalsBelow(child);
             znodes += 1 + below.Znodes;
             dataBytes += znode.Data.Size + below.DataBytes;
         }
         Invariant.Holds(count == ChildCountOf(parent) && _siblings.LastOf(parent) == previous);
-        Invariant.Holds(TotalsBelow(parent) == (znodes, dataBytes));
+        Invariant.Holds(TotalsBelow(parent) == (znodes, dataBytes) && NameBytesOf(parent) == nameBytes);
         return count;
     }
 }

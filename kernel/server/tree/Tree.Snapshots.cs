@@ -46,17 +46,22 @@ internal sealed partial class Tree
         ref readonly var znode = ref _slots[slot];
         var path = _blobs[znode.Path];
         var data = _blobs[znode.Data];
+        Work.Visit(path.Length + data.Length);
         var ephemeralOrdinal = znode.IsEphemeral ? _ephemerals.OrdinalOf(slot) : 0;
         ZnodeRecord.Write(sink, znode, aclNumber, ephemeralOrdinal, path, data, znode.Data.IsNull);
-        var pathKey = TreeDigest.PathKey(path);
-        return TreeDigest.Rest(pathKey, znode, Acls.DigestKeyOf(znode.Acl)) + TreeDigest.Data(pathKey, data, znode.Data.IsNull);
+        return ContributionOf(slot);
     }
 
     /// <summary>Whether a slot below <see cref="HighWater"/> has a znode.</summary>
     internal bool IsLive(int slot) => !_slots[slot].IsFree;
 
-    /// <summary>Returns a znode's contribution to the digest.</summary>
-    internal Digest ContributionOf(int slot) => Contribution(slot, UndoKind.Created);
+    /// <summary>Computes a znode's contribution to the digest from its stored bytes, so that it can be compared with the summaries.</summary>
+    internal Digest ContributionOf(int slot)
+    {
+        ref readonly var znode = ref _slots[slot];
+        var pathKey = TreeDigest.PathKey(_blobs[znode.Path]);
+        return TreeDigest.Rest(pathKey, znode, Acls.DigestKeyOf(znode.Acl)) + TreeDigest.Data(pathKey, _blobs[znode.Data], znode.Data.IsNull);
+    }
 
     /// <summary>Loads a record of a snapshot. The first record replaces the system znodes; the tree must not have any others.</summary>
     public void Load(ReadOnlySpan<byte> record)
@@ -117,6 +122,7 @@ internal sealed partial class Tree
         znode.Acl = record.Acl == 0 ? AclTable.OpenToAll : loading.Lists[record.Acl - 1];
         Acls.Retain(znode.Acl);
         (znode.Path, znode.Data) = (_blobs.Store(record.Path), _blobs.Store(record.Data, record.DataIsNull));
+        Summarize(slot);
         if (znode.IsEphemeral && !_ephemerals.Add(slot, record.EphemeralOrdinal))
             loading.DisorderedSessions.Add(znode.Owner);
         AddToIndexes(slot);

@@ -101,6 +101,8 @@ internal sealed partial class Tree
         fresh = znode;
         (fresh.Children, fresh.PreviousSibling, fresh.NextSibling) = (None, None, None);
         (fresh.Path, fresh.Data) = (_blobs.Store(path), _blobs.Store(data, dataIsNull));
+        Work.Visit(path.Length + data.Length);
+        Summarize(slot);
         if (slot != Root)
         {
             fresh.Ordinal = _siblings.NextOrdinal(fresh.Parent);
@@ -142,12 +144,15 @@ internal sealed partial class Tree
         for (var i = _undo.Count - 1; i >= 0; i--)
         {
             ref readonly var entry = ref _undo[i];
+            Work.Visit();
             if (entry.Kind == UndoKind.Created)
                 Uncreate(entry.Slot);
             else if (entry.Kind == UndoKind.Deleted)
                 Undelete(entry);
             else
                 Revert(entry);
+            if (entry.Kind is UndoKind.Data or UndoKind.Deleted)
+                SetSummary(entry.Slot, entry.Summary);
         }
         Digest = _undo.End();
         Quotas.Forget();
@@ -205,7 +210,8 @@ internal sealed partial class Tree
     {
         _cursor?.BeforeChange(slot);
         ref readonly var znode = ref _slots[slot];
-        _undo.Note(kind, slot, znode, kind == UndoKind.Deleted && znode.IsEphemeral ? _ephemerals[slot] : default);
+        var place = kind == UndoKind.Deleted && znode.IsEphemeral ? _ephemerals[slot] : default;
+        _undo.Note(kind, slot, znode, place, kind is UndoKind.Data or UndoKind.Deleted ? SummaryOf(slot) : default);
         Digest -= Contribution(slot, kind);
     }
 
@@ -216,9 +222,10 @@ internal sealed partial class Tree
     private Digest Contribution(int slot, UndoKind kind)
     {
         ref readonly var znode = ref _slots[slot];
-        var pathKey = TreeDigest.PathKey(_blobs[znode.Path]);
+        Work.Visit();
+        var pathKey = PathKeyOf(slot);
         var rest = TreeDigest.Rest(pathKey, znode, Acls.DigestKeyOf(znode.Acl));
-        return kind is UndoKind.Children or UndoKind.Acl ? rest : rest + TreeDigest.Data(pathKey, _blobs[znode.Data], znode.Data.IsNull);
+        return kind is UndoKind.Children or UndoKind.Acl ? rest : rest + DataDigestOf(slot, pathKey);
     }
 
     private void Replace(int slot, ReadOnlySpan<byte> data, bool isNull)
@@ -227,6 +234,8 @@ internal sealed partial class Tree
         Grow(slot, data.Length - znode.Data.Size);
         var old = znode.Data;
         znode.Data = _blobs.Store(data, isNull);
+        Work.Touch(data.Length);
+        Summarize(slot);
         if (!_undo.IsOpen)
             _blobs.Free(old);
     }
@@ -244,6 +253,7 @@ internal sealed partial class Tree
     private void AddToIndexes(int slot)
     {
         ref readonly var znode = ref _slots[slot];
+        Work.Visit(znode.Path.Length);
         if (slot != Root)
             _index.Add(slot);
         if (EphemeralType.IsDeletedByServer(znode.Owner))

@@ -28,7 +28,7 @@ internal sealed partial class Tree
     {
         HashKey = hashKey;
         _index = new(_slots, _blobs, hashKey);
-        _siblings = new(_slots);
+        _siblings = new(_slots, Work);
         _ephemerals = new(_slots, hashKey);
         Acls = new(_blobs, hashKey);
         Quotas = new(this, hashKey);
@@ -49,12 +49,18 @@ internal sealed partial class Tree
     /// <summary>The sum of the contributions of all znodes. Equal trees have equal digests.</summary>
     public Digest Digest { get; private set; }
 
+    /// <summary>The work of changes and snapshots. Reads change nothing, so their callers count their work.</summary>
+    public WorkMeter Work { get; } = new();
+
     public AclTable Acls { get; }
 
     public Quotas Quotas { get; }
 
     /// <summary>Finds the slot of a path, or <see cref="None"/>; "" and "/" are the root.</summary>
     public int Find(ReadOnlySpan<byte> path) => path.IsEmpty || path.Length == 1 && path[0] == '/' ? Root : _index.Find(path);
+
+    /// <summary>Finds a child by its path and the hash of that path under <see cref="HashKey"/>. Compares only the name.</summary>
+    internal int FindChild(int parent, ReadOnlySpan<byte> path, uint hash) => _index.FindChild(parent, path, hash);
 
     public ReadOnlySpan<byte> PathOf(int slot) => slot == Root ? "/"u8 : _blobs[_slots[slot].Path];
 
@@ -95,6 +101,9 @@ internal sealed partial class Tree
     public int ParentOf(int slot) => _slots[slot].Parent;
 
     public int ChildCountOf(int slot) => _siblings.CountOf(slot);
+
+    /// <summary>Returns the size of the names of all children, without visiting them.</summary>
+    public long NameBytesOf(int slot) => _siblings.NameBytesOf(slot);
 
     public int VersionOf(int slot) => _slots[slot].Version;
 

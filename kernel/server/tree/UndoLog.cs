@@ -32,6 +32,7 @@ internal sealed class UndoLog
         public int Slot;
         public Znode Before;
         public Ephemerals.Place Place;   // of a deleted ephemeral
+        public DataSummary Summary;      // of data that was replaced or deleted
     }
 
     private Entry[] _changes = new Entry[64];
@@ -65,13 +66,13 @@ internal sealed class UndoLog
     }
 
     /// <summary>Records a change before it is made. Does nothing outside of transactions.</summary>
-    public void Note(UndoKind kind, int slot, in Znode before, in Ephemerals.Place place = default)
+    public void Note(UndoKind kind, int slot, in Znode before, in Ephemerals.Place place = default, in DataSummary summary = default)
     {
         if (!IsOpen)
             return;
         if (Count == _changes.Length)
             Array.Resize(ref _changes, Count * 2);
         ref var change = ref _changes[Count++];
-        (change.Kind, change.Slot, change.Before, change.Place) = (kind, slot, before, place);
+        (change.Kind, change.Slot, change.Before, change.Place, change.Summary) = (kind, slot, before, place, summary);
     }
 }
