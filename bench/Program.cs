@@ -25,6 +25,8 @@ switch (args.FirstOrDefault())
         return SimulationSpeed.Run(args[1..]);
     case "steps":
         return LongestSteps.Run(args[1..]);
+    case "work":
+        return WorstCases.Run(args[1..]);
     case "chaos":
         return ChaosSpeed.Run(args[1..]);
 }

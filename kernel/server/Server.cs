@@ -156,6 +156,7 @@ public sealed class Server : IReplica
     internal TimeSpan ElectionTimeout => _raft.ElectionTimeout;
     internal LogIndex LogEnd => _raft.Log.Last;
     internal long BytesSent => _context.Front?.Statistics.BytesSent ?? 0;
+    internal long FramesSent => _context.Front?.Statistics.PacketsSent ?? 0;
     internal bool RefusesClients => _leaderless.RefusesClients;
     internal bool HasPendingReconfig => _pendingReconfig.Command is not null;
 

@@ -23,6 +23,7 @@ internal sealed class WatchReplay(WatchManager watches, Connections connections,
         var request = SetWatchesRequest.Read(ref reader, op);
         if (reader.Failed)
             return ErrorCode.MarshallingError;
+        using var scope = machine.Access.BeginRequest();
         foreach (var path in request.Data)
             CatchUp(connection, path, WatchKinds.Data, MissedData(path, request.RelativeZxid), effects);
         foreach (var path in request.Exist)

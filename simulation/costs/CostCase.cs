@@ -1,0 +1,136 @@
+using System.Globalization;
+
+namespace Quorate.Simulation.Costs;
+
+/// <summary>The request whose cost is measured. With several operations, writes form a multi and the first two reads a multiRead.</summary>
+internal enum CostRequest
+{
+    GetData,
+    GetChildren,
+    Exists,
+    GetAcl,
+    GetAllChildrenNumber,
+    GetEphemerals,
+    SetWatches,
+    Auth,
+    SetData,
+    SetAcl,
+    Check,
+    Delete,
+    CreateAndDelete,
+    SetQuota,
+    CloseSession,
+}
+
+/// <summary>The numbers that describe a state and a request. The state is a chain of znodes with leaves below the last one.</summary>
+internal enum Dimension
+{
+    /// <summary>The levels above the leaves.</summary>
+    Depth,
+    /// <summary>The length of the name of the top level, which every path contains.</summary>
+    TopNameBytes,
+    Leaves,
+    LeafNameBytes,
+    DataBytes,
+    /// <summary>1 if the leaves are ephemerals of the client.</summary>
+    Ephemeral,
+    /// <summary>The entries of a leaf's ACL, beside one for the client.</summary>
+    AclEntries,
+    /// <summary>1 if these entries are addresses, 0 if they are users.</summary>
+    IpEntries,
+    /// <summary>1 if each leaf has another ACL.</summary>
+    DistinctAcls,
+    /// <summary>1 if that ACL does not let the watchers read.</summary>
+    Private,
+    /// <summary>The identities of the client, beside its address.</summary>
+    Identities,
+    /// <summary>The levels that have a quota, from the lowest.</summary>
+    Quotas,
+    QuotaTextBytes,
+    Watchers,
+    WatcherIdentities,
+    /// <summary>The levels that each watcher watches, from the first leaf up.</summary>
+    WatchedLevels,
+    /// <summary>0 for persistent watches, 1 for recursive ones, 2 for one-shot watches.</summary>
+    WatchKind,
+    /// <summary>The binary logarithm of the default limit on lists, divided by the limit in force.</summary>
+    ListLimitShift,
+    OperationCount,
+    /// <summary>What the operations name: 0 the first leaf, 1 one leaf after the other, 2 their parent, 3 a znode that is missing.</summary>
+    Target,
+    /// <summary>The auth entries in the ACL that an operation sends; without any it is open to all.</summary>
+    AuthEntries,
+    /// <summary>1 if the last operation of a multi fails.</summary>
+    Fails,
+}
+
+/// <summary>A request, and the state that it meets.</summary>
+internal sealed class CostCase(CostRequest request, int[] values)
+{
+    public static readonly Dimension[] Dimensions = Enum.GetValues<Dimension>();
+
+    /// <summary>Creates a case in which all other dimensions have their least value.</summary>
+    public CostCase(CostRequest request, params (Dimension Dimension, int Value)[] values)
+        : this(request, Array.ConvertAll(Dimensions, dimension => Math.Max(
+            RangeOf(dimension).Least, Array.Find(values, pair => pair.Dimension == dimension).Value)))
+    {
+    }
+
+    public CostRequest Request => request;
+
+    public int this[Dimension dimension] => values[(int)dimension];
+
+    /// <summary>The length of a leaf's path, roughly.</summary>
+    public long PathBytes => this[Dimension.TopNameBytes] + 2L * this[Dimension.Depth] + this[Dimension.LeafNameBytes] + 8;
+
+    /// <summary>An estimate of the bytes that are sent to build the state and to make the request. The time of a trial grows with it.</summary>
+    public long Size
+    {
+        get
+        {
+            const int requestBytes = 256, itemBytes = 48;
+            var (path, identities) = (PathBytes + 32L * this[Dimension.Depth], itemBytes * this[Dimension.Identities]);
+            var write = requestBytes + path + identities;
+            var watcher = 4 * requestBytes + this[Dimension.WatcherIdentities] * requestBytes
+                + this[Dimension.WatchedLevels] * (requestBytes + PathBytes);
+            return this[Dimension.Depth] * write * (this[Dimension.Quotas] > 0 ? 2 : 1)
+                + this[Dimension.Leaves] * (write + this[Dimension.DataBytes] + itemBytes * this[Dimension.AclEntries])
+                + this[Dimension.Quotas] * 2 * (write + this[Dimension.QuotaTextBytes]) + this[Dimension.Watchers] * watcher
+                + this[Dimension.OperationCount] * (itemBytes + path + 16 * this[Dimension.AuthEntries]) + 4 * identities;
+        }
+    }
+
+    /// <summary>Returns the values of a dimension. The greatest are near the default limits of a server.</summary>
+    public static (int Least, int Most) RangeOf(Dimension dimension) => dimension switch
+    {
+        Dimension.Depth => (1, 250),
+        Dimension.TopNameBytes or Dimension.LeafNameBytes => (1, 300_000),
+        Dimension.Leaves => (1, 50_000),
+        Dimension.DataBytes or Dimension.QuotaTextBytes => (0, 1_000_000),
+        Dimension.AclEntries or Dimension.AuthEntries => (0, 999),
+        Dimension.Identities or Dimension.WatcherIdentities => (0, 330),
+        Dimension.Quotas => (0, 250),
+        Dimension.Watchers => (0, 10_000),
+        Dimension.WatchedLevels => (1, 251),
+        Dimension.WatchKind => (0, 2),
+        Dimension.ListLimitShift => (0, 16),
+        Dimension.OperationCount => (1, 50_000),
+        Dimension.Target => (0, 3),
+        _ => (0, 1),
+    };
+
+    /// <summary>Returns the case with another value in one dimension, moved into its range.</summary>
+    public CostCase With(Dimension dimension, long value)
+    {
+        int[] changed = [.. values];
+        changed[(int)dimension] = (int)Math.Clamp(value, RangeOf(dimension).Least, RangeOf(dimension).Most);
+        return new(request, changed);
+    }
+
+    /// <summary>Returns the case with another request.</summary>
+    public CostCase With(CostRequest other) => new(other, values);
+
+    /// <summary>Returns the request, and the dimensions that are above their least value.</summary>
+    public override string ToString() => string.Join(", ", Dimensions.Where(dimension => this[dimension] != RangeOf(dimension).Least)
+        .Select(dimension => string.Create(CultureInfo.InvariantCulture, $"{dimension} {this[dimension]}")).Prepend($"{request}"));
+}

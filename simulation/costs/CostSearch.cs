@@ -1,0 +1,76 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Ground;
+
+namespace Quorate.Simulation.Costs;
+
+/// <summary>A search for the most expensive requests: it keeps the worst case of each request under each objective, and varies these.</summary>
+/// <param name="seed">Decides all variations.</param>
+/// <param name="sizeMax">The largest <see cref="CostCase.Size"/> to try.</param>
+internal sealed class CostSearch(ulong seed, long sizeMax)
+{
+    private static readonly CostRequest[] Requests = Enum.GetValues<CostRequest>();
+
+    /// <summary>What the search maximises.</summary>
+    private static readonly Func<Cost, double>[] Objectives = [static cost => cost.ShareOfBudget, static cost => cost.WorkPerByte];
+
+    private readonly SeededRandom _random = new(seed);
+    private readonly Dictionary<(CostRequest, Func<Cost, double>), Cost> _worst = [];
+
+    /// <summary>Runs trials, and stops at the first that exceeds its budget.</summary>
+    /// <returns>The cost of that trial, without the dimensions that it does not need; or null.</returns>
+    public Cost? Run(int trials)
+    {
+        for (var trial = 0; trial < trials; trial++)
+        {
+            var cost = new CostTrial(Draw()).Measure();
+            if (cost.IsOverBudget)
+                return Simplified(cost, static other => other.IsOverBudget);
+            foreach (var objective in Objectives)
+                if (!_worst.TryGetValue((cost.Case.Request, objective), out var known) || objective(cost) >= objective(known))
+                    _worst[(cost.Case.Request, objective)] = cost;
+        }
+        return null;
+    }
+
+    /// <summary>Returns the worst case of each request, the worst first, without the dimensions that hardly matter.</summary>
+    public IEnumerable<Cost> Worst(Func<Cost, double> objective) => _worst.Values.OrderByDescending(objective)
+        .DistinctBy(static cost => cost.Case.Request).Select(cost => Simplified(cost, other => objective(other) >= 0.99 * objective(cost)));
+
+    private static Cost Simplified(Cost cost, Func<Cost, bool> isAsBad)
+    {
+        foreach (var dimension in CostCase.Dimensions)
+            if (new CostTrial(cost.Case.With(dimension, 0)).Measure() is var simpler && isAsBad(simpler))
+                cost = simpler;
+        return cost;
+    }
+
+    /// <summary>Varies a known case, or sometimes begins anew: a hidden cost often needs several large dimensions at once.</summary>
+    private CostCase Draw()
+    {
+        var isFresh = !_worst.TryGetValue((Any(Requests), Any(Objectives)), out var known) || _random.Below(3) == 0;
+        var drawn = isFresh ? new(Any(Requests)) : _random.Below(4) == 0 ? known!.Case.With(Any(Requests)) : known!.Case;
+        foreach (var dimension in CostCase.Dimensions)
+            if (_random.Below(isFresh ? 2u : 8u) == 0)
+                drawn = Varied(drawn, dimension);
+        while (drawn.Size > sizeMax)
+        {
+            // The best of a few, so that dimensions that cost little stay large.
+            var halved = Enumerable.Range(0, 8).Select(_ => Any(CostCase.Dimensions)).Select(cut => drawn.With(cut, drawn[cut] / 2));
+            drawn = halved.Prepend(drawn).MinBy(static smaller => smaller.Size)!;
+        }
+        return drawn;
+    }
+
+    private CostCase Varied(CostCase drawn, Dimension dimension)
+    {
+        var most = CostCase.RangeOf(dimension).Most;
+        return drawn.With(dimension, _random.Below(4) switch
+        {
+            0 => drawn[dimension] * 2L + 1,
+            1 => most >> (int)_random.Below((ulong)int.Log2(most) + 2),
+            _ => (long)_random.Below((ulong)most + 1),
+        });
+    }
+
+    private T Any<T>(T[] items) => items[_random.Below((ulong)items.Length)];
+}

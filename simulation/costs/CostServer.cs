@@ -1,0 +1,84 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Wire;
+
+namespace Quorate.Simulation.Costs;
+
+/// <summary>A single server whose disk keeps nothing, and whose clients only count what they receive.</summary>
+internal sealed class CostServer
+{
+    private readonly Driver<Ports> _driver;
+    private readonly Queue<(InputKind Kind, ulong Subject)> _completions = new();
+    private readonly Arena _frame = new();
+    private readonly ClockReading _now = new(Instant.Origin, new(1_700_000_000_000));
+    private ulong _connections;
+
+    private readonly struct Ports(CostServer server) : IPorts
+    {
+        public void Send(ServerId to, ReadOnlySpan<byte> frame) => throw new InvalidOperationException("A single server has no peers.");
+
+        public void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => server.Traffic += frames.Length;
+
+        public void HangUp(ConnectionId connection) => server._completions.Enqueue((InputKind.ClientClosed, connection.Value));
+
+        public void Throttle(ConnectionId connection, bool hold) { }   // each client has one request at a time
+
+        public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => server._completions.Enqueue((InputKind.DiskDone, request.Ticket.Value));
+    }
+
+    public CostServer(Limits limits)
+    {
+        // A snapshot is paid for by the log before it, not by the request that it interrupts.
+        var settings = new Settings { EnforceQuota = true, SnapshotEveryEntries = int.MaxValue, SnapshotEveryBytes = long.MaxValue };
+        _driver = new(new(settings, limits, seed: 1, NullTrace.Instance), new(this));
+        Deliver(InputKind.Tick, 0, []);
+    }
+
+    public Server Server => _driver.Server;
+
+    /// <summary>The bytes that clients have sent and received.</summary>
+    public long Traffic { get; private set; }
+
+    /// <summary>Opens a connection with a session.</summary>
+    public ulong Connect(ReadOnlySpan<byte> address)
+    {
+        _frame.Clear();
+        ClientOrigin.Write(_frame, address, address);
+        Deliver(InputKind.ClientOpened, ++_connections, _frame.Written);
+        Send(_connections, static writer =>
+        {
+            writer.Int(0);
+            writer.Long(0);
+            writer.Int(30_000);
+            writer.Long(0);
+            writer.Buffer(new byte[ConnectResponse.PasswordLength]);
+        });
+        return _connections;
+    }
+
+    /// <summary>Sends a request, and lets the server do all that follows from it. A frame above the default limit is not sent.</summary>
+    public void Request(ulong connection, OpCode op, Action<JuteWriter> record) => Send(connection, writer =>
+    {
+        new RequestHeader(1, op).Write(writer);
+        record(writer);
+    });
+
+    private void Send(ulong connection, Action<JuteWriter> frame)
+    {
+        const int frameBytes = 0xfffff;
+        _frame.Clear();
+        frame(new(_frame));
+        Traffic += sizeof(int) + _frame.Length;
+        if (_frame.Length <= frameBytes)
+            Deliver(InputKind.ClientFrame, connection, _frame.Written);
+    }
+
+    private void Deliver(InputKind kind, ulong subject, ReadOnlySpan<byte> bytes)
+    {
+        _driver.Deliver(new() { Now = _now, Kind = kind, Subject = subject, Bytes = bytes });
+        for (_driver.EndBatch(); _completions.Count > 0 || Server.NextDeadline <= _now.Instant; _driver.EndBatch())
+        {
+            var next = _completions.TryDequeue(out var completion) ? completion : (InputKind.Tick, 0);
+            _driver.Deliver(new() { Now = _now, Kind = next.Item1, Subject = next.Item2 });
+        }
+    }
+}
