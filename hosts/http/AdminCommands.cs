@@ -223,7 +223,7 @@ internal sealed class AdminCommands
         json.WriteNumber("data_dir_size", view.DiskBytes.Snapshots);
         json.WriteNumber("log_dir_size", view.DiskBytes.Journal);
         json.WriteString("server_state", view.Mode);
-        json.WriteNumber("last_processed_zxid", view.Zxid.Value);
+        json.WriteString("last_processed_zxid", ListingJson.Text(view.Zxid.Value));
         json.WriteNumber("outstanding_requests", view.OutstandingRequests);
         json.WriteNumber("avg_latency", latency.Average.TotalMilliseconds);
         json.WriteNumber("max_latency", latency.Max.Ticks / TimeSpan.TicksPerMillisecond);

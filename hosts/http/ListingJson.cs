@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Quorate.Hosts.Tcp;
@@ -40,12 +41,12 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
 
     private void Session(in ConnectionView connection)
     {
-        json.WriteNumber("session_id", connection.Session.Value);
+        json.WriteString("session_id", Text(connection.Session.Value));
         json.WriteString("last_operation", Operations.Of(connection.LastOperation).ShortName);
         json.WriteNumber("established", connection.Established.Milliseconds);
         json.WriteNumber("session_timeout", connection.TimeoutMilliseconds);
         json.WriteNumber("last_cxid", connection.LastXid);
-        json.WriteNumber("last_zxid", connection.LastZxid.Value);
+        json.WriteString("last_zxid", Text(connection.LastZxid.Value));
         json.WriteNumber("last_response_time", connection.LastResponse.Ticks / TimeSpan.TicksPerMillisecond);
         json.WriteNumber("last_latency", connection.LastLatency);
         json.WriteNumber("min_latency", connection.MinLatency);
@@ -76,7 +77,7 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
     /// <summary>Writes the ids of the sessions for each expiry time, in milliseconds of the clock that the connections show too.</summary>
     public void WriteSessionsByDeadline(string name) => WriteGroups(
         name, _sessions.GroupBy(static item => item.Deadline.Ticks / TimeSpan.TicksPerMillisecond, static item => item.Session),
-        json.WriteNumberValue);
+        WriteSession);
 
     /// <summary>Writes the paths of each session.</summary>
     public void WritePathsBySession(string name) =>
@@ -84,7 +85,12 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
 
     /// <summary>Writes the sessions of each path.</summary>
     public void WriteSessionsByPath(string name) =>
-        WriteGroups(name, _paths.GroupBy(static item => item.Text, static item => item.Session), json.WriteNumberValue);
+        WriteGroups(name, _paths.GroupBy(static item => item.Text, static item => item.Session), WriteSession);
+
+    /// <summary>Formats a zxid or a session id. As a JSON number it would be rounded by readers that use doubles.</summary>
+    public static string Text(long id) => id.ToString(CultureInfo.InvariantCulture);
+
+    private void WriteSession(long id) => json.WriteStringValue(Text(id));
 
     private void WriteGroups<TKey, T>(string name, IEnumerable<IGrouping<TKey, T>> groups, Action<T> write)
     {

@@ -117,7 +117,7 @@ internal static class History
                     json.WriteString("from", ReportRows.Time(holder.From.Milliseconds));
                     if (until.Length > 0)
                         json.WriteString("until", until);
-                    json.WriteNumber("token", holder.Token.Value);
+                    json.WriteString("token", holder.Token.Value.ToString(CultureInfo.InvariantCulture));
                     json.WriteString("session", Hex(holder.Session.Value));
                     json.WriteString("path", holder.Znode);
                     DataOutput.DataMember(json, holder.Data);

@@ -1,4 +1,6 @@
+using System.Text.Json.Serialization;
 using Quorate.Simulation.Actors;
+using static System.Text.Json.Serialization.JsonNumberHandling;
 
 namespace Quorate.Simulation.Live;
 
@@ -56,10 +58,10 @@ internal sealed record MachineView(int Node, string Kind, Activity Activity, int
 internal sealed record CallView(int At, int Node, bool IsAnswered);
 
 /// <summary>A znode, with the session that owns it if it is ephemeral.</summary>
-internal sealed record ZnodeView(string Path, int Version, long? Session);
+internal sealed record ZnodeView(string Path, int Version, [property: JsonNumberHandling(WriteAsString)] long? Session);
 
 /// <summary>An open session. The remaining time is that of the leader's timer, or null if there is no leader.</summary>
-internal sealed record SessionView(long Id, int Node, int Timeout, int? Remaining);
+internal sealed record SessionView([property: JsonNumberHandling(WriteAsString)] long Id, int Node, int Timeout, int? Remaining);
 
 /// <summary>The purpose of a message.</summary>
 internal enum MessageKind { Heartbeat, Data, Notification, Vote }
@@ -74,4 +76,5 @@ internal sealed record LedgerView(string Name, int Duplicates, int Refusals, Led
 internal enum EntryResult { Accepted, Duplicate, Refused }
 
 /// <summary>An item of work that the client at a node has sent to a resource.</summary>
-internal sealed record LedgerEntry(int At, int Node, int Item, long Token, EntryResult Result);
+internal sealed record LedgerEntry(
+    int At, int Node, int Item, [property: JsonNumberHandling(WriteAsString)] long Token, EntryResult Result);

@@ -152,6 +152,7 @@ public sealed class HttpPortsTests : IDisposable
     }
 
     /// <summary>ZooKeeper's AdminServer is asked the same. Its fields must be there, with values of the same kind.</summary>
+    /// <remarks>Zxids and session ids are the exception: ZooKeeper has numbers, which doubles cannot hold.</remarks>
     [Fact]
     public async Task Commands_have_the_fields_of_a_real_ZooKeeper()
     {
@@ -179,13 +180,28 @@ public sealed class HttpPortsTests : IDisposable
         ];
         foreach (var command in commands)
         {
-            var expected = await Fields(new($"http://127.0.0.1:{port}/commands/{command}"));
+            var expected = (await Fields(new($"http://127.0.0.1:{port}/commands/{command}")))
+                .Select(static field => IsId(field) ? field.Replace(" Number", " String", StringComparison.Ordinal) : field);
             var missing = expected.Except(await Fields(Url(server, 0, $"/commands/{command}")))
                 .Where(field => !without.Any(name => field.StartsWith(name, StringComparison.Ordinal)));
             Assert.True(!missing.Any(), $"{command} lacks {string.Join(", ", missing)}");
         }
         Assert.Contains("open_file_descriptor_count Number", await Fields(Url(server, 0, "/commands/monitor")));
     }
+
+    [Theory]
+    [InlineData("stats"), InlineData("cons"), InlineData("dump"), InlineData("wchp")]
+    public async Task Zxids_and_session_ids_are_text(string command)
+    {
+        await using var server = await Start();
+        using var client = await Prepare(server.Port);
+        var ids = (await Fields(Url(server, 0, $"/commands/{command}"))).Where(IsId).ToList();
+        Assert.Contains(ids, static field => field.EndsWith(" String", StringComparison.Ordinal));
+        Assert.DoesNotContain(ids, static field => field.EndsWith(" Number", StringComparison.Ordinal));
+    }
+
+    private static bool IsId(string field) =>
+        field.Contains("zxid", StringComparison.Ordinal) || field.Contains("session_id", StringComparison.Ordinal);
 
     private static async Task<RawClient> Prepare(int port)
     {

@@ -30,7 +30,7 @@ public sealed class HistoryTests
             Assert.True(code == 0, errors);
             var holders = output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
                 .Select(static line => JsonDocument.Parse(line).RootElement).ToArray();
-            Assert.Equal(tokens, holders.Select(static holder => holder.GetProperty("token").GetInt64()));
+            Assert.Equal(tokens, holders.Select(static holder => long.Parse(holder.GetProperty("token").GetString()!, null)));
             Assert.Equal(
                 ["released", "its session was closed", ""],
                 holders.Select(static holder => holder.TryGetProperty("end", out var end) ? end.GetString() : ""));

@@ -34,7 +34,7 @@ export const icon = name => `<svg class="icon" viewBox="0 0 24 24" aria-hidden="
 export const seconds = milliseconds => text('seconds', (milliseconds / 1000).toFixed(1));
 
 /** A zxid as its term and its counter, so that a newer one also looks larger. */
-export const token = zxid => `${Math.floor(zxid / 2 ** 32)}.${String(zxid % 2 ** 32).padStart(3, '0')}`;
+export const token = zxid => `${BigInt(zxid) >> 32n}.${String(BigInt(zxid) & 0xffffffffn).padStart(3, '0')}`;
 
 export const ofKind = (world, kind) => world.machines.filter(machine => machine.kind === kind);
 
