@@ -18,7 +18,7 @@ internal static class Export
     {
         var source = new Argument<string>("SOURCE")
         {
-            Description = "The data folder of a member on this machine, running or stopped; or a backup made by quorate snapshot.",
+            Description = "The data folder of a member on this machine, stopped or running; or a backup made by quorate snapshot.",
         };
         var to = new Option<string>("--to")
         {
@@ -32,33 +32,47 @@ internal static class Export
             HelpName = "DIR",
         };
         var wait = RunningMember.Wait();
+        var noWait = CutoverWait.Option();
         var command = new Command("export", """
             Writes the data of an ensemble as the data folder of a ZooKeeper server. ZooKeeper 3.5 to 3.9 starts on it.
 
-            Znodes keep their Stat and ACL. Zxids continue in a later epoch, so ZooKeeper accepts clients that were connected to
-            Quorate. They get new sessions; ephemerals of the former sessions remain until the session timeout.
+            To move to ZooKeeper, stop all members, and export the one with the newest state. An export from a running member or from a
+            backup lacks all later writes, although clients were told that they succeeded. Quorate's own files are not changed.
 
-            A running ensemble is not interrupted. The export then holds all writes that were acknowledged before the command started.
-            To move to ZooKeeper, stop the clients first. Quorate's own files are not changed.
+            Znodes keep their Stat and ACL. Zxids continue in a later epoch, so ZooKeeper accepts clients that were connected to
+            Quorate. Their sessions end, and their ephemerals are left out. Clients may act on their locks for a session timeout
+            after Quorate has stopped, so the command waits for the longest one, and at least 4 s.
 
             Exit code 0: done. 1: refused, nothing was written. 2: the folder could not be written.
-            """) { source, to, logs, wait };
+            """) { source, to, logs, wait, noWait };
         command.SetAction((parsed, cancel) => Run(
             Path.GetFullPath(parsed.GetRequiredValue(source)), parsed.GetValue(logs), parsed.GetRequiredValue(to),
-            TimeSpan.FromSeconds(parsed.GetValue(wait)), cancel));
+            TimeSpan.FromSeconds(parsed.GetValue(wait)), parsed.GetValue(noWait), cancel));
         return command;
     }
 
-    private static async Task<int> Run(string source, string? logs, string to, TimeSpan waitMax, CancellationToken cancel)
+    private static async Task<int> Run(string source, string? logs, string to, TimeSpan waitMax, bool noWait, CancellationToken cancel)
     {
         try
         {
             var target = new ZooKeeperDataDir(to);
-            var export = await Read(source, logs, waitMax, cancel);
-            if (export.Summary is not { } summary)
+            var isRunning = Directory.Exists(source) && DataFolder.HolderOf(source) is not null;
+            var isStopped = Directory.Exists(source) && !isRunning;
+            // While the ensemble runs, the time that the clients need has not begun.
+            var wait = new CutoverWait(isSkipped: noWait || isRunning);
+            var export = isStopped ? new(StoppedMember.Read(source, logs), wait.Began)
+                : isRunning ? await OfRunning(source, waitMax, wait.Began, cancel)
+                : File.Exists(source) ? Of(BackupFile.Read(source), source, wait.Began)
+                : throw new StartRefusedException($"{source} does not exist. Name the data folder of a member, or a backup file.");
+            if (export is not { Summary: { } summary, Cutover: { } cutover })
                 throw new StartRefusedException($"{source}: {export.Refusal}");
+            await wait.Pass(cutover, cancel);
             target.Write(export);
-            Print(summary, source, target.DataDir);
+            Print(summary, cutover, source, target.DataDir);
+            if (!isStopped)
+                Console.WriteLine($"Warning: Writes after the {(isRunning ? "start of this command" : "backup")} are missing at ZooKeeper, "
+                    + "although they were acknowledged. To lose none, stop all members and export the one with the newest state.");
+            wait.Print(cutover, hasAllSessions: isStopped && summary.IsComplete);
             return 0;
         }
         catch (StartRefusedException e)
@@ -73,24 +87,18 @@ internal static class Export
         }
     }
 
-    private static async Task<FolderExport> Read(string source, string? logs, TimeSpan waitMax, CancellationToken cancel)
+    private static async Task<FolderExport> OfRunning(string source, TimeSpan waitMax, WallTime now, CancellationToken cancel)
     {
-        if (File.Exists(source))
-            return Of(BackupFile.Read(source), source);
-        if (!Directory.Exists(source))
-            throw new StartRefusedException($"{source} does not exist. Name the data folder of a member, or a backup file.");
-        if (DataFolder.HolderOf(source) is null)
-            return new(StoppedMember.Read(source, logs));
         using var member = new RunningMember(source, waitMax);
         var ready = await member.Backup(cancel);
         var snapshot = DiskFiles.PathOf(new(DiskFileKind.Snapshot, ready.Snapshot), source, source);
-        return Of(BackupFile.Read(snapshot, ready.Header), snapshot);
+        return Of(BackupFile.Read(snapshot, ready.Header), snapshot, now);
     }
 
-    private static FolderExport Of(BackupReader backup, string file) =>
-        backup.Summary is null ? throw new StartRefusedException($"{file}, {backup.Refusal}") : new(backup);
+    private static FolderExport Of(BackupReader backup, string file, WallTime now) =>
+        backup.Summary is null ? throw new StartRefusedException($"{file}, {backup.Refusal}") : new(backup, now);
 
-    private static void Print(ExportSummary summary, string source, string to)
+    private static void Print(ExportSummary summary, Cutover cutover, string source, string to)
     {
         Console.WriteLine($"Exported {source} into {to}.");
         ReportRows.Write("znodes", summary.Znodes.ToString(CultureInfo.InvariantCulture));
@@ -98,17 +106,17 @@ internal static class Export
         ReportRows.Write("last zxid", summary.LastZxid.ToString());
         ReportRows.Write("serve it", $"start ZooKeeper 3.5 to 3.9 with dataDir={to}");
         ReportRows.Write("", "for an ensemble, first copy the folder to every member and give each its own myid");
-        foreach (var note in Notes(summary))
+        foreach (var note in Notes(summary, cutover))
             Console.WriteLine($"Note: {note}");
     }
 
-    private static IEnumerable<string> Notes(ExportSummary summary)
+    private static IEnumerable<string> Notes(ExportSummary summary, Cutover cutover)
     {
-        if (summary.Sessions > summary.ZooKeeperSessions)
-            yield return "Clients get new sessions, because ZooKeeper derives session passwords from session ids. "
-                + "Ephemerals of the former sessions remain until the session timeout.";
-        if (summary.ZooKeeperSessions > 0)
-            yield return $"{ReportRows.Count(summary.ZooKeeperSessions, "session")} imported from ZooKeeper can be continued there.";
+        if (cutover.SessionsEnded > 0)
+            yield return $"Left out: {ReportRows.Count(cutover.SessionsEnded, "session")}, "
+                + $"with {ReportRows.Count(cutover.EphemeralsDeleted, "ephemeral")}. Clients get new sessions.";
+        if (summary.Sessions > 0)
+            yield return $"{ReportRows.Count(summary.Sessions, "session")} imported from ZooKeeper can be continued there.";
         if (summary.TtlZnodes > 0)
             yield return $"{ReportRows.Count(summary.TtlZnodes, "znode")} with a time to live: "
                 + "set extendedTypesEnabled=true in every zoo.cfg. Without it ZooKeeper deletes them when it starts.";
@@ -117,7 +125,7 @@ internal static class Export
                 + "ZooKeeper only starts on it, and clients only read it, with the Java system property jute.maxbuffer set to the value "
                 + "that Quorate had.";
         if (!summary.IsComplete)
-            yield return "This is the state of one stopped member. Changes that only other members had are missing. "
-                + "Compare the members with quorate inspect, or export from a running one.";
+            yield return "This is the state of one stopped member. Writes that only other members had are missing. "
+                + "Stop all members, compare their newest state with quorate inspect, and export the highest term, then index.";
     }
 }

@@ -44,13 +44,16 @@ internal static class Import
         {
             Description = "Do not compare the tree with the digests ZooKeeper logged.",
         };
+        var noWait = CutoverWait.Option();
         var command = new Command("import", """
             Imports the data of a ZooKeeper server into a new data folder. Stop ZooKeeper first.
 
             Znodes keep their Stat, sessions their id and password, ephemerals their session. Clients that reach the new server within their
             session timeout continue their sessions. ZooKeeper's files are not changed.
-            """) { from, logs, to, trustEmpty, trustSnapshot, ignoreDigests };
-        command.SetAction(parsed => Run(
+
+            Zxids continue in an epoch that follows from the clock. The command takes at least 2 s, so that each import gets a later one.
+            """) { from, logs, to, trustEmpty, trustSnapshot, ignoreDigests, noWait };
+        command.SetAction((parsed, cancel) => Run(
             parsed.GetRequiredValue(from),
             parsed.GetValue(logs),
             parsed.GetValue(to),
@@ -59,11 +62,14 @@ internal static class Import
                 TrustEmpty = parsed.GetValue(trustEmpty),
                 TrustSnapshot = parsed.GetValue(trustSnapshot),
                 IgnoreDigests = parsed.GetValue(ignoreDigests),
-            }));
+            },
+            new(parsed.GetValue(noWait)),
+            cancel));
         return command;
     }
 
-    private static int Run(string[] from, string? logs, string? to, ImportOptions options)
+    private static async Task<int> Run(
+        string[] from, string? logs, string? to, ImportOptions options, CutoverWait wait, CancellationToken cancel)
     {
         try
         {
@@ -74,17 +80,22 @@ internal static class Import
                 PrintNotes(summary);
             if (import.Refusal is { } refusal)
                 throw new StartRefusedException(refusal);
-            if (Write(import, folder) is { } failure)
+            var cutover = import.CutoverAt(wait.Began);
+            await wait.Pass(cutover, cancel);
+            if (Write(import, cutover, folder) is { } failure)
             {
-                Console.Error.WriteLine($"quorate: {failure} Nothing was imported; delete what was written to {folder.Path}.");
+                await Console.Error.WriteLineAsync($"quorate: {failure} Nothing was imported; delete what was written to {folder.Path}.");
                 return Failed;
             }
             Print(import.Summary!, files.DataDir, folder.Path, from is [var config] && File.Exists(config) && to is null ? config : null);
+            wait.Print(cutover, hasAllSessions: true);
+            Console.WriteLine("If other servers have served clients after these data were written, their sessions are missing. "
+                + "Then stop them, and wait for their longest session timeout before you start the new ones.");
             return 0;
         }
         catch (StartRefusedException e)
         {
-            Console.Error.WriteLine($"quorate: {e.Message}");
+            await Console.Error.WriteLineAsync($"quorate: {e.Message}");
             return Refused;
         }
     }
@@ -121,13 +132,13 @@ internal static class Import
         return members[newest];
     }
 
-    private static string? Write(FolderImport import, DataFolder folder)
+    private static string? Write(FolderImport import, Cutover cutover, DataFolder folder)
     {
         using var log = new ConsoleLog(LogFormats.Detect());
         using var disk = new DiskFiles(folder.Path, folder.LogPath, segmentBytes: 0, TimeSpan.MaxValue, log.CreateLogger(""));
         var effects = new Effects();
         var seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
-        import.Begin(seed, effects);
+        import.Begin(seed, cutover, effects);
         new DirectDisk(disk).Run(effects, (ticket, outcome, _, next) => import.Completed(ticket, outcome, next));
         return import.IsDurable ? null : import.Failure ?? "The data folder could not be written.";
     }

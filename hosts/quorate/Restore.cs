@@ -29,6 +29,7 @@ internal static class Restore
         {
             Description = "Keep the sessions of the backup. Clients then do not notice that later changes, locks included, are lost.",
         };
+        var noWait = CutoverWait.Option();
         var command = new Command("restore", """
             Creates a data folder from a backup, for a new ensemble. Servers of the former ensemble are not changed and cannot join.
 
@@ -37,16 +38,21 @@ internal static class Restore
             prevents this, and the log names it.
 
             Znodes keep their Stat. Sessions of the former ensemble end, and their ephemerals are deleted. Clients learn that their
-            session has expired and open a new one. Zxids continue in a later epoch.
+            session has expired and open a new one. Zxids continue in a later epoch, which follows from the clock.
+
+            Stop the former ensemble first. Its clients may act on their locks for a session timeout longer, so the command waits for the
+            longest timeout in the backup, and at least 4 s. For sessions opened after the backup, it says until when you must wait.
 
             Exit code 0: done. 1: refused, nothing was written. 2: the folder could not be written.
-            """) { file, to, unconfirmed, keepSessions };
-        command.SetAction(parsed => Run(
-            parsed.GetRequiredValue(file), parsed.GetRequiredValue(to), parsed.GetValue(unconfirmed), parsed.GetValue(keepSessions)));
+            """) { file, to, unconfirmed, keepSessions, noWait };
+        command.SetAction((parsed, cancel) => Run(
+            parsed.GetRequiredValue(file), parsed.GetRequiredValue(to), parsed.GetValue(unconfirmed), parsed.GetValue(keepSessions),
+            new(parsed.GetValue(noWait)), cancel));
         return command;
     }
 
-    private static int Run(string file, string to, bool unconfirmed, bool keepSessions)
+    private static async Task<int> Run(
+        string file, string to, bool unconfirmed, bool keepSessions, CutoverWait wait, CancellationToken cancel)
     {
         try
         {
@@ -58,21 +64,23 @@ internal static class Restore
                     $"{file} comes from the stopped member {summary.Member} of the ensemble {summary.Members}. Writes that the others "
                     + "acknowledged without it are missing. To accept their loss, add --unconfirmed.");
             var seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
-            var restore = new FolderRestore(backup, seed, keepSessions);
-            if (restore.Refusal is { } refusal)
-                throw new StartRefusedException($"{file}: {refusal}");
+            var restore = new FolderRestore(backup, seed, wait.Began, keepSessions);
+            if (restore.Cutover is not { } cutover)
+                throw new StartRefusedException($"{file}: {restore.Refusal}");
             using var folder = DataFolder.ForRestore(to);
+            await wait.Pass(cutover, cancel);
             if (Write(restore, folder) is { } failure)
             {
-                Console.Error.WriteLine($"quorate: {failure} Nothing was restored; delete what was written to {folder.Path}.");
+                await Console.Error.WriteLineAsync($"quorate: {failure} Nothing was restored; delete what was written to {folder.Path}.");
                 return Failed;
             }
             Print(summary, file, folder.Path);
+            wait.Print(cutover, hasAllSessions: false);
             return 0;
         }
         catch (StartRefusedException e)
         {
-            Console.Error.WriteLine($"quorate: {e.Message}");
+            await Console.Error.WriteLineAsync($"quorate: {e.Message}");
             return Refused;
         }
     }

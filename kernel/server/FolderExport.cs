@@ -11,49 +11,54 @@ namespace Quorate.Kernel;
 /// <param name="Znodes">The number of znodes, system nodes included.</param>
 /// <param name="TtlZnodes">The number of TTL znodes.</param>
 /// <param name="LargestData">The length of the largest znode data, in bytes.</param>
-/// <param name="Sessions">The number of open sessions.</param>
-/// <param name="ZooKeeperSessions">The number of sessions imported from ZooKeeper. ZooKeeper accepts the passwords of their
-/// clients.</param>
-/// <param name="Ephemerals">The number of ephemerals.</param>
+/// <param name="Sessions">The number of sessions that continue at ZooKeeper.</param>
+/// <param name="Ephemerals">The number of their ephemerals.</param>
 /// <param name="IsComplete">Whether every acknowledged write is included. This is unknown for a stopped member of a larger
 /// ensemble.</param>
 public sealed record ExportSummary(
-    Zxid LastZxid, int Znodes, int TtlZnodes, int LargestData, int Sessions, int ZooKeeperSessions, int Ephemerals, bool IsComplete);
+    Zxid LastZxid, int Znodes, int TtlZnodes, int LargestData, int Sessions, int Ephemerals, bool IsComplete);
 
 /// <summary>Converts a backup, or the state of a stopped member, into a ZooKeeper snapshot.</summary>
 /// <remarks>
-/// ZooKeeper refuses clients that have seen a later zxid than its own. The snapshot therefore has the zxid of a later epoch than the
-/// ensemble can reach, as after a restore. Clients that keep writing to Quorate after the export are still accepted.
+/// ZooKeeper refuses clients that have seen a later zxid than its own. So the snapshot has the zxid of a later epoch, as after a restore.
+/// ZooKeeper derives passwords from session ids, so only sessions that were imported from it can continue. The others are left out with
+/// their ephemerals: a client that hears "expired" relies on their deletion.
 /// </remarks>
 public sealed class FolderExport
 {
     private readonly ZooKeeperSnapshotWriter _writer;
 
-    /// <summary>Exports a verified backup.</summary>
-    public FolderExport(BackupReader backup)
-        : this(backup.Machine, backup.NewestTerm, backup.Summary is { IsConfirmed: true, LacksAcknowledged: false })
+    /// <summary>Exports a verified backup. No session continues, because its client would not notice that later writes are lost.</summary>
+    /// <param name="backup">The backup. The export takes over its state, so do not use it afterwards.</param>
+    /// <param name="now">The wall clock.</param>
+    public FolderExport(BackupReader backup, WallTime now)
+        : this(backup.Machine, backup.NewestTerm, now, static _ => false, backup.Summary is { IsConfirmed: true, LacksAcknowledged: false })
     {
         Invariant.Holds(backup.Summary is not null);
     }
 
-    /// <summary>Exports the data folder of a stopped member. The inspection is complete and found no damage.</summary>
-    public FolderExport(FolderInspection folder)
-        : this(folder.Machine, folder.NewestTerm, folder.IsComplete)
+    /// <summary>Exports the data folder of a stopped member.</summary>
+    /// <param name="folder">A complete inspection that found no damage. The export takes over its state.</param>
+    /// <param name="now">The wall clock.</param>
+    public FolderExport(FolderInspection folder, WallTime now)
+        : this(folder.Machine, folder.NewestTerm, now, HasZooKeeperPassword, folder.IsComplete)
     {
         Invariant.Holds(folder is { IsDone: true, Refusal: null, State: not null });
     }
 
-    private FolderExport(Machine machine, Term newest, bool isComplete)
+    private FolderExport(Machine machine, Term newest, WallTime now, Predicate<Session> continues, bool isComplete)
     {
         _writer = new(machine);
-        if (FolderRestore.TermAfter(machine, newest) is { } epoch)
-            Summary = Summarize(machine, new(epoch, 0), isComplete);
-        else
-            Refusal = FolderRestore.TermsUsedUp;
+        Cutover = Cutover.From(machine, newest, now, continues);
+        if (Cutover is not null)
+            Summary = Summarize(machine, new(Cutover.Term, 0), isComplete);
     }
 
     /// <summary>Why the state cannot be exported; null if it can.</summary>
-    public string? Refusal { get; }
+    public string? Refusal => Cutover is null ? Cutover.TermsUsedUp : null;
+
+    /// <summary>When ZooKeeper may start, and which sessions end; null if the export is refused.</summary>
+    public Cutover? Cutover { get; }
 
     /// <summary>What the export holds; null if it is refused.</summary>
     public ExportSummary? Summary { get; }
@@ -66,16 +71,15 @@ public sealed class FolderExport
 
     private static ExportSummary Summarize(Machine machine, Zxid last, bool isComplete)
     {
-        var (tree, ttlZnodes, largest, ownPasswords) = (machine.Tree, 0, 0, 0);
+        var (tree, ttlZnodes, largest) = (machine.Tree, 0, 0);
         for (var slot = Tree.Root; slot != Tree.None; slot = tree.NextInSubtree(slot, Tree.Root))
         {
             ttlZnodes += EphemeralType.IsTtl(tree.OwnerOf(slot)) ? 1 : 0;
             largest = Math.Max(largest, tree.DataOf(slot, out _).Length);
         }
-        for (var row = 0; row < machine.Sessions.Rows; row++)
-            if (machine.Sessions[row] is var session && session.Id != SessionId.None
-                && session.Password == BinaryPrimitives.ReadUInt128BigEndian(ZooKeeperPassword.Of(session.Id)))
-                ownPasswords++;
-        return new(last, tree.Count, ttlZnodes, largest, machine.Sessions.Count, ownPasswords, tree.EphemeralCount, isComplete);
+        return new(last, tree.Count, ttlZnodes, largest, machine.Sessions.Count, tree.EphemeralCount, isComplete);
     }
+
+    private static bool HasZooKeeperPassword(Session session) =>
+        session.Password == BinaryPrimitives.ReadUInt128BigEndian(ZooKeeperPassword.Of(session.Id));
 }

@@ -78,18 +78,24 @@ public sealed class FolderImport
         Conclude();
     }
 
+    /// <summary>Plans the start of the new ensemble, once all files have been read. All sessions continue.</summary>
+    /// <param name="now">The wall clock.</param>
+    public Cutover CutoverAt(WallTime now) =>
+        new(now, Epoch(_import.Tree!), written: new(0), termsAwaited: 1, termsLeftOut: 0, ended: default);
+
     /// <summary>
     /// Starts writing the new folder, which must be empty. The server that uses it bootstraps an ensemble from the imported state, alone or
     /// with members whose folders are empty. Every effect is a disk request and must be completed.
     /// </summary>
     /// <param name="seed">The seed of all random numbers.</param>
+    /// <param name="cutover">The result of <see cref="CutoverAt"/>.</param>
     /// <param name="effects">Receives the disk requests.</param>
-    public void Begin(ulong seed, Effects effects)
+    public void Begin(ulong seed, Cutover cutover, Effects effects)
     {
         Invariant.Holds(Summary is not null && Refusal is null && _image is null);
         var random = new SeededRandom(seed);
-        var epoch = Epoch(_import.Tree!);
-        _image = new(BootstrapState.Of(_import.Tree!, epoch, random.Next()), SuperblockState.ForNewDisk(random) with { Term = epoch });
+        var state = BootstrapState.Of(_import.Tree!, Epoch(_import.Tree!), random.Next());
+        _image = new(state, SuperblockState.ForNewDisk(random) with { Term = cutover.Term });
         _image.Begin(effects);
     }
 

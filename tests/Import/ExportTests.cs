@@ -21,7 +21,7 @@ public class ExportTests
     public void An_export_holds_the_tree_and_the_sessions_that_were_imported() => Znodes.Sample(znodes =>
     {
         var (files, before) = Recorded(Snapshot(znodes));
-        var export = new FolderExport(Imported(files));
+        var export = new FolderExport(Imported(files), default);
         var after = Read(export);
         Assert.Equal(Vectors.Lines(before)[1..], Vectors.Lines(after)[1..]);
         Assert.Equal(before.Digest, after.Digest);
@@ -37,9 +37,9 @@ public class ExportTests
     {
         var files = Vectors.Names.ToDictionary(name => name, Vectors.Bytes);
         var before = Vectors.Import(files).Tree!;
-        var export = new FolderExport(Imported(files));
+        var export = new FolderExport(Imported(files), default);
         Assert.Equal(Vectors.Lines(before)[1..], Vectors.Lines(Read(export))[1..]);
-        Assert.Equal((1, true), (export.Summary!.ZooKeeperSessions, export.Summary.IsComplete));
+        Assert.Equal((1, true), (export.Summary!.Sessions, export.Summary.IsComplete));
     }
 
     [Fact]
@@ -50,7 +50,7 @@ public class ExportTests
         for (var i = 0; i < 5; i++)
             snapshot.Node($"/n{i}", new string((char)('a' + i), 700_000 + i));
         var (files, before) = Recorded(snapshot);
-        var export = new FolderExport(Imported(files));
+        var export = new FolderExport(Imported(files), default);
         Assert.Equal(Vectors.Lines(before)[1..], Vectors.Lines(Read(export))[1..]);
         Assert.Equal(700_004, export.Summary!.LargestData);
     }
@@ -59,24 +59,67 @@ public class ExportTests
     public void Clients_that_stay_at_Quorate_after_the_export_have_seen_no_later_zxid()
     {
         MemoryDisk[] disks = [new(), new(), new()];
-        using var ensemble = MemoryEnsemble.Start(
-            new() { Disk = disks[0], Disks = disks, Time = new ManualTime(DateTimeOffset.UnixEpoch + TimeSpan.FromDays(20_700)) }, 3);
+        var time = new ManualTime(DateTimeOffset.UnixEpoch + TimeSpan.FromDays(20_700));
+        using var ensemble = MemoryEnsemble.Start(new() { Disk = disks[0], Disks = disks, Time = time }, 3);
         using var client = new RawSession(new ConnectionStream(ensemble.Members[0].Connect()), 30_000);
         client.Create("/a", mode: 1);
-        var export = new FolderExport(Backups.Read(Backups.Take(ensemble, 1, disks[1])));
+        var export = new FolderExport(Backups.Read(Backups.Take(ensemble, 1, disks[1])), time.Now.Wall);
         client.Create("/b");
 
         var tree = Read(export);
         Assert.True(tree.LastZxid > ensemble.Members[0].Server.Machine.Zxid);
         Assert.True(tree.LastZxid > Zxid.Zero);
-        Assert.Equal(new ImportedSession(client.Id, 30_000), Assert.Single(tree.Sessions));
-        Assert.Equal(client.Id, tree.Find("/a"u8)!.Session);
+        Assert.Empty(tree.Sessions);
+        Assert.Null(tree.Find("/a"u8));
+        Assert.Equal(
+            (1, 1, TimeSpan.FromSeconds(30)), (export.Cutover!.SessionsEnded, export.Cutover.EphemeralsDeleted, export.Cutover.Wait));
         Assert.Null(tree.Find("/b"u8));
         Assert.True(tree.Find("/zookeeper/config"u8)!.Data.IsEmpty);
-        Assert.Equal((0, true), (export.Summary!.ZooKeeperSessions, export.Summary.IsComplete));
+        Assert.Equal((0, true), (export.Summary!.Sessions, export.Summary.IsComplete));
 
         // One stopped member of several may lack data.
-        Assert.False(new FolderExport(MemoryFolder.Inspect(disks[2])).Summary!.IsComplete);
+        Assert.False(new FolderExport(MemoryFolder.Inspect(disks[2]), default).Summary!.IsComplete);
+    }
+
+    [Fact]
+    public void A_session_continues_with_its_ephemerals_or_is_left_out_with_them()
+    {
+        var snapshot = new SnapshotFile { Sessions = { new(new(Owner), 40_000) } };
+        snapshot.SystemNodes(rootCversion: 1, rootPzxid: 7);
+        snapshot.Node("/imported", czxid: 7, owner: Owner);
+        var disk = Written(Recorded(snapshot).Files);
+        using var server = MemoryEnsemble.Start(new() { Disk = disk, Time = new ManualTime(DateTimeOffset.UnixEpoch) });
+        using var client = new RawSession(new ConnectionStream(server.Connect()), 20_000);
+        client.Create("/own", mode: 1);
+        var (seen, backup) = (server.Members[0].Server.Machine.Zxid, Backups.Take(server, 0, disk));
+
+        var export = new FolderExport(MemoryFolder.Inspect(disk), default);
+        var tree = Read(export);
+        Assert.Equal(new(Owner), Assert.Single(tree.Sessions).Id);
+        Assert.NotNull(tree.Find("/imported"u8));
+        Assert.Null(tree.Find("/own"u8));
+        Assert.Equal(TimeSpan.FromSeconds(20), export.Cutover!.Wait);
+        // The child watch of the session that continues must fire.
+        Assert.InRange(tree.Nodes[0].Pzxid.Value, seen.Value + 1, tree.LastZxid.Value);
+
+        // The imported session may have taken a lock after the backup.
+        export = new(Backups.Read(backup), default);
+        Assert.Equal((0, 0), (export.Summary!.Sessions, Read(export).EphemeralCount));
+        Assert.Equal(TimeSpan.FromSeconds(40), export.Cutover!.Wait);
+    }
+
+    [Fact]
+    public void A_new_session_never_gets_the_id_of_an_imported_one()
+    {
+        var taken = new SessionId(new Zxid(new Term(2), 1).Value);
+        var snapshot = new SnapshotFile { Sessions = { new(taken, 40_000) } };
+        snapshot.SystemNodes();
+        using var server = MemoryEnsemble.Start(
+            new() { Disk = Written(Recorded(snapshot).Files), Time = new ManualTime(DateTimeOffset.UnixEpoch) });
+        Assert.Equal(taken.Value - 1, server.Members[0].Server.Machine.Zxid.Value);
+        Assert.NotNull(Record.Exception(() => new RawSession(new ConnectionStream(server.Connect()), 20_000).Create("/a")));
+        using var again = new RawSession(new ConnectionStream(server.Connect()), 20_000);
+        Assert.Equal(taken.Value + 1, again.Id.Value);
     }
 
     [Fact]
@@ -84,7 +127,7 @@ public class ExportTests
     {
         var snapshot = new SnapshotFile();
         snapshot.SystemNodes();
-        var export = new FolderExport(Imported(new() { ["snapshot.6fffffff00000000"] = snapshot.Bytes() }));
+        var export = new FolderExport(Imported(new() { ["snapshot.6fffffff00000000"] = snapshot.Bytes() }), default);
         Vectors.Says("zxids would run out", export.Refusal);
         Assert.Null(export.Summary);
     }
@@ -126,11 +169,13 @@ public class ExportTests
         return import.Tree!;
     }
 
-    private static FolderInspection Imported(Dictionary<string, byte[]> files)
+    private static FolderInspection Imported(Dictionary<string, byte[]> files) => MemoryFolder.Inspect(Written(files));
+
+    private static MemoryDisk Written(Dictionary<string, byte[]> files)
     {
         var import = new FolderImport(files.Keys, files.Keys, new() { TrustSnapshot = true });
         while (import.Wanted is { } file)
             import.Give(files[file.Name]);
-        return MemoryFolder.Inspect(MemoryFolder.WriteImport(import));
+        return MemoryFolder.WriteImport(import);
     }
 }

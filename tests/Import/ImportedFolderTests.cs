@@ -194,7 +194,7 @@ public class ImportedFolderTests
     private static void Perform(FolderImport import, CrashingDisk disk, int requests)
     {
         var effects = new Effects();
-        import.Begin(seed: 7, effects);
+        import.Begin(seed: 7, import.CutoverAt(default), effects);
         disk.Take(effects);
         for (; disk.Waiting > 0 && requests > 0; requests--)
         {

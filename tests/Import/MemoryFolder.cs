@@ -23,11 +23,11 @@ internal static class MemoryFolder
     }
 
     /// <summary>Writes imported data into a new folder.</summary>
-    public static MemoryDisk WriteImport(FolderImport import)
+    public static MemoryDisk WriteImport(FolderImport import, WallTime now = default)
     {
         Assert.Null(import.Refusal);
         var (disk, effects) = (new MemoryDisk(), new Effects());
-        import.Begin(seed: 7, effects);
+        import.Begin(seed: 7, import.CutoverAt(now), effects);
         disk.Run(effects, (ticket, outcome, _, next) => import.Completed(ticket, outcome, next));
         Assert.True(import.IsDurable);
         return disk;

@@ -28,13 +28,6 @@ public sealed class BootstrapTermTests
     public void The_term_is_never_older_than_that_of_the_folder() => Assert.Equal(new(50_000), At(Begin.AddDays(1), least: 50_000));
 
     [Fact]
-    public void New_sessions_never_get_the_id_of_an_imported_one()
-    {
-        Assert.Equal(new(43_207), At(Begin.AddDays(1), least: 0, 43_207, 43_201));
-        Assert.Equal(new(43_200), At(Begin.AddDays(1), least: 0, 43_200, 0x0100_0000));
-    }
-
-    [Fact]
     public void Two_ensembles_with_the_same_term_have_different_zxids()
     {
         var first = Begin.AddDays(1).AddMilliseconds(100);
@@ -47,16 +40,6 @@ public sealed class BootstrapTermTests
         uint Counter(DateTimeOffset opened) => BootstrapTerm.FirstCounter(At(first).Next, new(opened.ToUnixTimeMilliseconds()));
     }
 
-    private static Term At(DateTimeOffset clock, uint least = 0, params uint[] sessionEpochs)
-    {
-        var machine = new Machine(hashKey: 1);
-        foreach (var epoch in sessionEpochs)
-            machine.Sessions.Open(new()
-            {
-                Id = new(new Zxid(new Term(epoch), 1).Value),
-                TimeoutMilliseconds = 1000,
-                OwnerTimeoutMilliseconds = 1000,
-            });
-        return BootstrapTerm.Choose(new(clock.ToUnixTimeMilliseconds()), new(least), machine.Sessions);
-    }
+    private static Term At(DateTimeOffset clock, uint least = 0) =>
+        BootstrapTerm.Choose(new(clock.ToUnixTimeMilliseconds()), new(least), hasInitialState: false);
 }

@@ -50,7 +50,7 @@ public sealed class BackupTests
 
         await using (var alone = new QuorateProcess(Settings))
         {
-            await Command(0, "restore", folder["backup"], "--to", alone.Data, "--keep-sessions");
+            await Command(0, "restore", folder["backup"], "--to", alone.Data, "--keep-sessions", "--no-wait");
             await alone.Start(cancel);
             await book.Verify(alone, cancel);
             await HasSession(alone, owner, password, cancel);
@@ -60,7 +60,7 @@ public sealed class BackupTests
         }
 
         await using var restored = Trio.OfQuorate();
-        await Command(0, "restore", folder["backup"], "--to", restored.Members[1].Data, "--keep-sessions");
+        await Command(0, "restore", folder["backup"], "--to", restored.Members[1].Data, "--keep-sessions", "--no-wait");
         await restored.Start(cancel);
         foreach (var member in restored.Members)
             await book.Verify(member, cancel);
@@ -101,7 +101,7 @@ public sealed class BackupTests
         await using var next = Trio.OfQuorate();
         var first = next.Members[0];
         Assert.Contains("--unconfirmed", await Command(1, "restore", folder["backup"], "--to", first.Data), StringComparison.Ordinal);
-        await Command(0, "restore", folder["backup"], "--to", first.Data, "--unconfirmed");
+        await Command(0, "restore", folder["backup"], "--to", first.Data, "--unconfirmed", "--no-wait");
 
         // The survivor still has the data of the former ensemble. While it participates, no new ensemble forms.
         Copy(survivor.Data, next.Members[2].Data);
@@ -170,7 +170,8 @@ public sealed class BackupTests
 
         // The data of a single stopped server are complete.
         await Command(0, "snapshot", server.Data, "--to", folder["stopped"]);
-        await Command(0, "restore", folder["stopped"], "--to", folder["new"]);
+        var output = await Command(0, "restore", folder["stopped"], "--to", folder["new"], "--no-wait");
+        Assert.Contains("wait for the longest session timeout", output, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 300_000)]

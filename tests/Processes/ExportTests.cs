@@ -13,7 +13,7 @@ public sealed class ExportTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact(Timeout = 300_000)]
-    public async Task ZooKeeper_shows_the_data_of_a_stopped_server_and_expires_its_sessions()
+    public async Task ZooKeeper_shows_the_data_of_a_stopped_server_without_its_sessions()
     {
         Tools.NeedZooKeeper();
         await using var quorate = new QuorateProcess(ServerSettings.Undisturbed);
@@ -22,14 +22,11 @@ public sealed class ExportTests
         using var owner = new RawSession(quorate.Port, 60_000);
         owner.Authenticate("bob:pw");
         Populate(owner);
-        using var brief = new RawSession(quorate.Port, 10_000);
-        brief.Create("/brief");
-        brief.Create("/brief/eph", Ephemeral);
         var shown = Shown(owner);
         await quorate.Kill();
 
-        var output = await Command(0, "export", quorate.Data, "--to", zooKeeper.Data);
-        Vectors.Says("sessions   2, with 2 ephemerals", output);
+        var output = await Command(0, "export", quorate.Data, "--to", zooKeeper.Data, "--no-wait");
+        Vectors.Says("Left out: 1 session, with 1 ephemeral.", output);
         Vectors.Says("1 znode with a time to live: set extendedTypesEnabled=true", output);
         Vectors.Says("Clients get new sessions", output);
         Assert.DoesNotContain("one stopped member", output, StringComparison.Ordinal);
@@ -37,20 +34,20 @@ public sealed class ExportTests
         await zooKeeper.Start(Cancel);
         using var session = new RawSession(zooKeeper.Port, 60_000);
         session.Authenticate("bob:pw");
-        Assert.Equal(shown, Shown(session));
+        Assert.Equal(shown.Where(IsKept), Shown(session).Where(IsKept));
         Assert.Equal("/app/s-0000000004", session.Create("/app/s-", Sequential));
         Assert.StartsWith(
             $"/zookeeper/quota/app/zookeeper_stats data={Hex("count=5,bytes=5")} ", session.Tree("/zookeeper/quota/app/zookeeper_stats")[0],
             StringComparison.Ordinal);
-        while (session.ChildCount("/brief") > 0)
-            await Task.Delay(100, Cancel);
-        Assert.Contains(session.Tree("/mine"), line => line.StartsWith("/mine/eph ", StringComparison.Ordinal));
+        Assert.Equal(0, session.ChildCount("/mine"));
 
         // ZooKeeper logs a digest of the whole tree with each write, and the import compares it with the imported tree.
         await zooKeeper.Kill();
         var tree = Imported(zooKeeper.Data);
         Assert.Equal(ImportedNode.TtlOwner(3_600_000), tree.Find("/ttl"u8)!.Owner);
         Assert.Equal(ImportedNode.ContainerOwner, tree.Find("/container"u8)!.Owner);
+
+        static bool IsKept(string line) => !line.StartsWith("/mine", StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 640_000)]
@@ -73,7 +70,7 @@ public sealed class ExportTests
 
         var follower = quorate.Others(await quorate.Leader(Cancel))[0];
         var first = zooKeeper.Members[0];
-        await Command(0, "export", follower.Data, "--to", first.Data);
+        Vectors.Says("Writes after the start of this command are missing", await Command(0, "export", follower.Data, "--to", first.Data));
         foreach (var other in zooKeeper.Others(first))
             Copy(Path.Combine(first.Data, "version-2"), Path.Combine(other.Data, "version-2"));
         foreach (var member in quorate.Members)
@@ -87,10 +84,9 @@ public sealed class ExportTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task Sessions_of_ZooKeeper_continue_there_after_an_import_a_backup_and_an_export()
+    public async Task Sessions_of_ZooKeeper_continue_there_after_an_import_and_an_export()
     {
         Tools.NeedZooKeeper();
-        using var folder = new TempFolder();
         await using var before = new ZooKeeperProcess(ServerSettings.Undisturbed);
         await using var quorate = new QuorateProcess(ServerSettings.Undisturbed);
         await using var after = new ZooKeeperProcess(ServerSettings.Undisturbed);
@@ -105,7 +101,7 @@ public sealed class ExportTests
         }
         await before.Kill();
 
-        await Command(0, "import", before.Data, "--to", quorate.Data);
+        await Command(0, "import", before.Data, "--to", quorate.Data, "--no-wait");
         await quorate.Start(Cancel);
         List<string> shown;
         using (var session = new RawSession(quorate.Port, 60_000, id, password))
@@ -114,11 +110,11 @@ public sealed class ExportTests
             session.Create("/at-quorate");
             shown = Shown(session);
         }
-        await Command(0, "snapshot", quorate.Data, "--to", folder["backup"]);
+        await quorate.Kill();
 
         Vectors.Says(
             "1 session imported from ZooKeeper can be continued there",
-            await Command(0, "export", folder["backup"], "--to", after.Data));
+            await Command(0, "export", quorate.Data, "--to", after.Data, "--no-wait"));
         await after.Start(Cancel);
         using var again = new RawSession(after.Port, 60_000, id, password);
         Assert.Equal(id, again.Id);
@@ -167,7 +163,21 @@ public sealed class ExportTests
         var wrong = Directory.CreateDirectory(folder["wrong"]).FullName;
         var refusal = await Command(1, "export", server.Data, "--dataLogDir", wrong, "--to", folder["new"]);
         Vectors.Says($"is in {folder["log"]}, not in {wrong}", refusal);
-        Vectors.Says("znodes     5", await Command(0, "export", server.Data, "--dataLogDir", folder["log"], "--to", folder["new"]));
+        Vectors.Says(
+            "znodes     5", await Command(0, "export", server.Data, "--dataLogDir", folder["log"], "--to", folder["new"], "--no-wait"));
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_folder_is_written_when_the_sessions_that_end_have_timed_out()
+    {
+        using var folder = new TempFolder();
+        await using var server = new QuorateProcess(ServerSettings.LongSessions);
+        await server.Start(TestContext.Current.CancellationToken);
+        using var session = new RawSession(server.Port, 6_000);
+        await server.Kill();
+        var due = DateTime.UtcNow.AddMilliseconds(session.TimeoutMilliseconds);
+        Vectors.Says("have given up their locks", await Command(0, "export", server.Data, "--to", folder["new"]));
+        Assert.True(Directory.GetLastWriteTimeUtc(folder["new/version-2"]) >= due);
     }
 
     private static void Populate(RawSession session)
@@ -201,9 +211,7 @@ public sealed class ExportTests
         });
     }
 
-    /// <summary>Describes all znodes except those that end with a short session.</summary>
-    private static List<string> Shown(RawSession session) =>
-        [.. session.Tree().Where(static line => !line.StartsWith("/brief", StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
+    private static List<string> Shown(RawSession session) => [.. session.Tree().Order(StringComparer.Ordinal)];
 
     private static string Hex(string text) => Convert.ToHexStringLower(System.Text.Encoding.ASCII.GetBytes(text));
 

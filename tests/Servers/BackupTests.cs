@@ -85,7 +85,7 @@ public class BackupTests
             Assert.Equal(shown.Order(StringComparer.Ordinal), again.Tree().Order(StringComparer.Ordinal));
             Create(again, "/later");
             var epoch = server.Members[0].Server.Machine.Zxid.Epoch;
-            Assert.Equal(new Term(last.Epoch.Value + FolderRestore.TermsLeftOut + 1), epoch);
+            Assert.Equal(new Term(last.Epoch.Value + Cutover.TermsLeftOut + 1), epoch);
         }
         using var third = MemoryEnsemble.Start(Options() with { Disk = disk });
         using var observer = Connect(third.Members[0]);
@@ -268,7 +268,7 @@ public class BackupTests
             Create(writer, $"/after{start}");
             ensemble.Advance(TimeSpan.FromSeconds(1));
             Assert.All(ensemble.Members, member => Assert.Equal(ensemble.Members[0].Server.Machine.Digest, member.Server.Machine.Digest));
-            Assert.True(ensemble.Members[0].Server.Machine.Zxid.Epoch.Value > summary.NewestTerm.Value + FolderRestore.TermsLeftOut);
+            Assert.True(ensemble.Members[0].Server.Machine.Zxid.Epoch.Value > summary.NewestTerm.Value + Cutover.TermsLeftOut);
         }
     }
 

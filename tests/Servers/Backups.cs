@@ -58,7 +58,7 @@ internal static class Backups
     {
         var reading = Read(backup);
         Assert.Null(reading.Refusal);
-        var restore = new FolderRestore(reading, seed, keepsSessions);
+        var restore = new FolderRestore(reading, seed, now: default, keepsSessions);
         Assert.Null(restore.Refusal);
         var (disk, effects) = (new MemoryDisk(), new Effects());
         restore.Begin(effects);

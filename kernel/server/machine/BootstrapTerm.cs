@@ -10,15 +10,18 @@ namespace Quorate.Kernel.Machines;
 internal static class BootstrapTerm
 {
     private const long Begin = 1_782_864_000_000;   // 2026-07-01 UTC
-    private const long MillisecondsEach = 2_000;
+
+    /// <summary>The time in which the clock gives one term.</summary>
+    public const long MillisecondsEach = 2_000;
 
     /// <summary>The latest term that can follow from the clock. A later clock is wrong, and must not use up the terms.</summary>
     private const uint Most = 0x6000_0000;
 
     /// <summary>
-    /// The number of terms after the first that must not occur in the ids of old sessions, because session ids begin with the term.
+    /// The number of terms by which an ensemble with an initial state begins ahead of the clock: about an hour. It covers quick elections
+    /// of the original ensemble, and a clock that is behind that ensemble's. It is the same for every state, so it never adds up.
     /// </summary>
-    private const uint TermsFree = 1 << 20;
+    private const uint Lead = AheadMax / 2;
 
     /// <summary>The number of bits for the writes of a millisecond; there are always fewer than 2^19.</summary>
     private const int CounterBits = 19;
@@ -34,14 +37,12 @@ internal static class BootstrapTerm
     /// <summary>Chooses the initial term. The first election begins the next one.</summary>
     /// <param name="now">The wall clock.</param>
     /// <param name="least">The newest term in the data folder.</param>
-    /// <param name="sessions">The sessions of the initial state.</param>
-    public static Term Choose(WallTime now, Term least, Sessions sessions)
-    {
-        var term = Math.Max(FromClock(now), least.Value);
-        while (NewestInSessionIds(sessions, term) is var taken && taken > term)
-            term = taken;
-        return new(term);
-    }
+    /// <param name="hasInitialState">Whether the ensemble starts with a restored or imported state.</param>
+    public static Term Choose(WallTime now, Term least, bool hasInitialState) =>
+        new(Math.Max(hasInitialState ? OfInitialState(now).Value : FromClock(now), least.Value));
+
+    /// <summary>Returns the term that the clock gives to an ensemble with an initial state; 0 if the clock is too early.</summary>
+    public static Term OfInitialState(WallTime now) => new(FromClock(now) is > 0 and var term ? term + Lead : 0);
 
     /// <summary>
     /// Whether a term that a client has seen can be that of a former ensemble at this address. A false number must not use up the terms.
@@ -62,15 +63,4 @@ internal static class BootstrapTerm
     }
 
     private static uint FromClock(WallTime now) => (uint)Math.Clamp((now.Milliseconds - Begin) / MillisecondsEach, 0, Most);
-
-    /// <summary>Finds the newest of the following terms that occurs in the id of a session; 0 if there is none.</summary>
-    private static uint NewestInSessionIds(Sessions sessions, uint term)
-    {
-        var newest = 0u;
-        for (var row = 0; row < sessions.Rows; row++)
-            if (sessions[row].Id is var id && id != SessionId.None && new Zxid(id.Value).Epoch.Value is var taken
-                && taken > term && taken - term <= TermsFree)
-                newest = Math.Max(newest, taken);
-        return newest;
-    }
 }

@@ -11,7 +11,8 @@ internal sealed partial class Machine
         var verdict = _members.Check(command.Origin, command.Incarnation, command.Sequence);
         if (verdict != ApplyStatus.Applied)
             return Skipped(verdict, SessionId.None);
-        if (Sessions.Count >= _limits.Sessions)
+        // The id of an imported session is no zxid of this ensemble, so it can be the next one. The client tries again.
+        if (Sessions.Count >= _limits.Sessions || Sessions.Find(new(Zxid.Value + 1)) != Sessions.None)
             return new(ApplyStatus.Applied, ErrorCode.SessionExpired, TakeZxid(), SessionId.None, 0, default);
         var asked = SessionCommand.Read(command.Body);
         var zxid = TakeZxid();

@@ -65,24 +65,34 @@ internal sealed partial class Machine
     /// <summary>
     /// Makes the state the initial state of a new ensemble. The former members and the sequence numbers of their proposals are removed.
     /// </summary>
-    /// <param name="at">The index, term and time of the state in the new log.</param>
-    /// <param name="keepsSessions">
-    /// Whether sessions continue, each with its whole timeout. Otherwise they end, and their ephemeral znodes are deleted.
+    /// <param name="term">The term of the state in the new log.</param>
+    /// <param name="continues">
+    /// Whether a session continues, with its whole timeout. Otherwise it ends, and its ephemeral znodes are deleted.
     /// </param>
-    public void ResetForNewEnsemble(in EntryStamp at, bool keepsSessions)
+    public EndedSessions ResetForNewEnsemble(Term term, Predicate<Session> continues)
     {
-        Invariant.Holds(at.Term > AppliedTerm && at.Term > Zxid.Epoch);
-        (AppliedIndex, AppliedTerm, AppliedTime) = (at.Index, at.Term, at.Time);
+        Invariant.Holds(term > AppliedTerm && term > Zxid.Epoch);
+        // The deletions need a zxid that no client has seen, or the child watches of sessions that continue would miss them.
+        (AppliedTerm, AppliedTime, Zxid) = (term, new(0), new(term, 0));
         _members = new();
         (_membership, _membershipDigest) = ([], Digest.Empty);
+        var (sessions, ephemerals, longest) = (Sessions.Count, Tree.EphemeralCount, 0);
         var changes = new Changes();   // no client watches yet
         for (var row = 0; row < Sessions.Rows; row++)
-            if (Sessions[row].Id == SessionId.None)
+        {
+            var session = Sessions[row];
+            if (session.Id == SessionId.None)
                 continue;
-            else if (keepsSessions)
+            if (continues(session))
+            {
                 Sessions.Silence(row, 0);
-            else
-                EndSession(row, Zxid, changes);
+                continue;
+            }
+            longest = Math.Max(longest, Math.Max(session.TimeoutMilliseconds, session.OwnerTimeoutMilliseconds));
+            changes.Clear();
+            EndSession(row, Zxid, changes);
+        }
+        return new(sessions - Sessions.Count, ephemerals - Tree.EphemeralCount, longest);
     }
 
     /// <summary>Completes loading: resolves the references between records.</summary>

@@ -26,6 +26,9 @@ internal struct Session
     public UInt128 Password;
 }
 
+/// <summary>The sessions that an initial state leaves out: their number, their ephemerals, and the longest timeout among them.</summary>
+internal readonly record struct EndedSessions(int Count, int Ephemerals, int LongestTimeoutMilliseconds);
+
 /// <summary>
 /// The replicated session table. Rows are in a dense array with a hash index by id. The order of rows depends only on the log. A row number
 /// is stable while its session exists, so that other tables (deadlines, connections) can be arrays.

@@ -193,7 +193,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         if (membership.Find(_settings.Id)!.PeerAddress.Length > 0)
             JoinEnsemble(
                 BootstrapAgreement.IdOf(membership), membership,
-                BootstrapTerm.Choose(context.Now.Wall, context.HardState.State.Term, context.Machine.Sessions),
+                BootstrapTerm.Choose(context.Now.Wall, context.HardState.State.Term, _agreement.OwnStatus != BootstrapStatus.Empty),
                 _agreement.CommonFormat(_settings.NewestFormat),
                 _agreement.OwnStatus.Image == LogPosition.Start ? "All members are empty. Started a new ensemble of"
                     : $"All members are empty or hold the same initial state, of term {_agreement.OwnStatus.Image.Term}. "

@@ -136,7 +136,7 @@ internal sealed class ServerRecovery : IRecoverySink
             Ensemble = ensemble,
             Format = _settings.NewestFormat,
             Starts = 1,
-            Term = BootstrapTerm.Choose(_context.Now.Wall, default, _context.Machine.Sessions),
+            Term = BootstrapTerm.Choose(_context.Now.Wall, default, hasInitialState: false),
             Membership = Alone(born.Birth).Encode(),
         };
         _isAlone = _context.IsFounder = true;
@@ -161,7 +161,7 @@ internal sealed class ServerRecovery : IRecoverySink
         {
             Ensemble = _random.Next(),
             Format = _settings.NewestFormat,
-            Term = BootstrapTerm.Choose(_context.Now.Wall, state.Term, _context.Machine.Sessions),
+            Term = BootstrapTerm.Choose(_context.Now.Wall, state.Term, hasInitialState: state.Snapshot.Number != 0),
             Membership = Alone(state.Birth).Encode(),
         };
         return true;

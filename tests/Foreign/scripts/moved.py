@@ -19,6 +19,6 @@ while KazooState.LOST not in states:  # so this client has seen later zxids than
 until(lambda: states[-1] == KazooState.CONNECTED, "it is connected again")
 assert c.client_id != session
 equal(c.create(root + "/s-", sequence=True), root + "/s-0000000003")
-until(lambda: not c.exists(root + "/e"), "the ephemeral of the former session is gone")
+assert not c.exists(root + "/e"), "the session has expired, but its ephemeral exists"
 c.stop()
 verdict()

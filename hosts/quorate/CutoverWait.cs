@@ -1,0 +1,51 @@
+using System.CommandLine;
+using Quorate.Kernel;
+
+namespace Quorate.Cli;
+
+/// <summary>The wait of restore, import and export, and what they say about the start of the new servers.</summary>
+internal sealed class CutoverWait(bool isSkipped)
+{
+    /// <summary>When the command began. The former servers have stopped by then, if the operator follows the documents.</summary>
+    public WallTime Began { get; } = Now;
+
+    private static WallTime Now => new(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+
+    public static Option<bool> Option() => new("--no-wait")
+    {
+        Description = "Do not wait, only say from when on the new servers may start.",
+    };
+
+    /// <summary>Waits. Commands write their folder afterwards, so that no server can start on it too early.</summary>
+    public async Task Pass(Cutover cutover, CancellationToken cancel)
+    {
+        var left = cutover.Wait - TimeSpan.FromMilliseconds(Math.Max(0, Now.Milliseconds - Began.Milliseconds));
+        if (isSkipped || left <= TimeSpan.Zero)
+            return;
+        Console.WriteLine($"Waiting until {After(cutover.Wait)}, so that "
+            + (cutover.SessionsEnded > 0 ? "clients of the sessions that end have given up their locks." : "zxids cannot repeat."));
+        await Task.Delay(left, cancel);
+    }
+
+    /// <summary>Says when the new servers may start.</summary>
+    /// <param name="cutover">The cutover.</param>
+    /// <param name="hasAllSessions">Whether the copy has every session that the former servers had when they stopped.</param>
+    public void Print(Cutover cutover, bool hasAllSessions)
+    {
+        if (!cutover.FollowsClock)
+            Console.WriteLine("Note: The clock of this machine is behind the terms of these data. Zxids and fencing tokens can be lower "
+                + "than after an earlier restore, import or export. If the clock is wrong, set it and run the command again.");
+        if (hasAllSessions)
+        {
+            Console.WriteLine($"Start the new servers at {After(cutover.Wait)} or later.");
+            return;
+        }
+        var usual = new Settings().MaxSessionTimeout;
+        var longest = cutover.Wait > usual ? cutover.Wait : usual;
+        Console.WriteLine("Clients of sessions that these data lack may act on their locks for a session timeout. "
+            + "Stop all former servers, and wait for the longest session timeout (their maxSessionTimeout) before you start the new ones. "
+            + $"If that is {longest.TotalSeconds:0} s and they stopped before this command, wait until {After(longest)}.");
+    }
+
+    private string After(TimeSpan wait) => ReportRows.Time(Began.Milliseconds + (long)wait.TotalMilliseconds);
+}

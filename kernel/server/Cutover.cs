@@ -1,0 +1,78 @@
+using Quorate.Kernel.Importing;
+using Quorate.Kernel.Machines;
+
+namespace Quorate.Kernel;
+
+/// <summary>
+/// The change from a former service to a new one that starts with a copy of its state, by a restore, an import or an export. Clients must
+/// not see zxids go back, and must have given up the locks that the copy lacks (docs/design.md#cutover).
+/// </summary>
+public sealed class Cutover
+{
+    /// <summary>
+    /// The number of terms skipped if the clock is of no use, for the elections after the copy was made. The term number has room for about
+    /// 1,700 such steps.
+    /// </summary>
+    internal const uint TermsLeftOut = 1 << 20;
+
+    internal const string TermsUsedUp = "Its term is too high: zxids would run out.";
+
+    /// <summary>The number of terms by which a state may be ahead of the clock so that waiting for the clock is worthwhile.</summary>
+    private const uint TermsAwaitedMax = 30;
+
+    /// <summary>Plans a cutover.</summary>
+    /// <param name="now">The wall clock.</param>
+    /// <param name="newest">The newest term in the copy.</param>
+    /// <param name="written">The time of the last entry of the copy.</param>
+    /// <param name="termsAwaited">The least number of terms that the clock must give before the new service starts.</param>
+    /// <param name="termsLeftOut">The number of terms skipped if the clock is of no use.</param>
+    /// <param name="ended">The sessions that the copy leaves out.</param>
+    internal Cutover(WallTime now, Term newest, WallTime written, uint termsAwaited, uint termsLeftOut, EndedSessions ended)
+    {
+        var clock = BootstrapTerm.OfInitialState(now).Value;
+        FollowsClock = clock > 0 && newest.Value < clock + TermsAwaitedMax;
+        // If the clock is behind the terms, the time since the copy still orders its cutovers. For a copy from the future all time counts.
+        var elapsed = clock - (written.Milliseconds > now.Milliseconds ? 0 : BootstrapTerm.OfInitialState(written).Value);
+        Term = new(FollowsClock
+            ? Math.Max(clock + termsAwaited, newest.Value + 1)
+            : (uint)Math.Min((long)newest.Value + termsLeftOut + elapsed + (clock > 0 ? termsAwaited : 0), BootstrapState.EpochMax));
+        var terms = FollowsClock ? Term.Value - clock : termsAwaited;
+        Wait = TimeSpan.FromMilliseconds(Math.Max(terms * BootstrapTerm.MillisecondsEach, ended.LongestTimeoutMilliseconds));
+        (SessionsEnded, EphemeralsDeleted) = (ended.Count, ended.Ephemerals);
+    }
+
+    /// <summary>
+    /// The time that must pass between the stop of the former service and the start of the new one, as far as the copy shows. Sessions that
+    /// were opened after the copy was made may need longer.
+    /// </summary>
+    public TimeSpan Wait { get; }
+
+    /// <summary>The number of sessions of the copy that do not continue.</summary>
+    public int SessionsEnded { get; }
+
+    /// <summary>The number of their ephemerals, which the new service does not have.</summary>
+    public int EphemeralsDeleted { get; }
+
+    /// <summary>
+    /// Whether the new term follows from the clock. If not, the clock is behind the terms of the copy, and the new zxids can be lower than
+    /// those of a service that started with another copy.
+    /// </summary>
+    public bool FollowsClock { get; }
+
+    /// <summary>The term after which the new service begins.</summary>
+    internal Term Term { get; }
+
+    /// <summary>Plans a cutover from a state of Quorate, and ends its sessions that do not continue. Null if zxids would run out.</summary>
+    /// <param name="machine">The state. It becomes an initial state that depends on the copy alone, so that members can compare it.</param>
+    /// <param name="known">The newest term that the copied member knew.</param>
+    /// <param name="now">The wall clock.</param>
+    /// <param name="continues">Whether a session continues.</param>
+    internal static Cutover? From(Machine machine, Term known, WallTime now, Predicate<Session> continues)
+    {
+        var newest = new Term(Math.Max(Math.Max(known.Value, machine.AppliedTerm.Value), machine.Zxid.Epoch.Value));
+        if (newest.Value + (ulong)TermsLeftOut > BootstrapState.EpochMax)
+            return null;
+        var written = machine.AppliedTime;
+        return new(now, newest, written, termsAwaited: 2, TermsLeftOut, machine.ResetForNewEnsemble(newest.Next, continues));
+    }
+}
