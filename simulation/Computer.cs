@@ -49,6 +49,12 @@ internal abstract class Computer : IEventTarget
     /// <summary>The earliest time at which a paused process continues.</summary>
     public TrueTime PausedUntil { get; private set; }
 
+    /// <summary>The number of messages that have left the inbox, and so the position of the oldest one in it.</summary>
+    public long Taken { get; private set; }
+
+    /// <summary>Whether all messages in the inbox arrived during a pause. A real host would have them in its sockets, unseen.</summary>
+    protected bool IsInboxUnseen { get; set; }
+
     public int InboxCount => _inbox.Count;
     public long InboxBytes { get; private set; }
 
@@ -94,6 +100,7 @@ internal abstract class Computer : IEventTarget
     /// <summary>Pauses the process until at least the given time.</summary>
     public void Pause(TrueTime until)
     {
+        IsInboxUnseen |= _inbox.Count == 0;
         _freeAt = TrueTime.Later(_freeAt, until);
         PausedUntil = TrueTime.Later(PausedUntil, until);
     }
@@ -129,6 +136,7 @@ internal abstract class Computer : IEventTarget
         if (!_inbox.TryDequeue(out message))
             return false;
         InboxBytes -= message.Bytes.Length;
+        Taken++;
         return true;
     }
 

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Fronts;
 using Quorate.Simulation.Disks;
 using Quorate.Simulation.Net;
 using Quorate.Simulation.Times;
@@ -14,7 +16,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
 {
     private readonly Dictionary<ulong, ClientLink> _connections = [];
     private readonly Arena _origin = new();
+    private readonly List<TouchReport> _reported = [];
     private Driver<SimPorts>? _driver;
+    private Backlog _backlog;
     private RandomStream _seeds;
     private RandomStream _crashChance;
     private int _downFaults;          // active faults that keep it down
@@ -88,12 +92,12 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public bool IsLossUnknown => Server is { Raft.IsIntact: false } server && server.Raft.VotingPosition == default;
 
     /// <summary>
-    /// Whether a touch that arrives now must count. A server does not notice a pause that begins within a fifth of a heartbeat
-    /// interval before its deadline, and ends within a tenth of an interval after it.
+    /// Whether a touch that arrives now must count. It need not in a pause that no server can tell from a late timer: one that begins
+    /// within a fifth of a heartbeat interval before its deadline, and ends within a tenth of an interval after it.
     /// </summary>
     public bool ReadsBeforeExpiry => Server is { Leads: true }
-        && (Clock.Read(World.Now).Instant + Settings.HeartbeatInterval / 5 < NextDeadline || ResumesAt < Clock.When(NextDeadline)
-            || ResumesAt > Clock.When(NextDeadline + Settings.HeartbeatInterval / 10));
+        && (!IsInboxUnseen || Clock.Read(World.Now).Instant + Settings.HeartbeatInterval / 5 < NextDeadline
+            || ResumesAt < Clock.When(NextDeadline) || ResumesAt > Clock.When(NextDeadline + Settings.HeartbeatInterval / 10));
 
     /// <summary>When the last pause ends. The end of the storm cuts it short.</summary>
     private TrueTime ResumesAt => TrueTime.Start + World.Scenario.WarmUp + World.Scenario.Storm is var calm && World.Now <= calm
@@ -121,7 +125,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     {
         if (IsUp || _downFaults > 0 || IsGivenUp)
             return;
-        (Role, Term, KnownLeader, _hasRecovered) = (Role.Follower, default, default, false);
+        (Role, Term, KnownLeader, _hasRecovered, _backlog) = (Role.Follower, default, default, false, default);
         World.FaultAtlas.Starting(this);
         if (ProcessNumber == 1)
             (Settings, Limits) = (World.Scenario.SettingsOf(Id, World.Scenario.NextSettings), World.Scenario.NextLimits ?? Limits);
@@ -274,6 +278,16 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Post(new((int)InputKind.ClientOpened, link.Id.Value, default, World.Pool.Copy(_origin.Written)));
     }
 
+    /// <summary>Adds a frame of another member to the inbox.</summary>
+    public void Receive(ServerId from, PooledBytes frame)
+    {
+        if (ReadsBeforeExpiry && PeerCodec.TryRead(frame.Span, out var message) && message.Kind == PeerKind.TouchReport
+            && TouchReports.TryRead(message.Body, out _, _reported))
+            foreach (var touch in _reported)
+                World.HistoryCheckers.Expiry.TouchArrived(touch.Session, Id, Taken + InboxCount);
+        Post(new((int)InputKind.PeerFrame, from.Value, default, frame));
+    }
+
     /// <summary>Handles the end of a client connection.</summary>
     public void Closed(ClientLink link) => _connections.Remove(link.Id.Value);
 
@@ -289,21 +303,14 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     protected override TimeSpan Process(in ClockReading now)
     {
         var server = _driver!.Server;
-        var inputs = 0;
         Switches.Apply(server.Raft);
         // Deadlines come first: one that passed while the process was busy is handled before the inbox.
-        if (InboxCount == 0 || server.NextDeadline <= now.Instant)
+        var isDue = server.NextDeadline <= now.Instant;
+        if (InboxCount == 0 || isDue)
             Deliver(now, new((int)InputKind.Tick, 0, default, default));
-        for (; inputs < World.Scenario.BatchInputs && TryDequeue(out var message); inputs++)
-        {
-            Deliver(now, message);
-            World.Pool.Return(message.Bytes);
-            if ((InputKind)message.Kind == InputKind.ClientFrame && _connections.TryGetValue(message.Subject, out var link)
-                && link.Session != SessionId.None)
-                World.HistoryCheckers.Expiry.Touched(link.Session);
-            if ((InputKind)message.Kind == InputKind.PeerFrame)
-                World.Network.Between(Node, World.NodeOf(new((byte)message.Subject))).Processed(Node, message.Bytes.Length);
-        }
+        // After a pause, a timer can wake the server before the host has polled its sockets.
+        var inputs = isDue && IsInboxUnseen ? 0 : DeliverInbox(now);
+        IsInboxUnseen = false;
         Switches.Collect(server.Raft);
         var work = new StepWork(server, inputBytes: 0);
         _driver.EndBatch();
@@ -321,6 +328,25 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         if (_driver is not null && World.Copy is { } copy)
             _driver = new(copy(server, this), new(this));
         return new(World.Scenario.BatchTime.Ticks + World.Scenario.InputTime.Ticks * inputs);
+    }
+
+    /// <summary>Delivers the messages of one batch, and returns their number.</summary>
+    private int DeliverInbox(in ClockReading now)
+    {
+        var inputs = 0;
+        for (; inputs < World.Scenario.BatchInputs && TryDequeue(out var message); inputs++)
+        {
+            Deliver(now, message);
+            World.Pool.Return(message.Bytes);
+            if ((InputKind)message.Kind == InputKind.ClientFrame && _connections.TryGetValue(message.Subject, out var link)
+                && link.Session != SessionId.None)
+                World.HistoryCheckers.Expiry.Touched(link.Session);
+            if ((InputKind)message.Kind == InputKind.PeerFrame)
+                World.Network.Between(Node, World.NodeOf(new((byte)message.Subject))).Processed(Node, message.Bytes.Length);
+        }
+        if (_backlog.Count(inputs, InboxCount, served: 0, scheduled: 0) is var backlog and not BacklogState.Empty)
+            Deliver(now, new((int)InputKind.Backlog, (ulong)backlog, default, default));
+        return inputs;
     }
 
     private void Deliver(in ClockReading now, in Message message)
@@ -423,6 +449,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     }
 
     void ITrace.Truncated(LogIndex keep) => World.Checkers.Truncated(Id, keep);
+
+    void ITrace.SessionTimedOut(SessionId session) => World.HistoryCheckers.Expiry.TimedOut(session, Id, Taken);
 
     void ITrace.Applied(in AppliedEntry entry)
     {

@@ -13,6 +13,7 @@ internal static class SpecialWorlds
     {
         0 => WithShippedLimits(scenario),
         <= 25 => WithFullLog(scenario),
+        >= 2940 => WithBusyMembers(Quiet(scenario)),
         _ when scenario.Members < 3 => null,
         <= 75 => WithRevertedDisk(Quiet(scenario)),
         <= 100 => WithRepairByObserver(Quiet(scenario)),
@@ -118,6 +119,34 @@ internal static class SpecialWorlds
             Limits = scenario.Limits with { LogRingEntries = 16, ZxidCounter = uint.MaxValue, RequestsPerConnection = 16 },
             Faults = [.. faults.OrderBy(static fault => fault.At)],
         };
+    }
+
+    /// <summary>
+    /// Keeps the members busy with slow batches, so that they are always late and inputs wait. The session of a client that stops must
+    /// expire in time, and those whose pings wait in an inbox must not.
+    /// </summary>
+    private static Scenario WithBusyMembers(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm busy members");
+        var (milliseconds, inputs) = Pick(ref chance, (3, 2), (12, 8), (12, 256), (40, 256));
+        var reader = new ClientPlan
+        {
+            Number = 0,
+            Workload = "readers",
+            Operations = 1_000_000,
+            ThinkTime = TimeSpan.FromMilliseconds(1),
+            SessionTimeout = TimeSpan.FromSeconds(8),
+        };
+        var readers = Enumerable.Range(1, 3 * scenario.Members).Select(number => reader with { Number = number }).ToList();
+        return WithClients(scenario with
+        {
+            Storm = TimeSpan.FromSeconds(12),
+            BatchTime = TimeSpan.FromMilliseconds(milliseconds),
+            BatchInputs = inputs,
+            Limits = scenario.Limits with { AnswerBytesPerBatch = 1 },
+            Clients = readers,
+            Faults = [Parse($"at 2.5s pause c{readers.Count + 1} for 12s")],
+        }, LatePinger.Name, 6);
     }
 
     /// <summary>Returns a healthy world with a steady writer, whose journals keep all entries.</summary>

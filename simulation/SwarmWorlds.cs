@@ -22,6 +22,8 @@ internal static class SwarmWorlds
             scenario = scenario with { Settings = scenario.Settings with { StandaloneEnabled = false } };
         if (chance.Below(5) == 0)
             scenario = WithRollingChange(scenario);
+        if (scenario.BatchInputs > 16 && scenario.Choice("swarm slow batches") is var batches && batches.Below(4) == 0)
+            scenario = scenario with { BatchTime = scenario.Settings.HeartbeatInterval / Pick(ref batches, 6, 9, 100) };
         var habit = Pick(ref chance, Enum.GetValues<HolderHabit>());
         scenario = scenario with
         {

@@ -43,6 +43,7 @@ internal sealed class BatchRunner : IBatchRunner
     private readonly Queue<ClientSocket> _scheduled = new();
     private IReadOnlyList<EnsembleMember> _contacts = [];
     private MemberList? _list;
+    private Backlog _backlog;
 
     /// <summary>Connects a kernel with the parts of the host.</summary>
     /// <param name="server">The kernel.</param>
@@ -86,22 +87,24 @@ internal sealed class BatchRunner : IBatchRunner
         ? Instant.Origin
         : Instant.Earlier(Instant.Earlier(_server.NextDeadline, _meters.NextPublish), _recorder?.NextDeadline ?? Instant.Never);
 
-    public void Run(ReadOnlySpan<QueuedInput> inputs)
+    public void Run(ReadOnlySpan<QueuedInput> inputs, int queued)
     {
         var now = SystemClock.Now();
-        var served = _server.State is ServerState.Serving;   // recovery may take long, and no client waits for it
+        var isServing = _server.State is ServerState.Serving;   // recovery may take long, and no client waits for it
         _load.BeginBatch(now.Instant);
         if (inputs.IsEmpty)
             Deliver(InputKind.Tick, now, 0, []);
         ReportStalled(now);
         foreach (ref readonly var input in inputs)
             Receive(in input, now);
-        ServeScheduled(now);
+        var served = ServeScheduled(now);
+        if (_backlog.Count(inputs.Length, queued, served, _scheduled.Count) is var backlog and not BacklogState.Empty)
+            Deliver(InputKind.Backlog, now, (ulong)backlog, []);
         _driver.EndBatch();
         Flush();
         _recorder?.EndBatch(_server, now.Instant);   // after the replies are sent
         UpdateMembers();
-        if (served)
+        if (isServing)
             HostMeters.Batch(inputs.Length, SystemClock.Instant() - now.Instant);
         _meters.Served(_server, now.Instant, !inputs.IsEmpty);
         if (_backups.IsWatching)
@@ -237,10 +240,11 @@ internal sealed class BatchRunner : IBatchRunner
     /// <summary>
     /// Serves each scheduled connection once, until the batch is full. Connections with further input are scheduled again.
     /// </summary>
-    private void ServeScheduled(ClockReading now)
+    /// <returns>The number of turns.</returns>
+    private int ServeScheduled(ClockReading now)
     {
-        var frames = 0;
-        for (var turns = _scheduled.Count; turns > 0 && frames < FramesPerBatch; turns--)
+        var (turns, frames) = (0, 0);
+        for (var scheduled = _scheduled.Count; turns < scheduled && frames < FramesPerBatch; turns++)
         {
             var client = _scheduled.Dequeue();
             client.Queue.IsScheduled = false;
@@ -249,6 +253,7 @@ internal sealed class BatchRunner : IBatchRunner
             frames += Serve(client, now);
             Schedule(client);
         }
+        return turns;
     }
 
     /// <summary>Whether a connection can be served. If not, it is scheduled again when the reason has ended.</summary>

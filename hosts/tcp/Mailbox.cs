@@ -47,6 +47,16 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
         }
     }
 
+    /// <summary>The number of items, including those whose producers wait for room.</summary>
+    public int Count
+    {
+        get
+        {
+            lock (_gate)
+                return _count + _waitingProducers.Count;
+        }
+    }
+
     /// <summary>Adds an item; waits while the queue is full. Returns false if the queue is closed.</summary>
     public async ValueTask<bool> Put(T item)
     {

@@ -39,6 +39,8 @@ public enum InputKind : byte
     ClientSasl,
     /// <summary>A frame from a client that <see cref="AuthPackets.TryRemovePassword"/> has encoded. Never the bytes of a client.</summary>
     ClientAuth,
+    /// <summary>Inputs wait in the host beyond this batch; <see cref="Input.Subject"/> is a <see cref="BacklogState"/>.</summary>
+    Backlog,
 }
 
 /// <summary>The requests that an operator can send to a running server.</summary>

@@ -50,6 +50,7 @@ public sealed class Server : IReplica
     private readonly AdminView _admin;
     private readonly EnsembleReporter _reporter;
     private readonly FormatUpgrade _upgrade;
+    private BacklogState _backlog;
     private bool _isStarted, _hasSubmitted;
 
     /// <summary>Creates a server. It starts to read its disk at the first tick.</summary>
@@ -203,9 +204,8 @@ public sealed class Server : IReplica
         if (!_context.IsRecovered)
             return;
         _deadline.CheckLateness();
-        _raft.Tick(_context.Now, effects);   // before expiry: a former leader must not expire sessions
+        _raft.Tick(_context.Now, effects);
         _context.Front.Tick(_context.Now, effects);
-        _upkeep.Advance();
     }
 
     private void Handle(in Input input, Effects effects)
@@ -214,6 +214,9 @@ public sealed class Server : IReplica
         switch (input.Kind)
         {
             case InputKind.Tick:
+                break;
+            case InputKind.Backlog:
+                _backlog = (BacklogState)input.Subject;
                 break;
             case InputKind.ClientOpened when front is null || State is ServerState.Stopping or ServerState.Stopped:
                 effects.HangUp(connection);
@@ -330,6 +333,7 @@ public sealed class Server : IReplica
         if (_hasSubmitted)
         {
             _hasSubmitted = false;
+            _upkeep.Advance(_backlog);
             _context.Front.BeginReadBatch(_context.Now, effects);
         }
         _context.Front.FinishReads(answered, _context.Now, effects);
@@ -351,7 +355,7 @@ public sealed class Server : IReplica
             _logWriter.Submit(effects);
             _checkpointer.Advance(effects);
         }
-        _hasSubmitted = true;
+        (_hasSubmitted, _backlog) = (true, BacklogState.Empty);
         _deadline.Publish(FindNextDeadline());
     }
 

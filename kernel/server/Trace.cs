@@ -52,6 +52,9 @@ public interface ITrace
     /// </summary>
     void Truncated(LogIndex keep) { }
 
+    /// <summary>Reports that this leader has decided to close a silent session.</summary>
+    void SessionTimedOut(SessionId session) { }
+
     /// <summary>Reports an applied entry.</summary>
     void Applied(in AppliedEntry entry);
 

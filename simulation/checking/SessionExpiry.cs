@@ -8,7 +8,7 @@ namespace Quorate.Simulation.Checking;
 /// <summary>
 /// The checker of session expiry. A session does not expire too early: before its client's fence, which is the sending time of the newest
 /// confirmed request plus the timeout, less the possible clock drift. It does not expire too late: more than three timeouts after a member
-/// last heard from it, with a connected majority all the time.
+/// last heard from it, with a connected majority all the time. And no leader closes it while a touch that came in time waits in its inbox.
 /// </summary>
 /// <remarks>
 /// Leaders measure the silence of a session. A dead session expires in bounded time if each leader stays for most of the session timeout.
@@ -41,8 +41,9 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         public TrueTime LastTouched { get; set; }
         public TrueTime CountsFrom { get; set; }    // when the last leader took over that followed a too short leadership
         public TrueTime Fence { get; set; }
-        public TrueTime PingedUntil { get; set; }   // how long a ping that the leader has not read yet must keep it alive
-        public ConnectionId PingedOn { get; set; }
+        public Dictionary<ServerId, long> TouchPositions { get; } = [];   // of its last timely touch in the inbox of each leader
+        public TrueTime PingedUntil { get; set; }   // how long a ping that reached a leader in time must keep it alive there
+        public (ServerId Leader, ConnectionId Connection) PingedOn { get; set; }
         public TrueTime? TimedOut { get; set; }     // when a leader last decided to close it
         public TrueTime Expired { get; set; } = TrueTime.Never;
         public bool IsOpen { get; set; } = true;
@@ -80,30 +81,49 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
             watched.LastTouched = rules.Now();
     }
 
-    /// <summary>Records a ping in the inbox of a server that runs alone. If it came in time, it counts however late it is read.</summary>
-    public void PingArrived(SessionId session, ConnectionId connection, TimeSpan shortestTimeout)
+    /// <summary>Records a touch at a position in the inbox of a leader. If it came in time, it must be read before any expiry.</summary>
+    public void TouchArrived(SessionId session, ServerId leader, long position)
     {
         if (_sessions.TryGetValue(session, out var watched) && rules.Now() < watched.Fence)
-            (watched.PingedOn, watched.PingedUntil) = (connection, rules.Now() + rules.AtFastestClock(shortestTimeout));
+            watched.TouchPositions[leader] = position;
+    }
+
+    /// <summary>Records a ping in the inbox of a leader. If it came in time, it counts however late it is read.</summary>
+    public void PingArrived(SessionId session, ServerId leader, long position, ConnectionId connection, TimeSpan shortestTimeout)
+    {
+        TouchArrived(session, leader, position);
+        if (_sessions.TryGetValue(session, out var watched) && rules.Now() < watched.Fence)
+            (watched.PingedOn, watched.PingedUntil) = ((leader, connection), rules.Now() + rules.AtFastestClock(shortestTimeout));
     }
 
     /// <summary>Records that the server closed a connection. A ping behind the request that caused this is never read.</summary>
     public void HungUp(SessionId session, ConnectionId connection)
     {
-        if (_sessions.TryGetValue(session, out var watched) && watched.PingedOn == connection)
+        if (_sessions.TryGetValue(session, out var watched) && watched.PingedOn.Connection == connection)
             watched.PingedUntil = default;
     }
 
     /// <inheritdoc/>
-    public override void Became(ServerId member, Role role, Term term, ServerId leader) =>
-        _open.ForEach(static watched => watched.PingedUntil = default);
-
-    /// <summary>Records a leader's decision to close a session. No later touch saves it, however long the commit takes.</summary>
-    public override void Noted(ServerId member, NoteLevel level, string text)
+    public override void Became(ServerId member, Role role, Term term, ServerId leader)
     {
-        if (text.EndsWith("has timed out and is being closed.", StringComparison.Ordinal)
-            && _open.Find(watched => text.Contains($" {watched.Id} ", StringComparison.Ordinal)) is { } closing)
-            closing.TimedOut = rules.Now();
+        foreach (var watched in _open)
+            if (watched.PingedOn.Leader == member)
+                watched.PingedUntil = default;
+    }
+
+    /// <summary>Checks a leader's decision to close a session. No later touch saves it, however long the commit takes.</summary>
+    /// <param name="session">The session.</param>
+    /// <param name="leader">The member that decided.</param>
+    /// <param name="position">The position of the oldest message in its inbox.</param>
+    public void TimedOut(SessionId session, ServerId leader, long position)
+    {
+        if (!_sessions.TryGetValue(session, out var watched))
+            return;
+        watched.TimedOut = rules.Now();
+        if (watched.TouchPositions.GetValueOrDefault(leader, -1) >= position)
+            Report($"Member {leader} closes session {session}, although a touch that came in time waits in its inbox.");
+        if (watched.PingedOn.Leader == leader && rules.Now() < watched.PingedUntil)
+            Report($"Member {leader} closes session {session}, although its ping had arrived in time.");
     }
 
     /// <summary>Returns whether a session is open in the committed log.</summary>
@@ -178,8 +198,6 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
                 closed.Expired = rules.Now();
                 if (closed.Expired < closed.Fence)
                     Report($"Session {entry.Session} was expired at {closed.Expired}; it had to live until {closed.Fence}.");
-                if (closed.Expired < closed.PingedUntil)
-                    Report($"Session {entry.Session} was expired at {closed.Expired}, although its ping had reached the leader in time.");
                 if (rules.HeldSince(entry.Session) is { } kept && (closed.TimedOut ?? closed.Expired) - kept > rules.TouchTime)
                     Report($"Session {entry.Session} was expired at {closed.Expired}; since {kept} a server has not read " +
                         "from its connection, so it had to keep the session alive.");

@@ -298,8 +298,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             }
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
             var frame = _unread.AsSpan(done + start, length);
-            if (world.Members.Length == 1 && XidOf(frame) == PingXid && member.ReadsBeforeExpiry)
-                world.HistoryCheckers.Expiry.PingArrived(Session, id, member.Settings.MinSessionTimeout);
+            if (XidOf(frame) == PingXid && member.ReadsBeforeExpiry)
+                world.HistoryCheckers.Expiry.PingArrived(
+                    Session, member.Id, member.Taken + member.InboxCount, id, member.Settings.MinSessionTimeout);
             if (world.Scenario.Settings.SaslEnabled && Session != SessionId.None && SimSasl.Evaluate(frame) is { } step)
                 member.Post(new((int)InputKind.ClientSasl, id.Value, default, world.Pool.Copy(step.Written)));
             else

@@ -227,7 +227,7 @@ internal sealed class PeerLink : IEventTarget, ILink
             _world.Pool.Return(frame);
             return;
         }
-        Member(to).Post(new((int)InputKind.PeerFrame, Member(1 - to).Id.Value, default, frame));
+        Member(to).Receive(Member(1 - to).Id, frame);
         Member(to).Wake();
     }
 

@@ -270,6 +270,43 @@ public class ExpiryTests
         Assert.Equal([1], expired);
     }
 
+    [Theory, InlineData(11), InlineData(60), InlineData(400), InlineData(3000)]
+    public void A_host_that_is_late_for_every_batch_expires_a_session_within_nine_batches(int batch)
+    {
+        var world = new World();
+        world.Open(1, 4000);
+        var due = world.Milliseconds + 4000;
+        while (world.Expired().Length == 0)
+        {
+            Assert.True(world.Milliseconds < due + 9 * Math.Max(batch, 30), "never");
+            world.Sleep(awaited: 0, late: batch);
+        }
+        Assert.True(world.Milliseconds >= due);
+    }
+
+    [Fact]
+    public void A_session_expires_only_after_a_whole_pass_through_the_backlog()
+    {
+        var world = new World();
+        var backlog = new Backlog();
+        var row = world.Open(1, 4000);
+        world.Open(2, 4000);
+        world.Milliseconds += 4000;
+        Assert.Empty(Batch(taken: 256, served: 0));   // 300 inputs wait
+        Assert.Empty(Batch(taken: 256, served: 16));
+        Assert.Empty(Batch(taken: 256, served: 16));  // they are taken, and 20 connections wait for a turn
+        Assert.Empty(Batch(taken: 256, served: 16));
+        Assert.True(world.Touch(row));
+        Assert.Equal([2], Batch(taken: 256, served: 16));
+
+        long[] Batch(int taken, int served)
+        {
+            world.Milliseconds += 5;
+            world.Expiry.InputsDelivered(backlog.Count(taken, queued: 300, served, scheduled: 20), world.Now);
+            return world.Expired();
+        }
+    }
+
     [Fact]
     public void A_touch_allocates_nothing()
     {
@@ -375,12 +412,18 @@ public class ExpiryTests
                     Assert.True(Ran(due, world.Milliseconds) <= 2 * Expiry.ReadingMax.TotalMilliseconds, "late");
                     foreach (var (ranAt, from, to) in delays)
                         Assert.True(
-                            due <= ranAt || due > to || Ran(to, world.Milliseconds) >= Math.Clamp(to - from, 100, 1000),
+                            due <= ranAt || due > to || Ran(to, world.Milliseconds) + Worked(to) >= Reading(from, to),
                             "judged before the inbox was read");
                     truths.Remove(id);
                     world.Close(row);
                 }
             }
+
+            static long Reading(long from, long to) => Math.Clamp(to - from, 100, 1000);
+
+            // Returns how much of the delays since a time may have been the work of the batch before each.
+            double Worked(long since) => delays.Where(delay => delay.From >= since).Sum(delay =>
+                Math.Clamp(delay.RanAt + Reading(delay.From, delay.To) / 4.0 - delay.From, 0, delay.To - delay.From));
 
             // Returns how long the host ran between two times.
             long Ran(long since, long until) =>

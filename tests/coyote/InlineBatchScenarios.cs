@@ -72,7 +72,7 @@ public class InlineBatchScenarios
         var runner = new CheckingRunner(Ending.Stops);
         Task[] others = [Task.Run(() => mailbox.TryProcessInline([])), Task.Run(mailbox.Close)];
         mailbox.Take(new QueuedInput[1], TimeSpan.MaxValue, new KernelThread(runner, mailbox, NullLogger.Instance));
-        runner.Run([]);
+        runner.Run([], queued: 0);
         await Task.WhenAll(others);
     }
 
@@ -95,7 +95,7 @@ public class InlineBatchScenarios
 
         private bool HasAllInputs => _next.Sum() == Producers * InputsEach;
 
-        public void Run(ReadOnlySpan<QueuedInput> inputs)
+        public void Run(ReadOnlySpan<QueuedInput> inputs, int queued)
         {
             Specification.Assert(Interlocked.Increment(ref _running) == 1, "a batch is out of order: two of them overlap");
             Specification.Assert(!HasEnded && !_hasThrown, "a batch runs after the end");

@@ -7,9 +7,16 @@ namespace Quorate.Kernel.Ground;
 /// Input that arrived while the host was paused waits in its sockets and queues. So after a delay the horizon does not move until the host
 /// has run for a while. Then it moves to the instant at which the host resumed. A further delay only interrupts this time and does not
 /// restart it. So a host with repeated delays expires sessions late, but not never.
+/// <para>
+/// A host that works is late as well, and a clock cannot tell its work from a pause. So each batch counts as running for up to a quarter of
+/// the time to read. A host that is late for every batch then moves its horizon with every fourth.
+/// </para>
 /// </remarks>
 internal struct ReadHorizon(Instant began)
 {
+    /// <summary>The number of batches after which a host that is always late has read its sockets.</summary>
+    public const int BatchesToRead = 4;
+
     private Instant _horizon = began;
     private Instant _wokeAt = began, _readAt = began;   // input that arrived before _wokeAt has been read at _readAt
     private Instant _wokeLast = began;                  // the end of a further delay before _readAt, and the time to read after it
@@ -29,7 +36,9 @@ internal struct ReadHorizon(Instant began)
             (_wokeAt, _readAt) = (now, now + reading);
             return;
         }
-        _readAt += lateness;
+        var pausedFrom = Instant.Later(now + -lateness, ranAt + new TimeSpan(reading.Ticks / BatchesToRead));
+        if (pausedFrom < now)
+            _readAt += now - pausedFrom;
         _wokeLast = now;
         if (_readingLast < reading)
             _readingLast = reading;

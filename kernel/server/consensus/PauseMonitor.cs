@@ -24,8 +24,14 @@ internal sealed class PauseMonitor(Settings settings)
     /// <summary>Returns whether this member should not lead.</summary>
     public bool IsUnreliable(Instant now) => _lateWindows > 0 || now < _reliableFrom;
 
-    /// <summary>Adds a pause of the process.</summary>
-    public void Late(TimeSpan lateness) => _late += lateness;
+    /// <summary>
+    /// Adds the pause between two batches. Only the time beyond a heartbeat interval is one: a member that is merely busy runs more often.
+    /// </summary>
+    public void Ran(Instant before, Instant now)
+    {
+        if (now - before > settings.HeartbeatInterval)
+            _late += now - before - settings.HeartbeatInterval;
+    }
 
     /// <summary>
     /// Ends the present window if its time is over. Returns true at the end of each window after which <see cref="IsLate"/> holds.

@@ -33,7 +33,7 @@ internal sealed partial class Raft
     public void Late(TimeSpan lateness, Instant ranAt, ClockReading now)
     {
         _horizon.Late(lateness, settings.HeartbeatInterval, ranAt, now.Instant);
-        _pauses.Late(lateness);
+        _pauses.Ran(ranAt, now.Instant);
     }
 
     private Instant ElectionDeadline => _isLeaderGone ? _electionAt : _horizon.EffectiveDeadline(_electionAt);

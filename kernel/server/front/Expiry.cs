@@ -8,8 +8,8 @@ namespace Quorate.Kernel.Fronts;
 /// records the time. When the timer fires, it is set again for the remaining time. So a request costs two array accesses, and a session
 /// costs one heap operation per timeout, however many requests it sends.
 /// <para>
-/// Touches that a paused leader finds in its inbox were sent in time, and must be processed before sessions are checked for expiry
-/// (docs/design.md#late-hosts). <see cref="ReadHorizon"/> gives the time up to which touches have been processed.
+/// Touches that wait in the sockets and queues of a paused or busy leader were sent in time. So sessions are checked only up to the instant
+/// for which all touches have been read from the sockets (<see cref="ReadHorizon"/>) and delivered (docs/design.md#late-hosts).
 /// </para>
 /// </remarks>
 internal sealed class Expiry
@@ -45,6 +45,8 @@ internal sealed class Expiry
 
     private readonly Deadlines _deadlines = new();
     private Timer[] _timers = [];
+    private Instant _delivered = Instant.Never;   // the horizon of the last complete pass through a backlog; never without a backlog
+    private Instant _passHorizon;                 // the horizon at the beginning of the current pass
     private Sessions? _sessions;
     private ReadHorizon _horizon;
 
@@ -168,6 +170,13 @@ internal sealed class Expiry
     public void Late(TimeSpan lateness, Instant ranAt, ClockReading now) =>
         _horizon.Late(lateness, lateness < ReadingMin ? ReadingMin : lateness < ReadingMax ? lateness : ReadingMax, ranAt, now.Instant);
 
+    /// <summary>Records what still waits in the host after the inputs of a batch.</summary>
+    public void InputsDelivered(BacklogState backlog, ClockReading now)
+    {
+        if (backlog != BacklogState.SamePass)
+            (_delivered, _passHorizon) = (backlog == BacklogState.Empty ? Instant.Never : _passHorizon, _horizon.Advance(now.Instant));
+    }
+
     /// <summary>
     /// Takes a session that has expired and marks it as closing, or a session that has been silent for half its timeout, which must be
     /// logged. The caller must be able to propose the entry.
@@ -178,7 +187,7 @@ internal sealed class Expiry
     public bool TryTake(ClockReading now, out SessionId id, out TimeSpan silence)
     {
         (id, silence) = (SessionId.None, TimeSpan.Zero);
-        var clock = _horizon.Advance(now.Instant);
+        var clock = Instant.Earlier(_horizon.Advance(now.Instant), _delivered);
         while (_deadlines.TryTake(clock, out var row))
         {
             ref var timer = ref _timers[row];

@@ -22,15 +22,13 @@ internal sealed class HostDeadline(ServerContext context)
     /// Returns an additional deadline shortly before a session may expire. Without it, a pause that ends at the session's deadline would
     /// look like a punctual call, and the session would expire with its ping unread.
     /// </summary>
-    /// <remarks>
-    /// An expiry that waits for room in the log has no deadline. A single member has no heartbeats either, so it repeats the check.
-    /// </remarks>
+    /// <remarks>An expiry that waits for room in the log has no deadline, so the check is repeated.</remarks>
     public Instant PauseCheckBefore(Instant expiry)
     {
         if (expiry == Instant.Never)
             return Instant.Never;
         var (check, now) = (expiry + -2 * Tolerance, context.Now.Instant);
-        return check > now ? check : context.Raft.IsAlone ? now + 2 * Tolerance : Instant.Never;
+        return check > now ? check : now + 2 * Tolerance;
     }
 
     /// <summary>

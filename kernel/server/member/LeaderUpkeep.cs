@@ -25,9 +25,10 @@ internal sealed class LeaderUpkeep(ServerContext context, Proposer proposer)
             $"Serving: leads term {_raft.Term} with {context.Machine.Tree.Count} znodes and {context.Machine.Sessions.Count} sessions.");
     }
 
-    /// <summary>Appends the entries that are due: closed sessions and deleted containers.</summary>
-    public void Advance()
+    /// <summary>Appends the entries that are due, after the inputs of a batch: closed sessions and deleted containers.</summary>
+    public void Advance(BacklogState backlog)
     {
+        context.Front.Expiry.InputsDelivered(backlog, context.Now);
         if (!_raft.IsEstablishedLeader || context.State is not ServerState.Serving)
             return;
         ProposeExpired();
@@ -55,6 +56,7 @@ internal sealed class LeaderUpkeep(ServerContext context, Proposer proposer)
                 continue;
             }
             context.Trace.Note(NoteLevel.Information, 0, $"Session {session} has timed out and is being closed.");
+            context.Trace.SessionTimedOut(session);
             context.Front.Statistics.SessionsExpired++;
             _raft.Failpoints?.Pass(Failpoint.ExpiryAppended);
             proposer.Propose(new() { Kind = CommandKind.ExpireSession, Origin = context.Settings.Id, Session = session });

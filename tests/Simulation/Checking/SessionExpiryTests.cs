@@ -145,8 +145,7 @@ public class SessionExpiryTests
         _builder.Pass(HistoryBuilder.TimeoutMilliseconds);
         _builder.HeldSince = _builder.Now;
         _builder.Pass(milliseconds);
-        _builder.HistoryCheckers.Expiry.Noted(
-            new(1), Kernel.NoteLevel.Information, $"Session {a.Session} has timed out and is being closed.");
+        _builder.HistoryCheckers.Expiry.TimedOut(a.Session, new(1), position: 0);
         _builder.Pass(1000);
         _builder.Expire(a);
         Assert.Equal(isFound, _builder.Close() is not null);
