@@ -385,6 +385,12 @@ internal enum Mutants
     [Planted("Late hosts", 1, "After a pause, the leader closes sessions before it has read the touches that have arrived.")]
     ExpiresBeforeReading,
 
+    [Planted("Late hosts", 3, "A busy leader closes sessions whose touches wait in its queue.")]
+    BacklogIgnored,
+
+    [Planted("Late hosts", 3, "The time that a batch takes counts as a pause, so a busy leader closes no session.")]
+    WorkIsPause,
+
     [Planted("Confirmed pongs", 3, "A pong that waits during a change of leaders is sent without a touch at the new leader.")]
     TouchNotRepeated,
 
