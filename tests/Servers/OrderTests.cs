@@ -65,14 +65,32 @@ public class OrderTests
         var client = world.Client(timeout: 4000);
         client.Create("/a", "0").Ephemeral("/e").SendAll().Take();
         world.Wait(3.99);
+        world.SlowDisk = true;
+        world.Wait(0.02);   // the expiry is in the log, and waits for the disk
+        world.Batch(() =>
+        {
+            client.Exists("/e").SendAll();
+            world.Finish();
+        });
+        Assert.Equal("exists v0", Assert.Single(client.Take()));
+        client.ExpectHangUp();
+    }
+
+    [Fact]
+    public void A_request_in_the_batch_in_which_its_session_is_due_keeps_it_open()
+    {
+        var world = World.Serving();
+        var client = world.Client(timeout: 4000);
+        client.Ephemeral("/e").SendAll().Take();
+        world.Wait(3.99);
         world.Sleep(0.02);   // due, but not late enough for the host to notice
         world.Batch(() =>
         {
             world.Deliver(InputKind.Tick, 0, default);
             client.Exists("/e").SendAll();
         });
-        Assert.Equal("exists v0", Assert.Single(client.Take()));
-        client.ExpectHangUp();
+        client.Expect("exists v0");
+        client.Exists("/e").SendAll().Expect("exists v0");
     }
 
     [Fact]
