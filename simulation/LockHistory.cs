@@ -20,7 +20,7 @@ internal sealed class LockHistory : IEventTarget
         _world = world;
         Exclusion = new(() => world.Now, world.Scenario.IsWithinBound);
         Unprotected = new(NaiveJob.Path, () => world.Now, static _ => { }) { ComparesTokens = false };
-        foreach (var workload in LockWorkload.All.Concat(LockWorkload.Special))
+        foreach (var workload in LockWorkload.All.Concat(LockWorkload.Special).DistinctBy(static workload => workload.Queue))
         {
             if (workload.HasResource)
                 _resources.Add(workload.Queue, new(workload.Queue, () => world.Now, Acted));

@@ -129,7 +129,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.FaultAtlas.Starting(this);
         if (ProcessNumber == 1)
             (Settings, Limits) = (World.Scenario.SettingsOf(Id, World.Scenario.NextSettings), World.Scenario.NextLimits ?? Limits);
-        _driver = new(new(Settings, Limits, _seeds.Next(), this), new(this));
+        var limits = Limits with { FirstSequenceNumber = World.Scenario.FirstSequenceNumber };
+        _driver = new(new(Settings, limits, _seeds.Next(), this), new(this));
         World.Checkers.Started(Id);
         Begin();
         World.Network.Began(this);

@@ -52,7 +52,7 @@ internal sealed record Scenario
     /// <summary>The maximum drift that contenders assume, in parts per million.</summary>
     public int AssumedDrift { get; init; } = 1000;
 
-    /// <summary>The number of the first sequential znode that contenders see. With a high number, their counters overflow soon.</summary>
+    /// <summary>The number of the first sequential znode in each container. With a high number, the counters of queues end soon.</summary>
     public int FirstSequenceNumber { get; init; }
 
     /// <summary>The average delay of a process after its own deadlines.</summary>

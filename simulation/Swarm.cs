@@ -104,9 +104,11 @@ internal static class Swarm
             ref chance, (scenario.Drift, 1000), (scenario.Drift, 1000), (100_000, 100_000), (200_000, 200_000), (300_000, 1000));
         var clients = scenario.Clients.Take(2).ToList();
         var guarded = scenario.Choice("swarm guarded").Below(2) == 0;
+        var mixes = scenario.Choice("swarm mixed locks").Below(4) == 0;
         for (var workloads = 1 + chance.Below(2); workloads > 0; workloads--)
         {
             var trade = Pick(ref chance, ["contender", .. LockWorkload.Names]);
+            trade = mixes && trade != "contender" ? LockWorkload.Mixer.Name : trade;
             var (session, thinkTime) = (
                 TimeSpan.FromSeconds(Pick(ref chance, 2, 2, 4)), TimeSpan.FromMilliseconds(Pick(ref chance, 5, 20, 60)));
             for (var several = 2 + chance.Below(3); several > 0; several--)

@@ -55,6 +55,7 @@ internal sealed class World : IEventTarget
                 Service = ServiceRules.Of(scenario),
             },
             features);
+        HistoryCheckers.CommittedHistory.Model.FirstSequenceNumber = scenario.FirstSequenceNumber;
         QuorumHealth = new(this, HistoryCheckers.Expiry);
         DiskFirst = checkers is null ? new(this) : null;
         QuorumRule = DiskFirst is null ? null : new(this, DiskFirst);

@@ -239,6 +239,12 @@ public sealed record Limits
     /// <summary>The last value of the zxid counter. The next entry needs a new term.</summary>
     public uint ZxidCounter { get; init; } = uint.MaxValue;
 
+    /// <summary>
+    /// The value with which the sequence counter of a new container begins. It is not replicated, so only the simulator sets it: equally
+    /// on all members, to reach the end of the counter.
+    /// </summary>
+    internal int FirstSequenceNumber { get; init; }
+
     /// <summary>Checks that the limits are valid and consistent.</summary>
     /// <exception cref="ArgumentException">A limit is invalid or contradicts another. The message names it.</exception>
     public Limits Validated()

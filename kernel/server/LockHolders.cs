@@ -17,40 +17,43 @@ internal sealed record LockHolder(
 
 /// <summary>The present and former holders of a lock or a leadership, derived from the history of its queue.</summary>
 /// <remarks>
-/// Locks and elections of this project, of Curator and of kazoo are queues of sequential znodes; the first of them holds the lock. Queues
-/// with several holders, such as semaphores and read-write locks, are not understood.
+/// Locks and elections of this project, of Curator and of kazoo are queues of sequential znodes; the oldest of them holds the lock. The
+/// holders of semaphores and read-write locks are not listed.
 /// </remarks>
 internal static class LockHolders
 {
-    private static readonly byte[][] Markers = ["latch-"u8.ToArray(), "lock-"u8.ToArray(), "__lock__"u8.ToArray()];
-
     /// <summary>Returns the holders in the order in which they held the lock; an empty list if the znode is no such queue.</summary>
     /// <param name="queue">The path of the queue.</param>
     /// <param name="events">Its history.</param>
     public static List<LockHolder> Of(string queue, IEnumerable<HistoryEvent> events)
     {
         var holders = new List<LockHolder>();
-        var waiting = new List<(int Number, HistoryEvent Created)>();
+        var waiting = new List<HistoryEvent>();
         foreach (var change in events)
         {
-            if (change.Kind == HistoryEventKind.DataSet || !TryParseNumber(queue, change.Path, out var number))
+            if (change.Kind == HistoryEventKind.DataSet || !LockMode.TryParseNumber(NameIn(queue, change.Path), out _))
                 continue;
             if (change.Kind != HistoryEventKind.Deleted)
-                waiting.Add((number, change));
+                waiting.Add(change);
             else
-                waiting.RemoveAll(contender => contender.Created.Path == change.Path);
-            Update(holders, waiting, change);
+                waiting.RemoveAll(contender => contender.Path == change.Path);
+            Update(holders, Holder(queue, waiting), change);
         }
         return holders;
     }
 
-    private static void Update(List<LockHolder> holders, List<(int Number, HistoryEvent Created)> waiting, HistoryEvent change)
+    /// <summary>Returns the znode that holds the lock. The zxid decides, since numbers repeat at the end of the counter.</summary>
+    private static HistoryEvent? Holder(string queue, List<HistoryEvent> waiting)
     {
         HistoryEvent? first = null;
-        var lowest = 0;
-        foreach (var (number, created) in waiting)
-            if (first is null || LockMode.IsEarlier(number, lowest))
-                (first, lowest) = (created, number);
+        foreach (var created in waiting)
+            if (first is null || created.Zxid < first.Zxid)
+                first = created;
+        return first is not null && LockMode.IsLockOrElection(NameIn(queue, first.Path)) ? first : null;
+    }
+
+    private static void Update(List<LockHolder> holders, HistoryEvent? first, HistoryEvent change)
+    {
         var last = holders.Count > 0 ? holders[^1] : null;
         if (last is { Until: null } && last.Znode != first?.Path)
             holders[^1] = last with { Until = change.Time, End = EndOf(change, last) };
@@ -67,16 +70,10 @@ internal static class LockHolders
         _ => $"its znode was deleted by session {change.Session}",
     };
 
-    private static bool TryParseNumber(string queue, string path, out int number)
+    /// <summary>Returns the name of a child of the queue; empty for any other path.</summary>
+    private static byte[] NameIn(string queue, string path)
     {
-        number = 0;
         var prefix = queue == "/" ? 0 : queue.Length;
-        if (path.Length <= prefix + 1 || path.IndexOf('/', prefix + 1) >= 0)
-            return false;
-        var name = Encoding.UTF8.GetBytes(path[(prefix + 1)..]);
-        foreach (var marker in Markers)
-            if (LockMode.TryParseNumber(name, marker, out number))
-                return true;
-        return false;
+        return path.Length <= prefix + 1 || path.IndexOf('/', prefix + 1) >= 0 ? [] : Encoding.UTF8.GetBytes(path[(prefix + 1)..]);
     }
 }

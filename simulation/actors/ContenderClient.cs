@@ -26,7 +26,6 @@ internal sealed class ContenderClient : IActor
     private readonly Arena _record = new();
     private readonly Dictionary<ulong, (Contender Contest, ulong Ticket, OpCode Op)> _outstanding = [];
     private readonly GuardedWriter? _guardedWriter;
-    private readonly SequenceOffset _sequenceOffset;
     private readonly Func<TrueTime, Instant?> _clock;
     private readonly Func<Instant, TrueTime> _worldTimeOf;
     private Contender? _contender;
@@ -43,15 +42,13 @@ internal sealed class ContenderClient : IActor
     /// <param name="ports">The ports of the program.</param>
     /// <param name="locks">Receives the locks that the program holds.</param>
     /// <param name="settings">The settings of the real client.</param>
-    /// <param name="numbers">The offset of sequence numbers as the program sees them.</param>
     /// <param name="clock">Returns the program's clock at a given true time for the checkers, or null while the computer is down.</param>
     /// <param name="when">Returns the true time at which the program's clock shows a given instant.</param>
     public ContenderClient(
-        ClientPlan plan, LockWorkload workload, IActorPorts ports, LockHistory locks, ClientSettings settings, SequenceOffset numbers,
+        ClientPlan plan, LockWorkload workload, IActorPorts ports, LockHistory locks, ClientSettings settings,
         Func<TrueTime, Instant?> clock, Func<Instant, TrueTime> when)
     {
-        (_plan, _workload, _ports, _lockHistory, _sequenceOffset, _clock, _worldTimeOf) =
-            (plan, workload, ports, locks, numbers, clock, when);
+        (_plan, _workload, _ports, _lockHistory, _clock, _worldTimeOf) = (plan, workload, ports, locks, clock, when);
         _settings = settings;
         _driver = new(ports, Process);
         _guardedWriter = plan.WritesGuarded ? new(workload.GuardedPath, plan.ThinkTime, ports, Ask) : null;
@@ -78,7 +75,7 @@ internal sealed class ContenderClient : IActor
     public ActorStatus StatusAt(Instant now)
     {
         var name = _contender is null ? [] : _contender.Name;
-        int? place = _workload.Modes[0].Discipline.TryParsePredecessor(name, out var number) ? number : null;
+        int? place = LockMode.TryParseNumber(name, out var number) ? number : null;
         if (_lock is not null && _contender!.MayAct(now, FenceAt))
             return new(Activity.Holding) { Place = place, Lease = FenceAt - now, Token = _lock.Token };
         if (_lock is not null || _ending == Ending.Fenced)
@@ -258,7 +255,7 @@ internal sealed class ContenderClient : IActor
                     Ticket = asked.Ticket,
                     Outcome = notification.Outcome,
                     Error = notification.Error,
-                    Bytes = _sequenceOffset.FromService(asked.Op, notification.Bytes),
+                    Bytes = notification.Bytes,
                 });
                 break;
             case ClientEffectKind.Event when _contender is not null:
@@ -271,7 +268,7 @@ internal sealed class ContenderClient : IActor
                     State = seen.State,
                     Kind = seen.Kind,
                     Event = notification.Event,
-                    Bytes = _sequenceOffset.FromService(notification.Bytes),
+                    Bytes = notification.Bytes,
                 });
                 break;
             case ClientEffectKind.State when _contender is not null:
@@ -342,13 +339,13 @@ internal sealed class ContenderClient : IActor
             _guardedWriter?.Acquired(contender.Guard!, new(token, _lock.Znode));
     }
 
-    /// <summary>Returns the path of the contender's znode, as the service knows it.</summary>
-    private string Znode(Contender contender) => _sequenceOffset.ToService($"{_workload.Queue}/{Encoding.UTF8.GetString(contender.Name)}");
+    /// <summary>Returns the path of the contender's znode.</summary>
+    private string Znode(Contender contender) => $"{_workload.Queue}/{Encoding.UTF8.GetString(contender.Name)}";
 
     /// <summary>Sends a request. Requests that create, delete or use a guard are sometimes sent over a connection that breaks.</summary>
     private void Ask(ulong ticket, OpCode op, byte[] record)
     {
-        _driver.Ask(ticket, op, _sequenceOffset.ToService(op, record));
+        _driver.Ask(ticket, op, record);
         _breaks |= !_isFinishing && op is OpCode.Create or OpCode.Delete or OpCode.Multi
             && (int)_ports.Random.Below(1000) < _workload.Breaks;
     }

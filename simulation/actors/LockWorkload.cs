@@ -84,8 +84,24 @@ internal sealed record LockWorkload
     public static LockWorkload Turns { get; } =
         Job with { Name = "turns", Queue = "/printer", Modes = [(LockMode.Lock(), LockSharing.Exclusive)], StepsPerTurn = 5 };
 
-    /// <summary>Workloads that only scenarios use.</summary>
-    public static IReadOnlyList<LockWorkload> Special { get; } = [Job, Turns];
+    /// <summary>A client that uses all kinds of locks, in both layouts, on the path of the semaphore.</summary>
+    public static LockWorkload Mixer { get; } = new()
+    {
+        Name = "mixer",
+        Queue = "/queues/places",
+        Modes =
+        [
+            (LockMode.Election(), LockSharing.Exclusive), (LockMode.Lock(), LockSharing.Exclusive),
+            (LockMode.Lock(QueueLayout.Kazoo), LockSharing.Exclusive), (LockMode.Write(), LockSharing.Exclusive),
+            (LockMode.Read(), LockSharing.Shared), (Reader, LockSharing.Shared), (LockMode.Semaphore(1), LockSharing.Exclusive),
+            (LockMode.Semaphore(2), LockSharing.Counted), (LockMode.Semaphore(3), LockSharing.Counted),
+        ],
+        Releases = 60,
+        TimesOut = 200,
+    };
+
+    /// <summary>Workloads beside the ordinary ones.</summary>
+    public static IReadOnlyList<LockWorkload> Special { get; } = [Job, Turns, Mixer];
 
     /// <summary>The lock workloads: leader election, a lock, a read-write lock and a semaphore with two permits.</summary>
     public static IReadOnlyList<LockWorkload> All { get; } =

@@ -20,8 +20,7 @@ internal static class WorkloadFactory
     {
         if (LockWorkload.Of(plan.Workload) is { } workload)
             return new ContenderClient(
-                plan, workload, ports, world.LockHistory, SettingsOf(plan, world), new(world.Scenario.FirstSequenceNumber), now =>
-                    ClockOf(plan, world, now),
+                plan, workload, ports, world.LockHistory, SettingsOf(plan, world), now => ClockOf(plan, world, now),
                 instant => world.Actors[plan.Number - 1].Clock.When(instant));
         return plan.Workload switch
         {

@@ -66,8 +66,10 @@ internal sealed class LockExclusion(Func<TrueTime> now, bool isWithinBound) : Ch
     }
 
     private bool AreAtOnce(HeldLock one, HeldLock other) =>
-        one.Queue == other.Queue && (one.Sharing == LockSharing.Exclusive || other.Sharing == LockSharing.Exclusive)
-            && Acts(one) && Acts(other);
+        one.Queue == other.Queue && !MayShare(one, other) && Acts(one) && Acts(other);
+
+    private static bool MayShare(HeldLock one, HeldLock other) =>
+        one.Sharing != LockSharing.Exclusive && (one.Sharing, one.Places) == (other.Sharing, other.Places);
 
     private bool Counts(HeldLock held, HeldLock other) => other.Queue == held.Queue && Acts(other);
 

@@ -136,6 +136,7 @@ internal sealed partial class ZnodeModel
             Kind = kind,
             Owner = kind == ZnodeKind.Ephemeral ? requester.Entry.Session : SessionId.None,
             Ttl = kind == ZnodeKind.Ttl ? request.Ttl : 0,
+            Creates = kind == ZnodeKind.Container ? FirstSequenceNumber : 0,
             Czxid = requester.Zxid,
             Mzxid = requester.Zxid,
             Pzxid = requester.Zxid,
@@ -143,8 +144,8 @@ internal sealed partial class ZnodeModel
             Mtime = requester.Entry.Time.Milliseconds,
         };
         Put(path, znode);
-        Put(above,
-            parent with { Creates = parent.Creates + 1, Pzxid = requester.Zxid, Children = parent.Children.Add(PathRules.Name(path)) });
+        var creates = parent.Creates == int.MaxValue ? int.MaxValue : parent.Creates + 1;
+        Put(above, parent with { Creates = creates, Pzxid = requester.Zxid, Children = parent.Children.Add(PathRules.Name(path)) });
         if (kind == ZnodeKind.Ephemeral && Current(requester.Entry.Session) is { } session)
             Put(requester.Entry.Session, session with { Ephemerals = session.Ephemerals.Add(path) });
         InitializeStats(path);

@@ -32,6 +32,9 @@ internal sealed partial class ZnodeModel
         Put(PathRules.Config, new() { Aversion = -1, Acl = new([new(Permissions.Read, "world", "anyone")]) });
     }
 
+    /// <summary>The number of the first sequential znode in a container.</summary>
+    public int FirstSequenceNumber { get; set; }
+
     /// <summary>The last zxid used.</summary>
     public Zxid Zxid { get; private set; }
 

@@ -127,17 +127,24 @@ public sealed class ContenderTests
         Assert.Equal("GetData /q/~lock-0000000004; GetChildren /q", scripted.Created("~lock-0000000004").TakeOutput());
     }
 
-    [Fact]
-    public void Sequence_numbers_are_compared_correctly_after_the_counter_wraps()
+    [Theory]
+    [InlineData("2147483647", "2147483647")]
+    [InlineData("2147483647", "-2147483648")]
+    [InlineData("-2147483648", "2147483647")]
+    [InlineData("-2147483648", "-2147483647")]
+    [InlineData("0000000000", "-000000001")]
+    [InlineData("0000000005", "0000000005")]
+    public void Where_numbers_tell_no_order_the_czxid_decides(string ownNumber, string otherNumber)
     {
+        var (own, earlier, later) = ($"~lock-{ownNumber}", $"earlier-lock-{otherNumber}", $"later-lock-{otherNumber}");
         var scripted = new ScriptedContender();
-        scripted.Created("~lock--2147483647").Read(0x77).TakeOutput();
-        scripted.Listed("old-lock-2147483646", "~lock--2147483647", "next-lock--2147483646", "last-lock--2147483648");
-        Assert.Equal("GetData /q/last-lock--2147483648", scripted.TakeOutput());
-        scripted.Answer(OpCode.GetData, ErrorCode.NoNode).TakeOutput();
-        Assert.Equal(
-            "GetData /q/old-lock-2147483646",
-            scripted.Listed("old-lock-2147483646", "~lock--2147483647", "next-lock--2147483646").TakeOutput());
+        scripted.Created(own).Read(0x77).TakeOutput();
+        Assert.Equal($"GetData /q/{later}", scripted.Listed(earlier, own, later).TakeOutput());
+        Assert.Equal("GetChildren /q", scripted.Read(0x78, owner: 5).TakeOutput());
+        Assert.Equal($"GetData /q/{earlier}", scripted.Listed(earlier, own, later).TakeOutput());
+        Assert.Equal("", scripted.Read(0x76, owner: 6).TakeOutput());
+        Assert.Equal("GetChildren /q", scripted.Event(earlier).TakeOutput());
+        Assert.Equal("Won 0x77", scripted.Listed(own, later, $"new-lock-{otherNumber}").TakeOutput());
     }
 
     [Fact]

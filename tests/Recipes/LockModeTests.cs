@@ -7,13 +7,19 @@ public sealed class LockModeTests
 {
     [Theory]
     [InlineData("Lock", QueueLayout.Curator, "~lock-", "a-lock-0000000001", true)]
-    [InlineData("Lock", QueueLayout.Curator, "~lock-", "a__lock__0000000001", false)]
+    [InlineData("Lock", QueueLayout.Curator, "~lock-", "a__lock__0000000001", true)]
     [InlineData("Lock", QueueLayout.Curator, "~lock-", "a-lock-000000001", false)]
     [InlineData("Lock", QueueLayout.Curator, "~lock-", "a-lock-0000000001x", false)]
     [InlineData("Lock", QueueLayout.Curator, "~lock-", "a-lock-0000000007", false)]
     [InlineData("Election", QueueLayout.Curator, "~latch-", "a-latch-0000000001", true)]
     [InlineData("Election", QueueLayout.Kazoo, "~__lock__", "a__lock__0000000001", true)]
-    [InlineData("Lock", QueueLayout.Kazoo, "~__lock__", "a__rlock__0000000001", false)]
+    [InlineData("Lock", QueueLayout.Kazoo, "~__lock__", "a__rlock__0000000001", true)]
+    [InlineData("Lock", QueueLayout.Curator, "~lock-", "a-lease-0000000001", true)]
+    [InlineData("Read", QueueLayout.Curator, "~__READ__", "a-latch-0000000001", true)]
+    [InlineData("Read", QueueLayout.Curator, "~__READ__", "a__rlock__0000000001", false)]
+    [InlineData("Semaphore", QueueLayout.Curator, "~of2-lease-", "a-of2-lease-0000000001", false)]
+    [InlineData("Semaphore", QueueLayout.Curator, "~of2-lease-", "a-of12-lease-0000000001", true)]
+    [InlineData("Semaphore", QueueLayout.Curator, "~of2-lease-", "a-lease-0000000001", true)]
     [InlineData("Read", QueueLayout.Curator, "~__READ__", "a__WRIT__0000000001", true)]
     [InlineData("Read", QueueLayout.Curator, "~__READ__", "a__READ__0000000001", false)]
     [InlineData("Write", QueueLayout.Curator, "~__WRIT__", "a__READ__0000000001", true)]
@@ -29,6 +35,7 @@ public sealed class LockModeTests
             "Lock" => LockMode.Lock(layout),
             "Election" => LockMode.Election(layout),
             "Read" => LockMode.Read(layout),
+            "Semaphore" => LockMode.Semaphore(2),
             _ => LockMode.Write(layout),
         };
         var scripted = new ScriptedContender(mode);
@@ -41,15 +48,17 @@ public sealed class LockModeTests
     public void A_semaphore_admits_its_number_of_holders_and_the_others_watch_as_many_predecessors()
     {
         var scripted = new ScriptedContender(LockMode.Semaphore(2));
-        scripted.Created("~lease-0000000005").Read(0x77).TakeOutput();
-        scripted.Listed("c-lease-0000000003", "~lease-0000000005", "a-lease-0000000001", "d-lease-0000000004", "b-lease-0000000002");
-        Assert.Equal("GetData /q/d-lease-0000000004; GetData /q/c-lease-0000000003", scripted.TakeOutput());
+        scripted.Created("~of2-lease-0000000005").Read(0x77).TakeOutput();
+        scripted.Listed(
+            "c-of2-lease-0000000003", "~of2-lease-0000000005", "a-of2-lease-0000000001", "d-of2-lease-0000000004", "b-of2-lease-0000000002");
+        Assert.Equal("GetData /q/d-of2-lease-0000000004; GetData /q/c-of2-lease-0000000003", scripted.TakeOutput());
         scripted.Read(0x66, owner: 5).Read(0x65, owner: 6);
-        Assert.Equal("GetChildren /q", scripted.Event("c-lease-0000000003").TakeOutput());
+        Assert.Equal("GetChildren /q", scripted.Event("c-of2-lease-0000000003").TakeOutput());
         Assert.Equal(
-            "GetData /q/b-lease-0000000002", scripted.Listed("~lease-0000000005", "b-lease-0000000002", "d-lease-0000000004").TakeOutput());
-        scripted.Event("d-lease-0000000004").TakeOutput();
-        Assert.Equal("Won 0x77", scripted.Listed("~lease-0000000005", "b-lease-0000000002").TakeOutput());
+            "GetData /q/b-of2-lease-0000000002",
+            scripted.Listed("~of2-lease-0000000005", "b-of2-lease-0000000002", "d-of2-lease-0000000004").TakeOutput());
+        scripted.Event("d-of2-lease-0000000004").TakeOutput();
+        Assert.Equal("Won 0x77", scripted.Listed("~of2-lease-0000000005", "b-of2-lease-0000000002").TakeOutput());
     }
 
     [Fact]

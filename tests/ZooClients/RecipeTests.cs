@@ -35,6 +35,35 @@ public abstract class RecipeTests : TwoServers
     }
 
     [Fact]
+    public async Task Kinds_of_locks_on_one_path_exclude_each_other()
+    {
+        await using var client = await Connect();
+        var kazoo = new QueueOptions { Layout = QueueLayout.Kazoo };
+        (string? Shares, Func<Task<Lease?>> Try)[] kinds =
+        [
+            (null, async () => await client.Election("/mixed").TryAcquireLeadershipAsync(default, Cancel)),
+            (null, async () => await client.Lock("/mixed").TryAcquireAsync(default, Cancel)),
+            (null, async () => await client.Lock("/mixed", kazoo).TryAcquireAsync(default, Cancel)),
+            (null, async () => await client.ReadWriteLock("/mixed").TryAcquireWriteLockAsync(default, Cancel)),
+            ("readers", async () => await client.ReadWriteLock("/mixed").TryAcquireReadLockAsync(default, Cancel)),
+            ("readers", async () => await client.ReadWriteLock("/mixed", kazoo).TryAcquireReadLockAsync(default, Cancel)),
+            (null, async () => await client.Semaphore("/mixed", 1).TryAcquireAsync(default, Cancel)),
+            ("two", async () => await client.Semaphore("/mixed", 2).TryAcquireAsync(default, Cancel)),
+            ("three", async () => await client.Semaphore("/mixed", 3).TryAcquireAsync(default, Cancel)),
+        ];
+        foreach (var first in kinds)
+        {
+            await using var held = await first.Try();
+            Assert.NotNull(held);
+            foreach (var second in kinds)
+            {
+                await using var other = await second.Try();
+                Assert.Equal(first.Shares is not null && first.Shares == second.Shares, other is not null);
+            }
+        }
+    }
+
+    [Fact]
     public async Task Guarded_writes_of_a_former_holder_are_refused()
     {
         await using var client = await Connect();

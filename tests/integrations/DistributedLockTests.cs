@@ -57,6 +57,7 @@ public sealed class DistributedLockTests : IAsyncDisposable
             Assert.Equal(2, slots.MaxCount);
             using IDisposable first = slots.Acquire(null, Cancel), second = slots.Acquire(null, Cancel);
             Assert.Null(slots.TryAcquire(default, Cancel));
+            Assert.Null(_locks.CreateSemaphore("x", 3).TryAcquire(default, Cancel));
             Assert.Throws<TimeoutException>(() => slots.Acquire(TimeSpan.Zero, Cancel));
             Assert.ThrowsAny<OperationCanceledException>(() => slots.Acquire(null, new(canceled: true)));
 

@@ -25,7 +25,7 @@ internal static class Comparison
 
     private static readonly Mutants[] HeldOut =
     [
-        StallTolerated, ShorterTimeoutAtOnce, WatchesArmedLate, DriftIgnored, DeposedByEventOnly, OverflowIgnored, JointLeftEarly,
+        StallTolerated, ShorterTimeoutAtOnce, WatchesArmedLate, DriftIgnored, DeposedByEventOnly, EqualNumbersPass, JointLeftEarly,
         LostEntriesNotResent, FollowersAcceptOutdated, InstallKeepsMembership, ReconfigWithoutQuorum, RepairTargetLowered,
         TouchNotRepeated, WatchesResumeAfterEvent, TrimsDuringInstall, ResumePointMovesEarly,
     ];

@@ -211,8 +211,17 @@ internal enum Mutants
     [Planted("S-46, S-47", 3, "A client treats the queue znode of its former session as its own.")]
     OldZnodeAdopted,
 
-    [Planted("S-48", 3, "The comparison of sequence numbers ignores their overflow.")]
-    OverflowIgnored,
+    [Planted("S-48", 3, "At the end of the counter, a contender does not wait for znodes with its own number.")]
+    EqualNumbersPass,
+
+    [Planted("S-48", 3, "At the end of the counter, a contender also waits for later znodes with its own number.")]
+    EqualNumbersWait,
+
+    [Planted("Recipes", 3, "A contender waits only for znodes of its own kind of lock.")]
+    OtherKindsIgnored,
+
+    [Planted("Recipes", 3, "Semaphores with different numbers of permits share a path.")]
+    PermitCountsMixed,
 
     [Planted("S-49, S-53", 3, "When its predecessor disappears, a client acquires the lock without checking for others ahead.")]
     PredecessorsNotChecked,

@@ -7,8 +7,8 @@ namespace Quorate;
 /// keep all items in memory.
 /// </summary>
 /// <remarks>
-/// An item is a znode <c>PATH/items/item-NUMBER</c>. The client that deletes it has taken it, so no other client gets it, and it is lost if
-/// that client then fails. Clients that wait for items queue for a <see cref="DistributedLock"/> at <c>PATH/line</c>; only its holder
+/// An item is a znode <c>PATH/items/ID-item-NUMBER</c>. The client that deletes it has taken it, so no other client gets it, and it is lost
+/// if that client then fails. Clients that wait for items queue for a <see cref="DistributedLock"/> at <c>PATH/line</c>; only its holder
 /// watches the list.
 /// </remarks>
 public sealed class DistributedQueue
@@ -17,6 +17,7 @@ public sealed class DistributedQueue
 
     private readonly string _items, _line;
     private readonly SessionSource _sessions;
+    private Dictionary<string, Zxid> _czxids = [];   // replaced, never changed: calls may overlap
 
     /// <summary>Creates a queue that you can use until the session ends.</summary>
     /// <param name="client">The session to use.</param>
@@ -60,16 +61,20 @@ public sealed class DistributedQueue
     public ValueTask<byte[]> DequeueAsync(CancellationToken cancellationToken = default) =>
         new(_sessions.Run(client => Dequeue(client, cancellationToken), cancellationToken));
 
-    private async Task<string> Enqueue(ZooClient client, ReadOnlyMemory<byte> item, CancellationToken cancellationToken) =>
-        (await client.CreateBelowContainers(ZnodePath.Child(_items, Item), item, ZnodeKind.PersistentSequential, cancellationToken)
+    private async Task<string> Enqueue(ZooClient client, ReadOnlyMemory<byte> item, CancellationToken cancellationToken)
+    {
+        // Numbers repeat at the end of the counter. Without the id, a consumer could read one item and delete the next of the same name.
+        var path = ZnodePath.Child(_items, string.Create(CultureInfo.InvariantCulture, $"{client.NewSeed() >> 16:x12}-{Item}"));
+        return (await client.CreateBelowContainers(path, item, ZnodeKind.PersistentSequential, cancellationToken)
             .ConfigureAwait(IsSimulated)).Path;
+    }
 
     private async Task<int> Count(ZooClient client, CancellationToken cancellationToken) =>
-        (await Waiting(client, cancellationToken).ConfigureAwait(IsSimulated)).Count;
+        (await Items(client, cancellationToken).ConfigureAwait(IsSimulated)).Count;
 
     private async Task<byte[]?> TryDequeue(ZooClient client, CancellationToken cancellationToken)
     {
-        foreach (var name in await Waiting(client, cancellationToken).ConfigureAwait(IsSimulated))
+        foreach (var name in await OldestFirst(client, cancellationToken).ConfigureAwait(IsSimulated))
             if (await TryTake(client, ZnodePath.Child(_items, name), cancellationToken).ConfigureAwait(IsSimulated) is { } item)
                 return item;
         return null;
@@ -90,20 +95,32 @@ public sealed class DistributedQueue
         }
     }
 
-    /// <summary>
-    /// Returns the names of the items, oldest first. Their numbers wrap around (S-48): the item whose number is slightly ahead is the later
-    /// one.
-    /// </summary>
-    private async Task<List<string>> Waiting(ZooClient client, CancellationToken cancellationToken)
+    private async Task<List<string>> Items(ZooClient client, CancellationToken cancellationToken) =>
+        [.. (await client.ListOrNone(_items, cancellationToken).ConfigureAwait(IsSimulated))
+            .Where(static name => name.Contains(Item, StringComparison.Ordinal))];
+
+    /// <summary>Returns the names of the items, oldest first. At the end of the counter it reads the czxid of each item once.</summary>
+    private async Task<IEnumerable<string>> OldestFirst(ZooClient client, CancellationToken cancellationToken)
     {
-        var names = (await client.ListOrNone(_items, cancellationToken).ConfigureAwait(IsSimulated))
-            .Where(static name => name.StartsWith(Item, StringComparison.Ordinal)).ToList();
-        names.Sort(static (a, b) => unchecked(Number(a) - Number(b)));
-        return names;
+        var names = await Items(client, cancellationToken).ConfigureAwait(IsSimulated);
+        if (names.TrueForAll(static name => SequenceNumbers.TellsOrder(Number(name))))
+            return names.OrderBy(Number);
+        var (known, czxids) = (Volatile.Read(ref _czxids), new Dictionary<string, Zxid>());
+        foreach (var name in names)
+            if (known.TryGetValue(name, out var czxid))
+                czxids[name] = czxid;
+            else if (await RecipeRetries.Retry(() => client.ExistsAsync(ZnodePath.Child(_items, name), cancellationToken))
+                .ConfigureAwait(IsSimulated) is { } stat)
+                czxids[name] = stat.Czxid;
+        Volatile.Write(ref _czxids, czxids);
+        return names.Where(czxids.ContainsKey).OrderBy(name => czxids[name].Value);
     }
 
-    private static int Number(string name) =>
-        int.TryParse(name.AsSpan(Item.Length), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : 0;
+    private static int Number(string name)
+    {
+        var digits = name.AsSpan(name.LastIndexOf(Item, StringComparison.Ordinal) + Item.Length);
+        return int.TryParse(digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : 0;
+    }
 
     /// <summary>Watches the list of items. Creates it if necessary, since the servers delete empty containers.</summary>
     private async Task<Task> WatchItems(ZooClient client, CancellationToken cancellationToken)

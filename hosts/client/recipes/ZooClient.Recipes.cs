@@ -27,7 +27,8 @@ public sealed partial class ZooClient
     public DistributedReadWriteLock ReadWriteLock(string path, QueueOptions? options = null) => new(Queue(path, options));
 
     /// <summary>
-    /// Creates a semaphore with a fixed number of permits, granted in request order. All clients must use the same number.
+    /// Creates a semaphore with a fixed number of permits, granted in request order. Semaphores with different numbers on one path exclude
+    /// each other.
     /// </summary>
     /// <param name="path">The znode below which the holders queue; not the root. It is created if necessary.</param>
     /// <param name="permits">The number of permits.</param>

@@ -54,10 +54,10 @@ async function members() {
 }
 
 /** The names that Curator, kazoo and Quorate's own recipes give to the znodes of a queue. */
-const contender = /(latch-|lock-|lease-|__READ__|__WRIT__|__lock__|__rlock__)(-?\d{10,11})$/;
+const contender = /(latch-|lock-|lease-|__READ__|__WRIT__|__lock__|__rlock__)-?\d{10,11}$/;
 const kinds = { 'latch-': 'election', 'lock-': 'lock', 'lease-': 'semaphore', '__lock__': 'lock' };
 
-/** Groups the ephemeral znodes into queues, each in the order of its numbers. The counter of ZooKeeper wraps after 2^31 - 1. */
+/** Groups the ephemeral znodes into queues, each in the order of its tokens. The numbers in the names repeat at 2^31 - 1. */
 function queuesOf(znodes) {
   const queues = new Map();
   for (const znode of znodes) {
@@ -67,11 +67,11 @@ function queuesOf(znodes) {
     const path = parentOf(znode.path);
     if (!queues.has(path))
       queues.set(path, { path, waiting: [] });
-    queues.get(path).waiting.push({ ...znode, marker: match[1], number: Number(match[2]) | 0 });
+    queues.get(path).waiting.push({ ...znode, marker: match[1] });
   }
   return [...queues.values()].map(queue => {
-    queue.waiting.sort((a, b) => (a.number - b.number) | 0);
-    const shared = queue.waiting.some(one => /READ|WRIT|rlock/.test(one.marker));
+    queue.waiting.sort((a, b) => Number(BigInt(a.token) - BigInt(b.token)));
+    const shared = queue.waiting[0].marker !== 'lease-' && queue.waiting.some(one => /READ|WRIT|rlock/.test(one.marker));
     queue.kind = shared ? 'read-write lock' : kinds[queue.waiting[0].marker];
     queue.holders = shared ? leadingReaders(queue.waiting) : queue.kind === 'semaphore' ? 0 : 1;
     return queue;

@@ -170,9 +170,16 @@ internal sealed partial class Contender
         if (input.Error == ErrorCode.NoNode)
             _isQueueStale = true;
         else if (input.Error == ErrorCode.Ok)
-            predecessor.IsWatched = true;
+            PredecessorFound(ref predecessor, input.Bytes);
         else if (!IsRetriable(input))
             End(Ending.Refused, effects, input.Error);
+    }
+
+    private void PredecessorFound(ref Predecessors.Predecessor predecessor, ReadOnlySpan<byte> body)
+    {
+        var reader = new JuteReader(body);
+        predecessor.IsWatched = true;
+        _isQueueStale |= DataReply.Read(ref reader).Stat.Czxid > Token && _predecessors.RuleOut(predecessor.Name);
     }
 
     private void Deleted(in RecipeInput input, RecipeEffects effects)

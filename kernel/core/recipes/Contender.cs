@@ -113,7 +113,7 @@ internal sealed partial class Contender : Recipe
     {
         if (input.Now < _settings.WaitUntil)
             return false;
-        var mustWait = _isListed && !_isQueueStale && _listing == 0 && !_predecessors.IsOwnTurn;
+        var mustWait = _isListed && !_isQueueStale && _listing == 0 && _predecessors.MustWait;
         _isWaitOver = input.Now < _settings.TryUntil && input.State == SessionState.Connected && !mustWait;
         return !_isWaitOver;
     }

@@ -1,12 +1,15 @@
+using System.Globalization;
+using System.Text;
+
 namespace Quorate.Kernel.Recipes;
 
 /// <summary>
-/// How a contender takes part in a queue of sequential znodes: the marker in the name of its znode, the markers that it waits for, and the
-/// number of permits.
+/// How a contender takes part in a queue of sequential znodes: the marker in the name of its znode, and with which others it shares the
+/// lock.
 /// </summary>
 /// <remarks>
-/// The name of a znode has a unique prefix, a marker for its lock mode, and the number assigned by the service. A predecessor is an earlier
-/// znode with a marker that excludes the contender's. The lock is acquired when there are fewer predecessors than <see cref="Permits"/>.
+/// The name of a znode has a unique prefix, a marker for its lock mode, and the number assigned by the service. Readers share a lock, and
+/// so do the holders of a semaphore with the same number of permits. All other pairs exclude each other, in both layouts.
 /// </remarks>
 internal sealed class LockMode
 {
@@ -17,60 +20,67 @@ internal sealed class LockMode
     private static readonly byte[] KazooLock = "__lock__"u8.ToArray();
     private static readonly byte[] KazooRead = "__rlock__"u8.ToArray();
     private static readonly byte[] CuratorLease = "lease-"u8.ToArray();
+    private static readonly byte[][] Markers = [CuratorLatch, CuratorLock, CuratorRead, CuratorWrite, KazooLock, KazooRead, CuratorLease];
 
     private readonly byte[] _marker;
-    private readonly byte[][] _predecessorMarkers;
 
-    private LockMode(QueueLayout layout, byte[] marker, int permits, params byte[][] predecessorMarkers) =>
-        (Layout, _marker, Permits, _predecessorMarkers) = (layout, marker, permits, predecessorMarkers);
+    private LockMode(QueueLayout layout, byte[] marker, int permits = 1) => (Layout, _marker, Permits) = (layout, marker, permits);
 
     /// <summary>The naming scheme of the znodes.</summary>
     public QueueLayout Layout { get; }
 
-    /// <summary>The number of contenders that can hold the lock at the same time.</summary>
+    /// <summary>The number of permits of a semaphore; 1 for all other modes.</summary>
     public int Permits { get; }
 
     /// <summary>Creates the mode of a leader election: a single leader, with the others waiting in order.</summary>
-    public static LockMode Election(QueueLayout layout = QueueLayout.Curator) =>
-        layout == QueueLayout.Curator ? new(layout, CuratorLatch, 1, CuratorLatch) : Lock(layout);
+    public static LockMode Election(QueueLayout layout = QueueLayout.Curator) => Of(layout, CuratorLatch, KazooLock);
 
     /// <summary>Creates the mode of an exclusive lock: a single owner, with the others waiting in order.</summary>
-    public static LockMode Lock(QueueLayout layout = QueueLayout.Curator) =>
-        layout == QueueLayout.Curator ? new(layout, CuratorLock, 1, CuratorLock) : new(layout, KazooLock, 1, KazooLock);
+    public static LockMode Lock(QueueLayout layout = QueueLayout.Curator) => Of(layout, CuratorLock, KazooLock);
 
-    /// <summary>Creates the mode of a read lock, which waits for earlier writers but not for readers.</summary>
-    public static LockMode Read(QueueLayout layout = QueueLayout.Curator) =>
-        layout == QueueLayout.Curator ? new(layout, CuratorRead, 1, CuratorWrite) : new(layout, KazooRead, 1, KazooLock);
+    /// <summary>Creates the mode of a read lock, which waits for all earlier contenders except readers.</summary>
+    public static LockMode Read(QueueLayout layout = QueueLayout.Curator) => Of(layout, CuratorRead, KazooRead);
 
     /// <summary>Creates the mode of a write lock, which waits for all earlier contenders.</summary>
-    public static LockMode Write(QueueLayout layout = QueueLayout.Curator) =>
-        layout == QueueLayout.Curator
-            ? new(layout, CuratorWrite, 1, CuratorWrite, CuratorRead)
-            : new(layout, KazooLock, 1, KazooLock, KazooRead);
+    public static LockMode Write(QueueLayout layout = QueueLayout.Curator) => Of(layout, CuratorWrite, KazooLock);
 
-    /// <summary>Creates the mode of a semaphore with a fixed number of permits, granted in order.</summary>
+    /// <summary>Creates the mode of a semaphore with a fixed number of permits, granted in order. Its marker contains the number.</summary>
     public static LockMode Semaphore(int permits)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(permits, 1);
-        return new(QueueLayout.Curator, CuratorLease, permits, CuratorLease);
+        var count = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"of{permits}-"));
+        return new(QueueLayout.Curator, [.. count, .. CuratorLease], permits);
     }
 
     internal ReadOnlySpan<byte> Marker => _marker;
 
-    /// <summary>Returns the number of a znode that can be a predecessor; false for any other name.</summary>
-    internal bool TryParsePredecessor(ReadOnlySpan<byte> name, out int number)
+    /// <summary>Returns the number in the name of a contender's znode, of any mode; false for any other name.</summary>
+    internal static bool TryParseNumber(ReadOnlySpan<byte> name, out int number)
     {
-        foreach (var marker in _predecessorMarkers)
+        foreach (var marker in Markers)
             if (TryParseNumber(name, marker, out number))
                 return true;
         number = 0;
         return false;
     }
 
-    /// <summary>
-    /// Returns the number after the last occurrence of a marker in a name. The number is negative after the counter has passed 2³¹ − 1.
-    /// </summary>
-    internal static bool TryParseNumber(ReadOnlySpan<byte> name, ReadOnlySpan<byte> marker, out int number)
+    /// <summary>Whether the znode of a contender is that of a leader or of a plain lock.</summary>
+    internal static bool IsLockOrElection(ReadOnlySpan<byte> name) =>
+        Has(name, CuratorLatch) || Has(name, CuratorLock) || Has(name, KazooLock);
+
+    /// <summary>Whether this mode and the znode of another contender are both readers.</summary>
+    internal bool ReadsWith(ReadOnlySpan<byte> name) =>
+        (_marker == CuratorRead || _marker == KazooRead) && (Has(name, CuratorRead) || Has(name, KazooRead));
+
+    /// <summary>Whether the znode of another contender takes one of this mode's permits, and leaves the others free.</summary>
+    internal bool SharesPermitsWith(ReadOnlySpan<byte> name) => Permits > 1 && Has(name, _marker);
+
+    private static LockMode Of(QueueLayout layout, byte[] curator, byte[] kazoo) =>
+        new(layout, layout == QueueLayout.Curator ? curator : kazoo);
+
+    private static bool Has(ReadOnlySpan<byte> name, ReadOnlySpan<byte> marker) => TryParseNumber(name, marker, out _);
+
+    private static bool TryParseNumber(ReadOnlySpan<byte> name, ReadOnlySpan<byte> marker, out int number)
     {
         number = 0;
         var at = name.LastIndexOf(marker);
@@ -81,11 +91,4 @@ internal sealed class LockMode
         return digits.Length is 10 or 11 && System.Buffers.Text.Utf8Parser.TryParse(digits, out number, out var used)
             && used == digits.Length;
     }
-
-    /// <summary>Whether the number <paramref name="a"/> was given before <paramref name="b"/>.</summary>
-    /// <remarks>
-    /// The counter wraps after 2³¹ − 1, so numbers are compared modulo 2³². With a plain comparison, a newer znode would precede an
-    /// older one that still holds the lock. A resource that checks fencing tokens would then refuse the older owner.
-    /// </remarks>
-    internal static bool IsEarlier(int a, int b) => unchecked(a - b) < 0;
 }

@@ -34,7 +34,7 @@ internal sealed class ServerContext(Settings settings, Limits limits, SeededRand
     public Raft Raft { get; } = new(settings, limits, random, trace, replica);
 
     /// <summary>The replicated state. Recovery and an installed snapshot replace it.</summary>
-    public Machine Machine { get; set; } = new(random.Next());
+    public Machine Machine { get; set => field = Prepared(value, Limits); } = Prepared(new(random.Next()), limits);
 
     /// <summary>The time of the current input.</summary>
     public ClockReading Now { get; set; }
@@ -123,5 +123,11 @@ internal sealed class ServerContext(Settings settings, Limits limits, SeededRand
         Failure = reason;
         Trace.Note(NoteLevel.Error, 0, reason);
         Front?.HangUpAll(effects);
+    }
+
+    private static Machine Prepared(Machine machine, Limits limits)
+    {
+        machine.Tree.FirstSequenceNumber = limits.FirstSequenceNumber;
+        return machine;
     }
 }

@@ -3,6 +3,9 @@ namespace Quorate.Kernel.Trees;
 /// <summary>The changes of znodes, with and without transactions.</summary>
 internal sealed partial class Tree
 {
+    /// <summary>The cversion of a new container; 0 except in simulations.</summary>
+    public int FirstSequenceNumber { get; set; }
+
     /// <summary>
     /// Creates a znode below an existing parent, and updates the parent's cversion and pzxid. Takes over the reference to the ACL.
     /// </summary>
@@ -21,6 +24,7 @@ internal sealed partial class Tree
 
         var znode = new Znode { Parent = parent, Acl = acl, Owner = owner, Czxid = zxid, Mzxid = zxid, Pzxid = zxid };
         (znode.Ctime, znode.Mtime) = (time, time);
+        znode.Cversion = owner == EphemeralType.Container ? FirstSequenceNumber : 0;
         var slot = Insert(znode, path, data, dataIsNull);
         Quotas.Created(slot, data.Length);
         return slot;
