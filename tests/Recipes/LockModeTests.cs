@@ -50,7 +50,8 @@ public sealed class LockModeTests
         var scripted = new ScriptedContender(LockMode.Semaphore(2));
         scripted.Created("~of2-lease-0000000005").Read(0x77).TakeOutput();
         scripted.Listed(
-            "c-of2-lease-0000000003", "~of2-lease-0000000005", "a-of2-lease-0000000001", "d-of2-lease-0000000004", "b-of2-lease-0000000002");
+            "c-of2-lease-0000000003", "~of2-lease-0000000005", "a-of2-lease-0000000001", "d-of2-lease-0000000004",
+            "b-of2-lease-0000000002");
         Assert.Equal("GetData /q/d-of2-lease-0000000004; GetData /q/c-of2-lease-0000000003", scripted.TakeOutput());
         scripted.Read(0x66, owner: 5).Read(0x65, owner: 6);
         Assert.Equal("GetChildren /q", scripted.Event("c-of2-lease-0000000003").TakeOutput());

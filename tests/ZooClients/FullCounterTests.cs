@@ -24,7 +24,7 @@ public sealed class FullCounterTests
         await File.WriteAllBytesAsync($"{folder}/version-2/snapshot.1", Snapshot(), Cancel);
         if (!isZooKeeper)
             Assert.Equal(0, (await QuorateProcess.Run(Cancel, "import", folder, "--to", server.Data, "--trust-snapshot")).Code);
-        await server.Start(Cancel);
+        await server.Start(TestContext.Current.CancellationToken);
         await using var client = await ZooClient.ConnectAsync(
             new ZooClientOptions { ConnectionString = server.Endpoint, SessionTimeout = TimeSpan.FromSeconds(40) }, Cancel);
 

@@ -4,8 +4,8 @@ namespace Quorate;
 public sealed record QueueOptions
 {
     /// <summary>
-    /// The names of the znodes. Select the layout of Curator or kazoo to share a queue with programs that use them. Those programs wait only
-    /// for znodes of their own layout and recipe.
+    /// The names of the znodes. Select the layout of Curator or kazoo to share a queue with programs that use them. Those programs wait
+    /// only for znodes of their own layout and recipe.
     /// </summary>
     public QueueLayout Layout { get; init; } = QueueLayout.Curator;
 
