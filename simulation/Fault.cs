@@ -56,6 +56,8 @@ public enum FaultKind
     Reconfig,
     /// <summary>Makes a server take a correct branch of its code that is rare otherwise.</summary>
     Enable,
+    /// <summary>Makes reads and listings of files fail, at a rate per million. The files stay intact.</summary>
+    FailReads,
 }
 
 /// <summary>The flush that a crash or a kill waits for after its start time.</summary>

@@ -49,6 +49,8 @@ internal enum FaultClass
     FailedWrite,
     /// <summary>A flush failed.</summary>
     FailedFlush,
+    /// <summary>A read or a listing failed.</summary>
+    FailedRead,
     /// <summary>Flushed data changed.</summary>
     BitRot,
     /// <summary>A write went to another place in the file.</summary>

@@ -27,7 +27,8 @@ internal static class FaultText
         text.Append(fault.Kind switch
         {
             FaultKind.Slow => string.Create(CultureInfo.InvariantCulture, $" x{fault.Amount}"),
-            FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes => " " + ScenarioValueText.PerMillion(fault.Amount),
+            FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes or FaultKind.FailReads =>
+                " " + ScenarioValueText.PerMillion(fault.Amount),
             FaultKind.Jump => " by " + ScenarioValueText.Span(TimeSpan.FromMilliseconds(fault.Amount)),
             FaultKind.Crash => " " + ScenarioValueText.Name(fault.Mode),
             FaultKind.Rot or FaultKind.Misdirect => " " + ScenarioValueText.Name(fault.FileKind) + (fault.IsAtEnd ? " end" : ""),
@@ -91,7 +92,7 @@ internal static class FaultText
         return fault.Kind switch
         {
             FaultKind.Slow when word[0] == 'x' => fault with { Amount = ScenarioValueText.ParseInt(word[1..]) },
-            FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes =>
+            FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes or FaultKind.FailReads =>
                 fault with { Amount = ScenarioValueText.ParsePerMillion(word) },
             FaultKind.Crash => fault with { Mode = ScenarioValueText.ParseName<CrashMode>(word, "mode of a crash") },
             FaultKind.Reconfig => fault with { Change = ScenarioValueText.ParseName<MemberChange>(word, "change of a member") },

@@ -249,6 +249,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.Digest.Add(Node, (int)request.Kind, request.Ticket.Value, request.Place.Offset, bytes);
         World.Recording?.Asked(Node, request);
         World.DiskFirst?.Asked(Id, request, bytes);
+        World.LastCopy?.Asked(this, request);
         Disk.Take(request, bytes);
     }
 
@@ -324,6 +325,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         else if (server.State is not ServerState.Recovering && !_hasRecovered)
         {
             (_failedStarts, _hasRecovered) = (0, true);
+            World.LastCopy?.Recovered(this);
             World.QuorumHealth.Update();
         }
         if (_driver is not null && World.Copy is { } copy)
@@ -397,6 +399,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             LosePower(CrashMode.Tear);   // after an error the content of the disk is unknown
         else
             Disk.Kill();
+        if (failed && Failure!.Contains("files of an earlier repair", StringComparison.Ordinal))
+            Disk.RemoveSetAside();   // the operator follows the advice
         if (failed && ++_failedStarts > World.Scenario.FailedStartsMost)
         {
             IsGivenUp = true;

@@ -166,6 +166,7 @@ internal sealed class Nemesis : IEventTarget
         FaultKind.Full => _world.Counts[FaultClass.DiskFull],
         FaultKind.FailWrites => _world.Counts[FaultClass.FailedWrite],
         FaultKind.FailFlushes => _world.Counts[FaultClass.FailedFlush],
+        FaultKind.FailReads => _world.Counts[FaultClass.FailedRead],
         FaultKind.Rot => _world.Counts[FaultClass.BitRot],
         FaultKind.Misdirect => _world.Counts[FaultClass.Misdirection],
         FaultKind.Lie => _world.Counts[FaultClass.Lie],
@@ -265,6 +266,9 @@ internal sealed class Nemesis : IEventTarget
             case FaultKind.FailFlushes:
                 member.Disk.FailingFlushes = fault.Amount;
                 break;
+            case FaultKind.FailReads:
+                member.Disk.FailingReads = fault.Amount;
+                break;
             case FaultKind.Rot:
                 member.Disk.Damage.Rot(
                     member.Disk.Files, fault.FileKind, (file, sector) => _world.FaultAtlas.MayRot(member, file, sector), fault.IsAtEnd);
@@ -313,6 +317,9 @@ internal sealed class Nemesis : IEventTarget
                 break;
             case FaultKind.FailFlushes when computer is MemberComputer member:
                 member.Disk.FailingFlushes = 0;
+                break;
+            case FaultKind.FailReads when computer is MemberComputer member:
+                member.Disk.FailingReads = 0;
                 break;
             case FaultKind.Enable when computer is MemberComputer member:
                 member.Switches.Disable(lasting.Fault.Branch);

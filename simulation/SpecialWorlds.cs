@@ -25,6 +25,9 @@ internal static class SpecialWorlds
         <= 300 => WithInterruptedRepair(Quiet(scenario)),
         <= 320 => WithBreaksBetweenEvents(Quiet(scenario)),
         <= 350 => WithAcceptedCopy(Quiet(scenario)),
+        <= 380 => WithDamageAfterShrinking(Quiet(scenario)),
+        <= 420 => WithDamageAfterGrowing(Quiet(scenario)),
+        <= 450 => WithDamageOfFormerLeader(Quiet(scenario)),
         _ => null,
     };
 
@@ -237,6 +240,50 @@ internal static class SpecialWorlds
             Parse("at 4.4s crash 1 for 3s tear before journal"),
         ],
     };
+
+    /// <summary>
+    /// Leaves a single voter, and damages its only snapshot, which is older or newer than the change. It must refuse to start until the
+    /// operator restores a copy of its disk.
+    /// </summary>
+    private static Scenario WithDamageAfterShrinking(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm shrinking");
+        return WithSingleVoter(
+            scenario, $"at {Pick(ref chance, "2.4s", "6s")} snapshot 1",
+            "at 7s crash 1 for 100ms keep", "at 7.01s revert 1 for 1s", "at 7.02s rot 1 snapshot");
+    }
+
+    /// <summary>
+    /// Lets a single voter grow to an ensemble, and damages its snapshot or its journal. The others must repair it, also after a second
+    /// start.
+    /// </summary>
+    private static Scenario WithDamageAfterGrowing(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm growing");
+        return WithSingleVoter(
+            scenario, "at 5s reconfig 2,3 add", $"at {Pick(ref chance, "3.5s", "4.9s", "6.5s")} snapshot 1",
+            $"at 7s rot 1 {Pick(ref chance, "journal", "snapshot")}", "at 7.01s kill 1 for 100ms",
+            $"at 7.02s cut 1 | others for {Pick(ref chance, "10ms", "1s")}", "at 7.5s kill 1 for 100ms");
+    }
+
+    /// <summary>Removes all voters but the first, which keeps a single snapshot, and adds further faults.</summary>
+    private static Scenario WithSingleVoter(Scenario scenario, params string[] faults) => WithOperator(scenario with
+    {
+        Members = 3,
+        Settings = scenario.Settings with { StandaloneEnabled = false, SnapshotsKept = 1 },
+        Storm = TimeSpan.FromSeconds(7),
+        Faults = [.. faults.Append("at 2.5s reconfig 1 only").Select(Parse).OrderBy(static fault => fault.At)],
+    }) with { Core = [new(2), new(3)] };
+
+    /// <summary>
+    /// Damages a leader that is cut off with entries that no other member has. A later term repairs it, and does not contain them.
+    /// </summary>
+    private static Scenario WithDamageOfFormerLeader(Scenario scenario) => WithClients(scenario with
+    {
+        Core = [],
+        Storm = TimeSpan.FromSeconds(6),
+        Faults = [Parse("at 4s cut leader | others for 2s"), Parse("at 5.9s rot former journal"), Parse("at 5.91s kill former for 10ms")],
+    }, Writer.Name, 4);
 
     /// <summary>Breaks connections after half of all watch events. A client then often has only some of the events of a write.</summary>
     private static Scenario WithBreaksBetweenEvents(Scenario scenario) =>

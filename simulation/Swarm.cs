@@ -83,7 +83,7 @@ internal static class Swarm
     /// Adds membership changes during the storm. Any server may be needed for a majority at the end. So all are healthy then, and no disk
     /// is damaged, except for those that the operator empties.
     /// </summary>
-    private static Scenario WithOperator(Scenario scenario) => scenario with
+    public static Scenario WithOperator(Scenario scenario) => scenario with
     {
         Spares = 1 + scenario.Choice("swarm spares").Below(2),
         Settings = scenario.Settings with { ReconfigEnabled = true },

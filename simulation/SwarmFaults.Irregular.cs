@@ -22,6 +22,7 @@ internal sealed partial class SwarmFaults
         if (scenario.Choice("swarm evictions").Below(3) == 0)
             Add(For(scenario.Storm, scenario.WarmUp, FaultKind.Enable, FaultTarget.Others) with { Branch = Failpoint.EvictEntries });
         DrawSeries("crash at flush", oneIn: 4, CrashAtFlush);
+        DrawSeries("failing reads", oneIn: 8, FailReads);
         DrawKind(Faults.Pauses, "limping", Limp, rare: true);
         if (scenario.NextSettings is not null)
             RestartAll();
@@ -88,6 +89,15 @@ internal sealed partial class SwarmFaults
         Cue = Swarm.Pick(ref chance, FaultCue.Before, FaultCue.After),
         FileKind = Swarm.Pick(ref chance, DiskFileKind.Journal, DiskFileKind.Snapshot, DiskFileKind.Superblock, DiskFileKind.TailMark),
     });
+
+    /// <summary>Lets reads fail while a member starts, or while it reads for a member that is behind.</summary>
+    private void FailReads(TimeSpan at, ref RandomStream chance)
+    {
+        var (member, rate) = (AnyMemberOrLeader(ref chance), Swarm.Pick(ref chance, 50_000, 200_000, 1_000_000));
+        Add(For(ForAWhile(ref chance), at, FaultKind.FailReads, member) with { Amount = rate });
+        if (chance.Below(3) > 0)
+            Add(For(TimeSpan.FromMilliseconds(1), at + TimeSpan.FromMilliseconds(1), FaultKind.Kill, member));
+    }
 
     /// <summary>Pauses a member for three quarters of the time. Each pause is too short for an election.</summary>
     private void Limp(TimeSpan at, ref RandomStream chance)

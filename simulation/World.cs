@@ -31,6 +31,7 @@ internal sealed class World : IEventTarget
     private readonly MemberComputer[] _members;
     private readonly ClientComputer[] _actors;
     private readonly Nemesis _nemesis;
+    private readonly LogAgreement _logAgreement = new();
     private MemberComputer? _elected;
     private int _calmChecks;
 
@@ -60,6 +61,7 @@ internal sealed class World : IEventTarget
         DiskFirst = checkers is null ? new(this) : null;
         QuorumRule = DiskFirst is null ? null : new(this, DiskFirst);
         RecoveryRule = checkers is null ? new(scenario.Servers) : null;
+        LastCopy = checkers is null ? new(this, _logAgreement) : null;
         FaultAtlas = new(this);
         ReconfigQueue = new(this);
         LockHistory = new(this);
@@ -127,6 +129,9 @@ internal sealed class World : IEventTarget
 
     /// <summary>The checker of what members know after a restart, or null if other checkers were given.</summary>
     public RecoveryRule? RecoveryRule { get; }
+
+    /// <summary>The checker of deletions, or null if other checkers were given.</summary>
+    public LastCopy? LastCopy { get; }
 
     public Network Network { get; }
 
@@ -442,9 +447,9 @@ internal sealed class World : IEventTarget
 
     private List<Checker> StandardCheckers() =>
     [
-        new ElectionSafety(), new CommitRule(), new LogAgreement(), new TreeAgreement(), new ZxidOrder(Scenario.Limits.ZxidCounter),
+        new ElectionSafety(), new CommitRule(), _logAgreement, new TreeAgreement(), new ZxidOrder(Scenario.Limits.ZxidCounter),
         new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), DiskFirst!, new LeaderProgress(this),
-        new LeaderlessClients(this), QuorumRule!, RecoveryRule!, new OrderlyStop(this), new Rest(this),
+        new LeaderlessClients(this), QuorumRule!, RecoveryRule!, LastCopy!, new OrderlyStop(this), new Rest(this),
         .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, new Expectations(this), new FinalTree(this),
     ];
 

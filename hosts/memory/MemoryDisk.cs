@@ -34,6 +34,8 @@ public sealed class MemoryDisk
 
         public void Flush() => _overwritten.Clear();
 
+        public Content Copy() => new() { _bytes = Bytes.ToArray(), Length = Length };
+
         public void LoseUnflushed()
         {
             while (_overwritten.TryPop(out var before))
@@ -53,12 +55,7 @@ public sealed class MemoryDisk
     {
         _files.Clear();
         foreach (var (key, file) in other._files)
-        {
-            var copy = new Content();
-            copy.Write(0, file.Bytes);
-            copy.Flush();
-            _files.Add(key, copy);
-        }
+            _files.Add(key, file.Copy());
     }
 
     /// <summary>Undoes all writes that were not flushed, as after a power failure.</summary>
@@ -88,6 +85,9 @@ public sealed class MemoryDisk
                 return (DiskOutcome.Done, []);
             case EffectKind.DiskDrop:
                 _files.Remove(key);
+                return (DiskOutcome.Done, []);
+            case EffectKind.DiskSetAside:
+                _files[(request.Place.File.ToSetAside().Kind, key.Number)] = _files[key].Copy();
                 return (DiskOutcome.Done, []);
             case EffectKind.DiskList:
                 return (DiskOutcome.Done, List());

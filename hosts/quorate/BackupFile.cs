@@ -130,6 +130,8 @@ internal sealed class BackupFile : IDisk
 
     public DiskOutcome Drop(DiskFile file) => DiskOutcome.Failed;
 
+    public DiskOutcome SetAside(DiskFile file) => DiskOutcome.Failed;
+
     public DiskOutcome List(Arena into) => DiskOutcome.Failed;
 
     public void Dispose()

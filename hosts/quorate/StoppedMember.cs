@@ -37,6 +37,8 @@ internal static class StoppedMember
             throw new StartRefusedException($"{folder} is not complete: {NoJournal}");
         if (files.JournalElsewhere is { } problem)
             throw new StartRefusedException($"{folder} is not complete: {problem} {NameJournal}");
+        if (inspection.State is not { Index.Value: > 0 } && inspection.Notes.Count > 0)
+            throw new StartRefusedException($"{folder} holds no state that can be rebuilt: {inspection.Notes[0]}");
         if (inspection.State is not { Index.Value: > 0 })
             throw new StartRefusedException($"{folder} holds no state: its member has never taken part in an ensemble.");
         return inspection;

@@ -8,7 +8,8 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>
 /// The files of a member, by name: superblock, tailmark, journal-000000000000002a, snapshot-0000000000000007 (numbers in hexadecimal). The
-/// journal and the tail mark, which are flushed with every batch, are in the log folder if there is one.
+/// journal and the tail mark, which are flushed with every batch, are in the log folder if there is one. Files that recovery sets aside
+/// have the same names in the subfolder set-aside of their folder.
 /// </summary>
 /// <remarks>
 /// When a file is created or deleted, its folder is flushed before the request completes (kernel/docs/design.md#failed-disk-requests). The
@@ -27,6 +28,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     private const int EntryBytes = 1 + sizeof(ulong) + sizeof(long);
 
     private const FileShare Shared = FileShare.ReadWrite | FileShare.Delete;
+    private const string SetAsideName = "set-aside", ManifestName = "manifest";
     private const int TriesPerLine = 200;
 
     /// <summary>The space beyond its length that a segment may keep, because a file system rounds up to its blocks.</summary>
@@ -107,7 +109,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
             RefuseAfterFailure();
             if (_open.Remove(file, out var handle))
                 handle.Dispose();
-            WithDescriptor(PathOf(file), FileSync.Delete);
+            WithDescriptor(PathOf(file), file.IsSetAside ? DeleteSetAside : FileSync.Delete);
             return DiskOutcome.Done;
         }
         catch (Exception e) when (DiskErrors.IsFileError(e))
@@ -116,11 +118,27 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         }
     }
 
+    public DiskOutcome SetAside(DiskFile file)
+    {
+        try
+        {
+            RefuseAfterFailure();
+            var (copy, mayChange) = (file.ToSetAside(), file.Kind is DiskFileKind.Superblock or DiskFileKind.TailMark);
+            WithDescriptor(FolderOf(copy), FileSync.CreateFolder);
+            WithDescriptor(PathOf(copy), path => FileSync.Copy(PathOf(file), path, mayChange));
+            return DiskOutcome.Done;
+        }
+        catch (Exception e) when (DiskErrors.IsFileError(e))
+        {
+            return ReportChange(file, "set aside", e);
+        }
+    }
+
     public DiskOutcome List(Arena into)
     {
         try
         {
-            foreach (var (file, length) in WithDescriptor(dataFolder, _ => Found(dataFolder, logFolder)))
+            foreach (var (file, length) in WithDescriptor(dataFolder, _ => FoundWithSetAside(dataFolder, logFolder)))
             {
                 var entry = into[into.Reserve(EntryBytes)];
                 entry[0] = (byte)file.Kind;
@@ -143,10 +161,11 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     }
 
     /// <summary>Returns the name of a file in its folder.</summary>
-    public static string NameOf(DiskFile file) => file.Kind switch
+    public static string NameOf(DiskFile file) => file.ToOriginal().Kind switch
     {
         DiskFileKind.Superblock => "superblock",
         DiskFileKind.TailMark => "tailmark",
+        DiskFileKind.SetAsideManifest => ManifestName,
         DiskFileKind.Journal => string.Create(CultureInfo.InvariantCulture, $"journal-{file.Number:x16}"),
         _ => string.Create(CultureInfo.InvariantCulture, $"snapshot-{file.Number:x16}"),
     };
@@ -175,9 +194,14 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         if (_open.TryGetValue(file, out var handle))
             return handle;
         var path = PathOf(file);
-        if (!File.Exists(path))
-            return null;
-        handle = WithDescriptor(path, static path => File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, Shared));
+        try
+        {
+            handle = WithDescriptor(path, static path => File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, Shared));
+        }
+        catch (IOException e) when (e is FileNotFoundException || (e is DirectoryNotFoundException && file.IsSetAside))
+        {
+            return null;   // File.Exists would also answer false for a file that cannot be examined
+        }
         // The page cache may contain data that an earlier process could not flush. A snapshot may be read from it: it is large, and was
         // flushed before the superblock referred to it.
         if (file.Kind != DiskFileKind.Snapshot)
@@ -190,13 +214,15 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     {
         if (file.Kind == DiskFileKind.Journal)
             ReleaseReserved();
+        if (file.IsSetAside)
+            WithDescriptor(FolderOf(file), FileSync.CreateFolder);
         var reserved = file.Kind == DiskFileKind.Journal ? segmentBytes : 0;
         var handle = WithDescriptor(
             PathOf(file), path => new FileStream(path, PrivateFiles.Options(FileMode.CreateNew, Shared, reserved)).SafeFileHandle);
         _open.Add(file, handle);
         if (file.Kind == DiskFileKind.Journal)
             _padding = new(file, segmentBytes);
-        WithDescriptor(FolderOf(file.Kind), FileSync.FlushFolder);
+        WithDescriptor(FolderOf(file), FileSync.FlushFolder);
         return handle;
     }
 
@@ -248,20 +274,54 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     {
         var found = new List<(DiskFile, long)>();
         foreach (var folder in dataFolder == logFolder ? [dataFolder] : (string[])[dataFolder, logFolder])
-            foreach (var info in new DirectoryInfo(folder).EnumerateFiles())
-                if (FileOf(info.Name) is { } file && (IsInLogFolder(file.Kind) ? logFolder : dataFolder) == folder)
-                    found.Add((file, info.Length));
+            foreach (var path in Directory.EnumerateFileSystemEntries(folder))
+                if (FileOf(Path.GetFileName(path)) is { } file && FolderOf(file, dataFolder, logFolder) == folder)
+                    found.Add((file, LengthOf(path)));
         found.Sort(static (a, b) => (a.Item1.Kind, a.Item1.Number).CompareTo((b.Item1.Kind, b.Item1.Number)));
         return found;
     }
 
+    /// <summary>Returns the member's files, followed by those that are set aside.</summary>
+    public static List<(DiskFile File, long Length)> FoundWithSetAside(string dataFolder, string logFolder)
+    {
+        var found = Found(dataFolder, logFolder);
+        foreach (var parent in dataFolder == logFolder ? [dataFolder] : (string[])[dataFolder, logFolder])
+            foreach (var folder in Directory.EnumerateDirectories(parent, SetAsideName))
+                foreach (var path in Directory.EnumerateFiles(folder))
+                    if (SetAsideFileOf(Path.GetFileName(path)) is { } file && PathOf(file, dataFolder, logFolder) == path)
+                        found.Add((file, LengthOf(path)));
+        return found;
+    }
+
+    private static DiskFile? SetAsideFileOf(string name) =>
+        name == ManifestName ? new(DiskFileKind.SetAsideManifest, 0) : FileOf(name)?.ToSetAside();
+
+    // The length of a symbolic link would make its file look short. A link without a target, or a folder, is an error.
+    private static long LengthOf(string path) =>
+        new FileInfo(File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path).Length;
+
+    /// <summary>Deletes a file that was set aside, and its folder with the last one. The operator may have been faster.</summary>
+    private static void DeleteSetAside(string path)
+    {
+        var folder = Path.GetDirectoryName(path)!;
+        if (!Directory.Exists(folder))
+            return;
+        FileSync.Delete(path);
+        if (!Directory.EnumerateFileSystemEntries(folder).Any())
+            Directory.Delete(folder);
+    }
+
     /// <summary>Returns the path of a file.</summary>
     public static string PathOf(DiskFile file, string dataFolder, string logFolder) =>
-        Path.Combine(IsInLogFolder(file.Kind) ? logFolder : dataFolder, NameOf(file));
+        Path.Combine(FolderOf(file, dataFolder, logFolder), NameOf(file));
 
-    private static bool IsInLogFolder(DiskFileKind kind) => kind is DiskFileKind.Journal or DiskFileKind.TailMark;
+    private static string FolderOf(DiskFile file, string dataFolder, string logFolder)
+    {
+        var folder = file.ToOriginal().Kind is DiskFileKind.Journal or DiskFileKind.TailMark ? logFolder : dataFolder;
+        return file.IsSetAside ? Path.Combine(folder, SetAsideName) : folder;
+    }
 
-    private string FolderOf(DiskFileKind kind) => IsInLogFolder(kind) ? logFolder : dataFolder;
+    private string FolderOf(DiskFile file) => FolderOf(file, dataFolder, logFolder);
 
     private string PathOf(DiskFile file) => PathOf(file, dataFolder, logFolder);
 

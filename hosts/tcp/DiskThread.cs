@@ -87,6 +87,9 @@ internal sealed class DiskThread
             case EffectKind.DiskDrop:
                 AddAnswer(QueuedInput.Of(request.Ticket, _disk.Drop(request.Place.File)));
                 break;
+            case EffectKind.DiskSetAside:
+                AddAnswer(QueuedInput.Of(request.Ticket, _disk.SetAside(request.Place.File)));
+                break;
             default:
                 List(in request);
                 break;

@@ -109,6 +109,37 @@ internal static partial class FileSync
         FlushFolder(Path.GetDirectoryName(path)!);
     }
 
+    /// <summary>
+    /// Copies a file within its file system, durably, and completely or not at all. The copy of a file that no longer changes is a hard
+    /// link where the system allows it, which takes neither time nor space.
+    /// </summary>
+    /// <exception cref="IOException">The copy does not exist, or may be lost after a power failure.</exception>
+    public static void Copy(string from, string to, bool mayChange)
+    {
+        var target = File.ResolveLinkTarget(from, returnFinalTarget: true)?.FullName ?? from;
+        if (!mayChange && !OperatingSystem.IsWindows() && Link(target, to) == 0)
+        {
+            FlushFolder(Path.GetDirectoryName(to)!);
+            return;
+        }
+        var draft = to + ".new";
+        try
+        {
+            using (var source = new FileStream(from, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete))
+            using (var copy = new FileStream(draft, PrivateFiles.Options(FileMode.Create, FileShare.Read)))
+            {
+                source.CopyTo(copy);
+                copy.Flush();
+                Flush(copy.SafeFileHandle, draft);
+            }
+            Rename(draft, to, replaces: true);
+        }
+        finally
+        {
+            File.Delete(draft);
+        }
+    }
+
     /// <summary>Creates a folder and its missing parents, durably, with access for the owner only.</summary>
     /// <exception cref="IOException">The folder could not be created, or may be lost after a power failure.</exception>
     public static void CreateFolder(string path)
@@ -165,6 +196,9 @@ internal static partial class FileSync
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial SafeFileHandle Open(string path, int flags);
+
+    [LibraryImport("libc", EntryPoint = "link", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Link(string existing, string name);
 
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static partial int Synchronize(SafeFileHandle file);

@@ -15,6 +15,9 @@ internal interface IDisk : IDisposable
     /// <summary>Deletes a file, durably. Succeeds if it does not exist.</summary>
     DiskOutcome Drop(DiskFile file);
 
+    /// <summary>Copies a file to the folder set-aside, durably, and completely or not at all.</summary>
+    DiskOutcome SetAside(DiskFile file);
+
     /// <summary>Lists the files: for each, kind (1 byte), number and length (8 bytes each, little-endian).</summary>
     DiskOutcome List(Arena into);
 }

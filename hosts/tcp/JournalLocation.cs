@@ -88,7 +88,17 @@ internal static class JournalLocation
 
     private static string[] Ids(string dataLogDir) => Lines(Path.Combine(dataLogDir, IdFile));
 
-    private static string[] Lines(string path) => File.Exists(path) ? File.ReadAllLines(path) : [];
+    private static string[] Lines(string path)
+    {
+        try
+        {
+            return File.ReadAllLines(path);
+        }
+        catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        {
+            return [];
+        }
+    }
 
     private static void Write(string path, string[] lines)
     {

@@ -2,13 +2,17 @@ using System.Buffers.Binary;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A member's files, read-only. Requests that would change a file fail.</summary>
+/// <summary>
+/// A member's files, read-only. Requests that would change a file fail. An error in reading throws <see cref="StartRefusedException"/>, so
+/// that no command reports it as damage.
+/// </summary>
 internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
 {
     private const int EntryBytes = 1 + sizeof(ulong) + sizeof(long);
 
     /// <summary>The files with their lengths, sorted by kind and number.</summary>
-    public List<(DiskFile File, long Length)> Found => DiskFiles.Found(dataFolder, logFolder);
+    /// <exception cref="StartRefusedException">The files cannot be listed.</exception>
+    public List<(DiskFile File, long Length)> Found => Listing(DiskFiles.Found);
 
     /// <summary>Where the journal is, if it is not in the log folder; otherwise null.</summary>
     public string? JournalElsewhere => JournalLocation.FindMismatch(Path.GetFullPath(dataFolder), Path.GetFullPath(logFolder));
@@ -35,13 +39,13 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return DiskOutcome.Failed;
+            throw Unreadable(DiskFiles.PathOf(file, dataFolder, logFolder), e);
         }
     }
 
     public DiskOutcome List(Arena into)
     {
-        foreach (var (file, length) in Found)
+        foreach (var (file, length) in Listing(DiskFiles.FoundWithSetAside))
         {
             var entry = into[into.Reserve(EntryBytes)];
             entry[0] = (byte)file.Kind;
@@ -57,7 +61,25 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
 
     public DiskOutcome Drop(DiskFile file) => DiskOutcome.Failed;
 
+    public DiskOutcome SetAside(DiskFile file) => DiskOutcome.Failed;
+
     public void Dispose()
     {
     }
+
+    private List<(DiskFile File, long Length)> Listing(Func<string, string, List<(DiskFile File, long Length)>> list)
+    {
+        try
+        {
+            return list(dataFolder, logFolder);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw Unreadable(dataFolder, e);
+        }
+    }
+
+    private static StartRefusedException Unreadable(string path, Exception problem) => new(
+        $"{path} cannot be read: {problem.Message} Run the command as the user of the server, or check the permissions and the device.",
+        problem);
 }

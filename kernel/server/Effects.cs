@@ -25,6 +25,11 @@ public enum EffectKind : byte
     DiskDrop,
     /// <summary>List the files: for each its kind (1 byte), number and length (8 bytes each, little-endian).</summary>
     DiskList,
+    /// <summary>
+    /// Copy a file to <see cref="DiskFile.ToSetAside"/>, durably, and completely or not at all. Segments and snapshots do not change any
+    /// more, so a second name for them is enough.
+    /// </summary>
+    DiskSetAside,
 }
 
 /// <summary>
@@ -109,6 +114,10 @@ public sealed class Effects
 
     /// <summary>Deletes a file.</summary>
     internal void DiskDrop(DiskTicket ticket, DiskFile file) => Add(EffectKind.DiskDrop, ticket.Value, default, new(file, 0, 0), ticket);
+
+    /// <summary>Sets a copy of a file aside.</summary>
+    internal void DiskSetAside(DiskTicket ticket, DiskFile file) =>
+        Add(EffectKind.DiskSetAside, ticket.Value, default, new(file, 0, 0), ticket);
 
     /// <summary>Lists the files.</summary>
     internal void DiskList(DiskTicket ticket) => Add(EffectKind.DiskList, ticket.Value, default, default, ticket);

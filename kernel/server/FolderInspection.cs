@@ -1,6 +1,7 @@
 using System.Text;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Machines;
+using Quorate.Kernel.Members;
 using Quorate.Kernel.Storage;
 using Quorate.Kernel.Trees;
 
@@ -50,7 +51,7 @@ public sealed class FolderInspection : IRecoverySink
     private Effects _spare = new();
     private bool _isWhole = true;   // false while the machine is partly loaded
     private bool _hasContent;
-    private bool _isAlone;
+    private NewestMembership _newestMembership = null!;
     private SuperblockState _superblock = new();
 
     /// <summary>Creates an inspection. Call <see cref="Begin"/> to start it.</summary>
@@ -202,10 +203,12 @@ public sealed class FolderInspection : IRecoverySink
     void IRecoverySink.Superblock(SuperblockState state)
     {
         _superblock = state;
-        _isAlone = Membership.TryDecode(state.Membership, out var membership) && membership.Voters.Count == 1;
+        _newestMembership = new(state);
     }
 
-    bool IRecoverySink.IsAlone => _isAlone;
+    bool IRecoverySink.IsAlone => _newestMembership.IsSoleVoter;
+
+    void IRecoverySink.Record(in JournalEntry entry, ReadOnlySpan<byte> body) => _newestMembership.Consider(entry, body);
 
     bool IRecoverySink.NeedsHistory => _history is not null;
 

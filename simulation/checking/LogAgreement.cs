@@ -1,4 +1,5 @@
 using Quorate.Kernel;
+using Quorate.Kernel.Storage;
 
 namespace Quorate.Simulation.Checking;
 
@@ -13,6 +14,10 @@ internal sealed class LogAgreement : Checker
 
     /// <summary>The last index known to be committed on any member.</summary>
     public LogIndex Last => new((ulong)(_committed.Count - 1));
+
+    /// <summary>Returns whether an entry is committed; null if no member has reported an entry at its index.</summary>
+    public bool? IsCommitted(LogPosition entry) => entry.Index <= Last && _committed[(int)entry.Index.Value] is { First.Value: > 0 } agreed
+        ? (agreed.Term, agreed.Chain) == (entry.Term, entry.Chain) : null;
 
     /// <inheritdoc/>
     public override void Committed(ServerId member, LogIndex index, Term term, ulong chain)

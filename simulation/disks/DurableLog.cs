@@ -14,10 +14,11 @@ internal sealed class DurableLog
     private LogIndex _snapshot;   // the last entry covered by an intact snapshot
     private LogIndex _witnessed;  // the last entry whose flush a later record or the tail mark proves
 
-    private DurableLog(SimDisk disk)
+    private DurableLog(SimDisk disk, DiskFile without)
     {
         if (SuperblockOf(disk) is not { } superblock)
             return;
+        NamedSnapshots = superblock.Snapshots;
         foreach (var pointer in superblock.Snapshots)
         {
             var name = new DiskFile(DiskFileKind.Snapshot, pointer.Number);
@@ -26,7 +27,7 @@ internal sealed class DurableLog
             _snapshots.Add((pointer.Number, pointer.Position));
             _snapshot = pointer.Position.Index > _snapshot ? pointer.Position.Index : _snapshot;
         }
-        ReadJournal(disk, superblock);
+        ReadJournal(disk, superblock, without);
         var marks = disk.Files.Where(static file => file.Name.Kind == DiskFileKind.TailMark)
             .SelectMany(static file => DataFolderReport.TailMark(file.Flushed()));
         if (marks.Where(static slot => slot.Condition == BlockCondition.Valid).MaxBy(static slot => slot.Sequence) is { } mark)
@@ -36,8 +37,23 @@ internal sealed class DurableLog
     /// <summary>The last entry.</summary>
     public LogPosition Last { get; private set; }
 
+    /// <summary>The snapshots that the superblock names, intact or not.</summary>
+    public IReadOnlyList<SnapshotPointer> NamedSnapshots { get; } = [];
+
+    /// <summary>The intact records whose flush a witness proves.</summary>
+    public IEnumerable<(ulong Segment, LogPosition Entry)> WitnessedRecords =>
+        _records.Where(one => one.Record.Position.Index <= _witnessed).Select(static one => (one.Segment, one.Record.Position));
+
+    /// <summary>Whether a segment has no valid header. A server may find entries in it that are not known here.</summary>
+    public bool HasSegmentWithoutHeader { get; private set; }
+
     /// <summary>Reads the current content of a disk.</summary>
-    public static DurableLog Of(SimDisk disk) => new(disk);
+    /// <param name="disk">The disk.</param>
+    /// <param name="without">A journal segment to leave out.</param>
+    public static DurableLog Of(SimDisk disk, DiskFile without = default) => new(disk, without);
+
+    /// <summary>Returns whether an intact snapshot ends at an index or after it.</summary>
+    public bool IsInSnapshot(LogIndex index) => index <= _snapshot;
 
     /// <summary>Returns whether the disk has an entry, as a record or in a snapshot.</summary>
     public bool Has(LogPosition entry) =>
@@ -102,10 +118,11 @@ internal sealed class DurableLog
     }
 
     /// <summary>Reads the journal. Segments without a header are ignored here, although a server may recover data from them.</summary>
-    private void ReadJournal(SimDisk disk, SuperblockSlotReport superblock)
+    private void ReadJournal(SimDisk disk, SuperblockSlotReport superblock, DiskFile without)
     {
-        var segments = disk.Files.Where(static file => file.Name.Kind == DiskFileKind.Journal)
+        var segments = disk.Files.Where(file => file.Name.Kind == DiskFileKind.Journal && file.Name != without)
             .Select(file => DataFolderReport.Segment(file.Name.Number, superblock.Birth, file.Flushed())).ToList();
+        HasSegmentWithoutHeader = segments.Exists(static segment => segment is { Condition: not BlockCondition.Valid, Records.Count: > 0 });
         var classifier = new JournalClassifier(segments, superblock.FirstSegment, LogIndex.Max, tornTail: null);
         foreach (var segment in segments.Where(static segment => segment.Condition == BlockCondition.Valid))
             foreach (var (record, counts) in segment.Records.Zip(classifier.ClassifyRecords(segment)))

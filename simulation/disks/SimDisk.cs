@@ -57,7 +57,13 @@ internal sealed class SimDisk(
     /// <summary>The rate of flushes that fail, per million.</summary>
     public int FailingFlushes { get; set; }
 
-    /// <summary>Whether the disk ever gave a server a reason to stop.</summary>
+    /// <summary>The rate of reads and listings that fail, per million.</summary>
+    public int FailingReads { get; set; }
+
+    /// <summary>Whether a read or a listing of the current server has failed.</summary>
+    public bool HasFailedRead { get; private set; }
+
+    /// <summary>Whether a change of the disk ever failed, or its data were damaged.</summary>
     public bool HasFailed => _hasFailed || Damage.HasHappened;
 
     /// <summary>The injected damage to flushed data.</summary>
@@ -76,7 +82,7 @@ internal sealed class SimDisk(
     }
 
     /// <summary>Whether the disk works at full speed and without errors.</summary>
-    public bool IsHealthy => Slowness == 1 && !IsFull && FailingWrites == 0 && FailingFlushes == 0;
+    public bool IsHealthy => Slowness == 1 && !IsFull && FailingWrites == 0 && FailingFlushes == 0 && FailingReads == 0;
 
     /// <summary>The number of requests in progress.</summary>
     public int Waiting => _openCount;
@@ -128,7 +134,10 @@ internal sealed class SimDisk(
             return;
         }
         var outcome = Perform(request, out var found);
-        _hasFailed |= outcome is DiskOutcome.Full or DiskOutcome.Failed;
+        if (request.Kind is EffectKind.DiskRead or EffectKind.DiskList)
+            HasFailedRead |= outcome is DiskOutcome.Failed;
+        else
+            _hasFailed |= outcome is DiskOutcome.Full or DiskOutcome.Failed;
         pool.Return(request.Bytes);
         owner.DiskDone(request.Ticket, outcome, found);
     }
@@ -142,13 +151,15 @@ internal sealed class SimDisk(
             var request = OpenAt(_firstOpen);
             if (request.IsHole)
                 continue;
-            if (taken-- > 0 && request.Kind is EffectKind.DiskWrite or EffectKind.DiskDrop && !(IsFull && Grows(request.Place)))
+            if (taken-- > 0 && request.Kind is EffectKind.DiskWrite or EffectKind.DiskDrop or EffectKind.DiskSetAside
+                && !(IsFull && Grows(request.Place)))
                 Change(request);
             pool.Return(request.Bytes);
         }
         Array.Clear(_open);
         _openCount = 0;
         _processNumber++;
+        HasFailedRead = false;
     }
 
     /// <summary>Handles a loss of power.</summary>
@@ -197,6 +208,16 @@ internal sealed class SimDisk(
         }
     }
 
+    /// <summary>Deletes the files that were set aside, as an operator does.</summary>
+    public void RemoveSetAside()
+    {
+        foreach (var file in Files.Where(static file => file.Name.IsSetAside).ToList())
+            Change(new(EffectKind.DiskDrop, default, new(file.Name, 0, 0), default));
+    }
+
+    /// <summary>Returns whether a file exists.</summary>
+    public bool Has(DiskFile name) => Find(name) is { Length: > 0 };
+
     private ref Request OpenAt(ulong ordinal) => ref _open[ordinal & (ulong)(_open.Length - 1)];
 
     private void GrowOpenRequests()
@@ -239,6 +260,9 @@ internal sealed class SimDisk(
         found = default;
         switch (request.Kind)
         {
+            case EffectKind.DiskRead or EffectKind.DiskList when FailingReads > 0 && _chance.Happens(FailingReads):
+                counts.Fired(FaultClass.FailedRead);
+                return DiskOutcome.Failed;
             case EffectKind.DiskRead:
                 if (Find(request.Place.File) is not { } file || file.Length == 0)
                     return DiskOutcome.Missing;
@@ -247,6 +271,7 @@ internal sealed class SimDisk(
             case EffectKind.DiskList:
                 found = List();
                 return DiskOutcome.Done;
+            case EffectKind.DiskSetAside when IsFull:
             case EffectKind.DiskWrite when IsFull && Grows(request.Place):
                 counts.Fired(FaultClass.DiskFull);
                 return DiskOutcome.Full;
@@ -280,6 +305,9 @@ internal sealed class SimDisk(
                 Snapshots += request.Place.File.Kind == DiskFileKind.Snapshot ? 1 : 0;
                 TriggerCue(FaultCue.After, request.Place.File.Kind);
                 break;
+            case EffectKind.DiskSetAside:
+                SetAside(file!);
+                break;
             case EffectKind.DiskDrop when file is not null:
                 file.Release();
                 _byName.Remove(file.Name);
@@ -288,6 +316,14 @@ internal sealed class SimDisk(
                     SortFiles();
                 break;
         }
+    }
+
+    private void SetAside(SimFile file)
+    {
+        var (copy, bytes) = (Find(file.Name.ToSetAside()) ?? Create(file.Name.ToSetAside()), file.Read(0, file.Length));
+        copy.Write(0, bytes.Span);
+        copy.Flush();
+        pool.Return(bytes);
     }
 
     private bool TriggerCue(FaultCue cue, DiskFileKind kind)

@@ -57,6 +57,41 @@ public sealed class DiskFilesTests : IDisposable
     }
 
     [Fact]
+    public void A_file_is_set_aside_beside_its_own_folder_and_outlives_changes_of_the_original()
+    {
+        foreach (var file in (DiskFile[])[Journal, Superblock])
+        {
+            _files.Write(file, 0, ["old"u8.ToArray()]);
+            Assert.Equal(DiskOutcome.Done, _files.SetAside(file));
+        }
+        _files.Write(Superblock, 0, ["new"u8.ToArray()]);
+        _files.Drop(Journal);
+        Assert.Equal("old", File.ReadAllText(_folder["set-aside/superblock"]));
+        Assert.StartsWith("old", File.ReadAllText(_folder["log/set-aside/journal-000000000000002a"]), StringComparison.Ordinal);
+        Assert.Equal(
+            [Superblock, Superblock.ToSetAside(), Journal.ToSetAside()],
+            DiskFiles.FoundWithSetAside(_folder.Path, _folder["log"]).Select(static found => found.File));
+        for (var times = 0; times < 2; times++)
+            Assert.Equal(DiskOutcome.Done, _files.Drop(Journal.ToSetAside()));
+        Assert.False(Directory.Exists(_folder["log/set-aside"]));
+    }
+
+    [Fact]
+    public void A_file_that_cannot_be_examined_is_neither_missing_nor_short()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Symbolic links need a privilege.");
+        File.WriteAllBytes(_folder["elsewhere"], new byte[5000]);
+        File.CreateSymbolicLink(_folder["superblock"], _folder["elsewhere"]);
+        Assert.Equal([(Superblock, 5000L)], DiskFiles.Found(_folder.Path, _folder["log"]));
+        File.Delete(_folder["elsewhere"]);
+        Assert.Equal(DiskOutcome.Failed, _files.List(new()));
+        File.Delete(_folder["superblock"]);
+        Directory.CreateDirectory(_folder["superblock"]);
+        Assert.Equal(DiskOutcome.Failed, _files.List(new()));
+        Assert.Equal(DiskOutcome.Failed, _files.Read(Superblock, 0, new byte[1], out _));
+    }
+
+    [Fact]
     public void Reading_a_missing_file_does_not_create_it()
     {
         Assert.Equal(DiskOutcome.Missing, _files.Read(Superblock, 0, new byte[1], out _));

@@ -149,6 +149,7 @@ public class ScenarioTextTests
         Receivers = fault.HasTwoSides ? fault.Receivers : [],
         BothWays = fault.HasTwoSides && fault.BothWays,
         Amount = fault.Kind is FaultKind.Slow or FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes or FaultKind.Jump
+            or FaultKind.FailReads
             ? fault.Amount
             : 0,
         Mode = fault.Kind == FaultKind.Crash ? fault.Mode : default,

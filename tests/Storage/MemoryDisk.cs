@@ -69,6 +69,9 @@ internal sealed class MemoryDisk
             case EffectKind.DiskDrop:
                 _files.Remove(key);
                 break;
+            case EffectKind.DiskSetAside:
+                this[effect.Place.File.ToSetAside().Kind, key.Number] = [.. _files[key].Written];
+                break;
             case EffectKind.DiskList:
                 return (effect.Ticket, DiskOutcome.Done, List());
             case EffectKind.DiskRead:

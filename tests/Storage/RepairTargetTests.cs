@@ -13,7 +13,7 @@ public class RepairTargetTests
 
     private static StorageHarness Founded(long segmentBytes = 1 << 20) => StorageHarness.Founded(segmentBytes, isAlone: false);
 
-    private static StorageHarness Started(StorageHarness folder, RecoveryResult expected)
+    internal static StorageHarness Started(StorageHarness folder, RecoveryResult expected)
     {
         var next = new StorageHarness(folder.Disk, folder.SegmentBytes) { IsAlone = false };
         var verdict = next.Recover();
@@ -24,7 +24,7 @@ public class RepairTargetTests
     private static RepairTarget Of(StorageHarness folder) => folder.Superblock.State.RepairTarget;
 
     /// <summary>Creates entries a to j with a flush each. The journal is idle, so the tail mark covers the last one.</summary>
-    private static StorageHarness TenEntries(long segmentBytes = 1 << 20)
+    internal static StorageHarness TenEntries(long segmentBytes = 1 << 20)
     {
         var folder = Founded(segmentBytes);
         for (var body = 'a'; body <= 'j'; body++)
@@ -32,7 +32,7 @@ public class RepairTargetTests
         return folder.Rest();
     }
 
-    private static void Rot(StorageHarness folder, int entry, ulong segment = 1)
+    internal static void Rot(StorageHarness folder, int entry, ulong segment = 1)
     {
         var bytes = folder.Disk[DiskFileKind.Journal, segment];
         bytes[SegmentHeader.RecordsAt + (entry - 1) * OneRecord + JournalRecord.HeaderBytes] ^= 1;
@@ -60,7 +60,7 @@ public class RepairTargetTests
         Rot(folder, 1, segment: 5);
         folder.Disk.Log.Clear();
         Started(folder, RecoveryResult.Damaged);
-        var changes = folder.Disk.Log.Where(line => line.StartsWith("DiskWrite", StringComparison.Ordinal)
+        var changes = folder.Disk.Log.Where(line => line.StartsWith("DiskWrite Superblock", StringComparison.Ordinal)
             || line.StartsWith("DiskDrop", StringComparison.Ordinal) || line.StartsWith("DiskFlush Superblock", StringComparison.Ordinal))
             .Select(line => line.Split(" @")[0]).ToArray();
         Assert.Equal(
@@ -164,18 +164,6 @@ public class RepairTargetTests
         Assert.Equal(RecoveryResult.Damaged, next.Recover());
         Assert.Equal(RepairTarget.Unknown, Of(next));
         Assert.Equal(10, next.Bodies.Length);
-    }
-
-    [Fact]
-    public void An_unreadable_segment_keeps_the_records_read_before_it()
-    {
-        var folder = TenEntries(segmentBytes: 4184);
-        folder.Disk.OutcomeOf = effect =>
-            effect is { Kind: EffectKind.DiskRead, Place: { File: { Kind: DiskFileKind.Journal, Number: 4 }, Offset: > 0 } }
-            ? DiskOutcome.Failed : DiskOutcome.Done;
-        var next = Started(folder, RecoveryResult.Damaged);
-        Assert.Equal(["a", "b", "c"], next.Bodies);
-        Assert.Equal(RepairTarget.Unknown, Of(next));
     }
 
     [Fact]

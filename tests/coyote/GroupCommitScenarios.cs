@@ -109,6 +109,8 @@ public class GroupCommitScenarios
 
         public DiskOutcome Drop(DiskFile file) => throw new NotSupportedException();
 
+        public DiskOutcome SetAside(DiskFile file) => throw new NotSupportedException();
+
         public DiskOutcome List(Arena into) => throw new NotSupportedException();
 
         public void Dispose()

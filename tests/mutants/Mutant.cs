@@ -492,6 +492,16 @@ internal enum Mutants
 
     [Planted("Lost targets", 3, "A crash during the first write of a repair makes the repair target unknown.")]
     InterruptedRepairLosesTarget,
+    [Planted("Failed reads", 3, "A snapshot that cannot be read counts as damaged.")]
+    FailedReadIsDamage,
+    [Planted("Damaged members", 3, "The superblock keeps its membership when the member takes a snapshot.")]
+    MembershipNotInSuperblock,
+    [Planted("Damaged members", 3, "Recovery ignores a change of the membership that lies behind damage.")]
+    MembershipBehindDamageIgnored,
+    [Planted("Files set aside", 3, "Recovery deletes the files of a damaged folder without setting them aside.")]
+    NothingSetAside,
+    [Planted("Files set aside", 3, "Any entry of a later term lets a member delete the files that it has set aside.")]
+    LaterTermDeletesSetAside,
 }
 
 /// <summary>The description of a planted bug.</summary>

@@ -79,6 +79,7 @@ internal sealed class Applier(
         var work = context.Machine.Work;
         var outcome = context.Machine.Apply(new(entry.Index, entry.Term, entry.Time), command, _changes, new(_reply));
         checkpointer.Applied(entry.Body.Length, context.Machine.Work - work);
+        context.SetAside.Applied(new(entry.Index, entry.Term, entry.Chain));
         if (_trace.SeesEntries)
             _trace.Applied(new()
             {

@@ -31,6 +31,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     private readonly Settings _settings = context.Settings;
     private readonly SnapshotWriter _writer = new(context.Limits.SnapshotBytesInFlight, context.Tickets);
     private Digest _digestAtStart;
+    private byte[] _membershipAtStart = [];
     private Instant _begunAt;
     private LogIndex _begunAfter;
     private long _entries, _bytes;   // of the log since the last snapshot began
@@ -76,7 +77,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         _bytes += Math.Max(bodyLength + JournalRecord.HeaderBytes, work / WorkPerByte);
     }
 
-    /// <summary>Starts a snapshot that is due, and writes the next part of the one under way.</summary>
+    /// <summary>Starts a snapshot that is due, writes its next part, and deletes the files set aside if they are not needed.</summary>
     public void Advance(Effects effects)
     {
         // A snapshot is not started during an installation: it would be older than the received snapshot and must not be named after it.
@@ -86,6 +87,8 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         if (context.Machine.Tree.IsInSnapshot)
             WritePart();
         _writer.Submit(effects);
+        if (context.SetAside.DeleteIfContained(context.Journal.FlushedIndex, effects))
+            context.Trace.Note(NoteLevel.Information, 0, RecoveryText.SetAsideDeleted);
     }
 
     private void Begin()
@@ -94,6 +97,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         IsRequested = false;
         _entries = _bytes = _entriesAtLastPart = 0;
         _digestAtStart = machine.Digest;
+        _membershipAtStart = context.HardState.MembershipOf(machine);
         (_begunAt, _begunAfter) = (context.Now.Instant, _raft.Log.Last);
         var position = new LogPosition(machine.AppliedIndex, machine.AppliedTerm, _raft.Log.ChainAt(machine.AppliedIndex));
         Span<byte> header = stackalloc byte[SnapshotFraming.HeaderLength];
@@ -147,8 +151,8 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         backup.SnapshotWritten(pointer, bytes);
         context.Front.Statistics.Snapshots++;
         context.Front.Statistics.SnapshotTimes.Add(context.Now.Instant - _begunAt);
-        context.HardState.Write(
-            HardStateChange.Snapshot, context.HardState.State.WithSnapshot(pointer, _settings.SnapshotsKept), effects);
+        var state = context.HardState.State.WithSnapshot(pointer, _settings.SnapshotsKept) with { Membership = _membershipAtStart };
+        context.HardState.Write(HardStateChange.Snapshot, state, effects);
         context.Trace.Note(
             NoteLevel.Information, 0, $"Wrote snapshot {pointer.Number}, up to entry {pointer.Position.Index}: {bytes} bytes.");
     }

@@ -29,6 +29,12 @@ internal sealed class DiskCompletions(
             case DiskTickets.SnapshotSource:
                 catchUp.SnapshotRead(ticket, outcome, bytes, effects);
                 break;
+            case DiskFileKind.SetAsideManifest:
+                context.SetAside.Completed(ticket, outcome, effects);
+                break;
+            case DiskTickets.SnapshotReceiver when outcome == DiskOutcome.Full && !context.SetAside.IsEmpty:
+                context.Fail(RecoveryText.NoRoomForRepair, effects);
+                break;
             case DiskTickets.SnapshotReceiver:
                 installer.Completed(ticket, outcome, effects);
                 break;

@@ -66,6 +66,9 @@ internal sealed class ServerContext(Settings settings, Limits limits, SeededRand
     /// <summary>The snapshot files.</summary>
     public SnapshotFiles SnapshotFiles { get; set; } = null!;
 
+    /// <summary>The files that recovery has set aside.</summary>
+    public SetAsideFiles SetAside { get; set; } = null!;
+
     /// <summary>The client connections.</summary>
     public Front Front { get; private set; } = null!;
 

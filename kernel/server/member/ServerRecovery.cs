@@ -19,7 +19,9 @@ internal sealed class ServerRecovery : IRecoverySink
     private readonly Recovery _recovery;
     private ulong _snapshotChain;
     private ulong _birth, _ensemble;
-    private bool _isAlone;
+    private bool _isAlone;   // as of the entries delivered so far
+    private bool _bootstrapsAlone;
+    private NewestMembership _newestMembership = null!;
     private LogIndex _recoveredCommit;
     private bool _ringIsTooSmall;
     private bool _isUnderRepair;
@@ -31,6 +33,7 @@ internal sealed class ServerRecovery : IRecoverySink
         (_settings, _raft, _trace, _random) = (context.Settings, context.Raft, context.Trace, context.Random);
         (_applier, _logWriter, _proposer, _bootstrap) = (applier, logWriter, proposer, bootstrap);
         _recovery = new(context.Tickets, this);
+        context.SetAside = _recovery.SetAside;
     }
 
     void IRecoverySink.Superblock(SuperblockState state)
@@ -38,6 +41,7 @@ internal sealed class ServerRecovery : IRecoverySink
         (_birth, _ensemble, _isAlone) = (state.Birth, state.Ensemble, BootstrapsAlone(state)
             || (Membership.TryDecode(state.Membership, out var membership) && membership.IsSoleVoter(_settings.Id, state.Birth)));
         _isUnderRepair = !state.RepairTarget.IsNone;
+        (_bootstrapsAlone, _newestMembership) = (BootstrapsAlone(state), new(state));
     }
 
     /// <summary>Whether this member elects itself at once, so that no entry of it is replaced (docs/design.md#the-only-voter).</summary>
@@ -46,7 +50,9 @@ internal sealed class ServerRecovery : IRecoverySink
     /// <summary>Whether the folder belongs to no ensemble and no other members are configured.</summary>
     private bool BootstrapsAlone(SuperblockState state) => state.Ensemble == 0 && _settings.Ensemble.Count <= 1;
 
-    bool IRecoverySink.IsAlone => _isAlone;
+    bool IRecoverySink.IsAlone => _bootstrapsAlone || _newestMembership.IsSoleVoter;
+
+    void IRecoverySink.Record(in JournalEntry entry, ReadOnlySpan<byte> body) => _newestMembership.Consider(entry, body);
 
     void ISnapshotContent.SnapshotHeader(ReadOnlySpan<byte> header) => _snapshotChain = SnapshotFraming.ReadHeader(header);
 
@@ -214,7 +220,7 @@ internal sealed class ServerRecovery : IRecoverySink
             _trace.Note(NoteLevel.Warning, 0,
                 "Writes are acknowledged before they are on the disk (forceSync=no): "
                 + "a crash of the server or its machine loses the latest writes.");
-        if (ElectsItself)
+        if (ElectsItself && state.RepairTarget.IsNone)
             _context.HardState.WriteWithTerm(state);
         else
             _context.HardState.Write(HardStateChange.Start, state, effects);

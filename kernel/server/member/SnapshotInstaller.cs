@@ -150,6 +150,7 @@ internal sealed class SnapshotInstaller(
         checkpointer.Installed(pointer.Number, _receiver.Bytes);
         Invariant.Holds(context.Journal.NextSegment == context.HardState.State.FirstSegment);
         context.Journal.Restart(pointer.Position);
+        context.SetAside.Installed(pointer.Position);
         logWriter.ContinueAfter(pointer.Position.Index);
         context.OpenFront(proposer);
         context.Followed = default;

@@ -11,10 +11,32 @@ public enum DiskFileKind : byte
     Journal = 3,
     /// <summary>A snapshot. Its number is never reused.</summary>
     Snapshot = 4,
+    /// <summary>The superblock of a damaged folder, as recovery found it.</summary>
+    SetAsideSuperblock = 5,
+    /// <summary>The tail mark of a damaged folder, as recovery found it.</summary>
+    SetAsideTailMark = 6,
+    /// <summary>A journal segment of a damaged folder.</summary>
+    SetAsideJournal = 7,
+    /// <summary>A snapshot of a damaged folder.</summary>
+    SetAsideSnapshot = 8,
+    /// <summary>A small file that names the last entry of the files that were set aside.</summary>
+    SetAsideManifest = 9,
 }
 
 /// <summary>A file in the data folder. The number is 0 for kinds with a single file.</summary>
-public readonly record struct DiskFile(DiskFileKind Kind, ulong Number);
+public readonly record struct DiskFile(DiskFileKind Kind, ulong Number)
+{
+    private const int KindsToCopy = DiskFileKind.SetAsideSuperblock - DiskFileKind.Superblock;
+
+    /// <summary>Whether the file belongs to those that recovery has set aside.</summary>
+    public bool IsSetAside => Kind >= DiskFileKind.SetAsideSuperblock;
+
+    /// <summary>Returns the copy that <see cref="EffectKind.DiskSetAside"/> makes of this file.</summary>
+    public DiskFile ToSetAside() => new(Kind + KindsToCopy, Number);
+
+    /// <summary>Returns the file of which this one is a copy; this file itself if it is no copy.</summary>
+    public DiskFile ToOriginal() => IsSetAside && Kind != DiskFileKind.SetAsideManifest ? new(Kind - KindsToCopy, Number) : this;
+}
 
 /// <summary>A range of bytes in a file.</summary>
 public readonly record struct DiskPlace(DiskFile File, long Offset, int Length);
@@ -31,6 +53,6 @@ public enum DiskOutcome : byte
     Missing,
     /// <summary>The device has no space left.</summary>
     Full,
-    /// <summary>The device failed. The state of the file after a failed write or flush is unknown.</summary>
+    /// <summary>Any other error. After a write or flush the state of the file is unknown. After a read it may be intact.</summary>
     Failed,
 }

@@ -32,6 +32,9 @@ internal sealed class DiskRequests(DiskTickets tickets, DiskFileKind owner)
     /// <summary>Deletes a file.</summary>
     public void Drop(Effects effects, DiskFile file) => effects.DiskDrop(Open(EffectKind.DiskDrop, new(file, 0, 0)), file);
 
+    /// <summary>Sets a copy of a file aside.</summary>
+    public void SetAside(Effects effects, DiskFile file) => effects.DiskSetAside(Open(EffectKind.DiskSetAside, new(file, 0, 0)), file);
+
     /// <summary>Processes a completion. Returns false if the request was not made here.</summary>
     public bool Completed(DiskTicket ticket, DiskOutcome outcome)
     {
@@ -56,7 +59,9 @@ internal sealed class DiskRequests(DiskTickets tickets, DiskFileKind owner)
         DiskFileKind.Superblock => "the superblock",
         DiskFileKind.TailMark => "the tail mark",
         DiskFileKind.Journal => string.Create(CultureInfo.InvariantCulture, $"journal segment {file.Number}"),
-        _ => string.Create(CultureInfo.InvariantCulture, $"snapshot {file.Number}"),
+        DiskFileKind.Snapshot => string.Create(CultureInfo.InvariantCulture, $"snapshot {file.Number}"),
+        DiskFileKind.SetAsideManifest => $"the manifest in {RecoveryText.SetAsideFolder}",
+        _ => $"{NameOf(file.ToOriginal())} in {RecoveryText.SetAsideFolder}",
     };
 
     private static string Describe(EffectKind kind, in DiskPlace place, DiskOutcome outcome)
@@ -67,6 +72,7 @@ internal sealed class DiskRequests(DiskTickets tickets, DiskFileKind owner)
             EffectKind.DiskWrite => string.Create(
                 CultureInfo.InvariantCulture, $"writing {place.Length} bytes to {name} at offset {place.Offset}"),
             EffectKind.DiskFlush => $"flushing {name}",
+            EffectKind.DiskSetAside => $"copying {name} to {RecoveryText.SetAsideFolder}",
             _ => $"deleting {name}",
         };
         return outcome == DiskOutcome.Full

@@ -21,14 +21,14 @@ internal sealed class FileScan(DiskTickets tickets)
     /// <summary>The offset of <see cref="Bytes"/> in the file.</summary>
     public long Offset => _readTo - (_end - _start);
 
+    /// <summary>The offset of the next read.</summary>
+    public long ReadOffset => _readTo;
+
     /// <summary>Whether the file ends after <see cref="Bytes"/>.</summary>
     public bool AtEnd => _readTo >= _length;
 
     /// <summary>The number of bytes in the file from <see cref="Offset"/> on.</summary>
     public long Remaining => _length - Offset;
-
-    /// <summary>Why the file could not be read; null if there was no error.</summary>
-    public string? Failure { get; private set; }
 
     /// <summary>Opens a file of the given length.</summary>
     public void Open(DiskFile file, long from, long length)
@@ -37,7 +37,6 @@ internal sealed class FileScan(DiskTickets tickets)
         _length = length;
         _readTo = Math.Min(from, length);
         _start = _end = 0;
-        Failure = null;
     }
 
     /// <summary>Consumes bytes from the front of <see cref="Bytes"/>.</summary>
@@ -55,16 +54,10 @@ internal sealed class FileScan(DiskTickets tickets)
         effects.DiskRead(_ticket, _file, _readTo, (int)Math.Min(ReadBytes, _length - _readTo));
     }
 
-    /// <summary>Processes the completion of a read.</summary>
-    public void Completed(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes)
+    /// <summary>Processes the completion of a read that has succeeded.</summary>
+    public void Completed(DiskTicket ticket, ReadOnlySpan<byte> bytes)
     {
         Invariant.Holds(ticket == _ticket);
-        if (outcome is not (DiskOutcome.Done or DiskOutcome.Missing))
-        {
-            Failure = RecoveryText.UnreadableAt(DiskRequests.NameOf(_file), _readTo);
-            _length = _readTo;
-            return;
-        }
         if (bytes.IsEmpty)
             _length = _readTo;   // the file is shorter than in the listing of the folder
         if (_buffer.Length - _end < bytes.Length)

@@ -12,7 +12,7 @@ internal interface IRecoverySink : ISnapshotContent
     void Superblock(SuperblockState state);
 
     /// <summary>
-    /// Whether, according to what was delivered so far, no other member could hold what is missing here. Damage is then refused. Otherwise
+    /// Whether, according to the newest membership, no other member needs to hold what is missing here. Damage is then refused. Otherwise
     /// the intact part is kept, and the member is under repair until it has the rest again (docs/design.md#damaged-members).
     /// </summary>
     bool IsAlone { get; }
@@ -24,6 +24,11 @@ internal interface IRecoverySink : ISnapshotContent
     /// Discards everything received of the snapshot, which is damaged. An older one may follow, beginning with its header.
     /// </summary>
     void SnapshotLost();
+
+    /// <summary>Sees each intact record that may belong to the log, also if damage keeps it from being delivered as an entry.</summary>
+    void Record(in JournalEntry entry, ReadOnlySpan<byte> body)
+    {
+    }
 
     /// <summary>Receives the next entry of the log.</summary>
     void Entry(in JournalEntry entry, ReadOnlySpan<byte> body);

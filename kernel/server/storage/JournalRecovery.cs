@@ -139,7 +139,7 @@ internal sealed class JournalRecovery(ulong birth, IRecoverySink sink)
     /// <summary>Processes the window. Returns false if more must be read, and true at the end of the segment.</summary>
     public bool Advance(FileScan scan)
     {
-        while (!IsForeign && scan.Failure is null)
+        while (!IsForeign)
         {
             bool? done = _mode == Mode.Follow ? Follow(scan) : Search(scan);
             if (done is { } answer)
@@ -149,8 +149,6 @@ internal sealed class JournalRecovery(ulong birth, IRecoverySink sink)
                 return answer;
             }
         }
-        if (scan.Failure is { } failure)
-            _contradiction ??= failure;
         return true;
     }
 
@@ -351,6 +349,7 @@ internal sealed class JournalRecovery(ulong birth, IRecoverySink sink)
             _positions.Add(position);
             return JournalRecord.Alignment;
         }
+        sink.Record(entry, JournalRecord.Body(record, entry));
         if (_runs.Count > 0 && JournalRecord.Continues(entry, _runs[^1].Last))
             _runs[^1] = (_runs[^1].First, position);
         else if (entry.Index > Last.Index)
@@ -383,6 +382,7 @@ internal sealed class JournalRecovery(ulong birth, IRecoverySink sink)
         Last = new(entry.Index, entry.Term, entry.Chain);
         if (entry.Commit > Commit)
             Commit = entry.Commit;
+        sink.Record(entry, JournalRecord.Body(bytes, entry));
         if (_delivers)
             sink.Entry(entry, JournalRecord.Body(bytes, entry));
         Contradict(_markCounts, _mark.Position, "the tail mark");

@@ -12,7 +12,7 @@ internal enum RecoveryResult : byte
     /// <summary>The member has its whole state.</summary>
     Recovered,
     /// <summary>
-    /// The member has the intact part of its state; the damaged part was removed. According to its superblock it is under repair until it
+    /// The member has the intact part of its state; a copy of the damaged folder was set aside. It is under repair until it
     /// holds everything again that it may have acknowledged. Only in an ensemble of several members.
     /// </summary>
     Damaged,
@@ -39,12 +39,13 @@ internal sealed record RecoveredFolder(
 /// Files may be only in the memory of the operating system: a killed process loses nothing, but a later power failure would. Each journal
 /// segment is therefore flushed before it is read, since an ensemble of one applies its entries at once. A segment needs no flush if a
 /// later one witnesses that it was flushed; with many segments, the flushes would otherwise add up. Files are deleted only after the
-/// conclusion: torn tails, incomplete snapshots, and what an installed snapshot has replaced. A refusal changes nothing.
+/// conclusion: torn tails, incomplete snapshots, and what an installed snapshot has replaced. A refusal changes nothing. A read that
+/// fails is no damage, and always a refusal.
 /// <para>
-/// In an ensemble of one, damage is refused, since the operator may have a copy of what is missing. In a larger ensemble, the folder is
-/// reduced to its intact part and repaired from the other members. That destroys the evidence of what had been flushed. Both slots of the
-/// superblock therefore record the damage first, and the member is under repair until it is complete, however often it restarts
-/// (docs/design.md#damaged-members).
+/// In an ensemble of one, damage is refused, since the operator may have a copy of what is missing. In a larger ensemble, a copy of the
+/// folder is set aside (docs/design.md#files-set-aside). Then the folder is reduced to its intact part and repaired from the other members.
+/// That destroys the evidence of what had been flushed. Both slots of the superblock therefore record the damage first, and the member is
+/// under repair until it is complete, however often it restarts (docs/design.md#damaged-members).
 /// </para>
 /// </remarks>
 internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
@@ -53,11 +54,15 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
     {
         List,
         Superblock,
+        Manifest,
         TailMark,
         SegmentHeaders,
         Snapshot,
         Flush,
         Journal,
+        WriteManifest,
+        SetFilesAside,
+        SetSuperblockAside,
         RepairOtherSlot,
         RepairOwnSlot,
         Drop,
@@ -71,6 +76,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
     private readonly List<ulong> _replaced = [];   // segments of a history that an installed snapshot has replaced
     private bool _hasSuperblock;
     private bool _hasTailMark;
+    private bool _hasManifest;
 
     private Step _step;
     private DiskTicket _ticket;
@@ -104,6 +110,9 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
     /// <summary>The recovered state of the folder.</summary>
     public RecoveredFolder? Folder { get; private set; }
 
+    /// <summary>The files that this or an earlier recovery has set aside.</summary>
+    public SetAsideFiles SetAside { get; } = new(tickets);
+
     /// <summary>Begins recovery.</summary>
     public void Begin(Effects effects)
     {
@@ -116,40 +125,48 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
     {
         if (Result != RecoveryResult.Reading)
             return;
+        if (_step is Step.Flush or >= Step.WriteManifest)
+            ChangeCompleted(ticket, outcome, effects);
+        else if (outcome == DiskOutcome.Done)
+            ReadCompleted(ticket, bytes, effects);
+        else   // only listed files are read, so even a missing one may be intact
+            Refuse(RecoveryText.Unreadable(_step == Step.List ? "The data folder" : DiskRequests.NameOf(_file), _scan.ReadOffset));
+    }
+
+    private void ChangeCompleted(DiskTicket ticket, DiskOutcome outcome, Effects effects)
+    {
+        Invariant.Holds(_disk.Completed(ticket, outcome));
+        if (_disk.Failure is { } failure)
+            Refuse(failure);
+        else if (_step == Step.Flush)
+            OpenSegment(effects);
+        else if (_disk.IsIdle)
+            WriteConclusion(effects);
+    }
+
+    private void ReadCompleted(DiskTicket ticket, ReadOnlySpan<byte> bytes, Effects effects)
+    {
+        if (_step is Step.Snapshot or Step.Journal)
+            _scan.Completed(ticket, bytes);
+        else
+            Invariant.Holds(ticket == _ticket);
         switch (_step)
         {
             case Step.Snapshot:
-                _scan.Completed(ticket, outcome, bytes);
                 ReadSnapshot(effects);
-                return;
+                break;
             case Step.Journal:
-                _scan.Completed(ticket, outcome, bytes);
                 ReadJournal(effects);
-                return;
-            case Step.Flush or Step.RepairOtherSlot or Step.RepairOwnSlot or Step.Drop:
-                Invariant.Holds(_disk.Completed(ticket, outcome));
-                if (_disk.Failure is { } failure)
-                    Refuse(failure);
-                else if (_step == Step.Flush)
-                    OpenSegment(effects);
-                else if (_disk.IsIdle)
-                    WriteConclusion(effects);
-                return;
-        }
-        Invariant.Holds(ticket == _ticket);
-        if (outcome is not (DiskOutcome.Done or DiskOutcome.Missing))
-        {
-            var what = _step == Step.List ? "The list of files" : DiskRequests.NameOf(_file);
-            Refuse(RecoveryText.Unreadable(what));
-            return;
-        }
-        switch (_step)
-        {
+                break;
             case Step.List:
                 List(bytes, effects);
                 break;
             case Step.Superblock:
                 ReadSuperblock(bytes, effects);
+                break;
+            case Step.Manifest:
+                SetAside.ReadManifest(bytes, _image!.State.Birth);
+                BeginTailMark(effects);
                 break;
             case Step.TailMark:
                 ReadTailMark(bytes, effects);
@@ -180,6 +197,12 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
                     break;
                 case DiskFileKind.Snapshot:
                     _snapshots.Add((number, length));
+                    break;
+                case DiskFileKind.SetAsideManifest:
+                    _hasManifest = true;
+                    break;
+                case var copy:
+                    SetAside.Add(new(copy, number));
                     break;
             }
         }
@@ -233,6 +256,14 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
         }
         sink.Superblock(_image.State);
         _journal = new(_image.State.Birth, sink);
+        if (_hasManifest)
+            Read(Step.Manifest, SetAsideFiles.Manifest, SetAsideFiles.ManifestBytes, effects);
+        else
+            BeginTailMark(effects);
+    }
+
+    private void BeginTailMark(Effects effects)
+    {
         if (_hasTailMark)
             Read(Step.TailMark, new(DiskFileKind.TailMark, 0), TailMarkState.FileBytes, effects);
         else
@@ -292,7 +323,8 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
         _step = Step.Snapshot;
         var number = _candidates[_candidate].Number;
         _snapshot = new(number, sink);
-        _scan.Open(new(DiskFileKind.Snapshot, number), 0, _snapshots.Find(found => found.Number == number).Length);
+        _file = new(DiskFileKind.Snapshot, number);
+        _scan.Open(_file, 0, _snapshots.Find(found => found.Number == number).Length);
         ReadSnapshot(effects);
     }
 
@@ -319,11 +351,9 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
         _notes.Add(problem);
         if (++_candidate < _candidates.Count)
             TrySnapshot(effects);
-        else if (sink.IsAlone)
-            Refuse(RecoveryText.NoSnapshot(_notes));
         else
         {
-            // The journal is still read, because it shows what the member may have acknowledged.
+            // The journal is still read, because it shows what the member may have acknowledged, and whether it is alone.
             _snapshotIsLost = true;
             BeginJournal(_image!.State.Snapshot.Position, effects);
         }
@@ -331,6 +361,8 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
 
     private void BeginJournal(in LogPosition from, Effects effects)
     {
+        if (!_snapshotIsLost)
+            SetAside.Applied(from);
         _journal!.Begin(from, _image!.State.Snapshot.Position, _image.State.FirstSegment, _mark, delivers: !_snapshotIsLost);
         NextSegment(effects);
     }
@@ -355,7 +387,8 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
     private void OpenSegment(Effects effects)
     {
         _step = Step.Journal;
-        _scan.Open(new(DiskFileKind.Journal, _segment!.Number), SegmentHeader.RecordsAt, _segment.Length);
+        _file = new(DiskFileKind.Journal, _segment!.Number);
+        _scan.Open(_file, SegmentHeader.RecordsAt, _segment.Length);
         ReadJournal(effects);
     }
 

@@ -9,6 +9,13 @@ internal static class RecoveryText
     private const string Rejoin = "Restore the superblock from a copy of this folder. Without a copy, the member must rejoin as a new one, "
         + "with an empty folder.";
 
+    public const string SetAsideFolder = "the folder set-aside";
+
+    public const string SetAsideDeleted = $"This member holds all entries of {SetAsideFolder} again, and deletes it.";
+
+    public const string NoRoomForRepair = $"A received snapshot does not fit on the device. Free some space, or move {SetAsideFolder} "
+        + "to another device. Then start the server again.";
+
     public const string SuperblockMissing =
         "The superblock is missing, but there is a journal or a snapshot: the votes of this member are lost. " + Rejoin;
 
@@ -33,11 +40,17 @@ internal static class RecoveryText
     public static string SlotRepaired(int slot) =>
         $"Slot {slot} of the superblock was damaged. It is restored from the other slot.";
 
-    public static string Unreadable(string what) =>
-        $"{what} could not be read: the device reported an error. Check the device, then start the server again.";
+    public static string Unreadable(string what, long offset) =>
+        $"{what} could not be read{(offset > 0 ? $" at offset {offset}" : "")}. It may be intact, and nothing was changed. Let this user "
+        + "read and write it, or check the device and the system log. Then start the server again.";
 
-    public static string UnreadableAt(string file, long offset) =>
-        $"{file} could not be read at offset {offset}: the device reported an error.";
+    public static string SetAside(LogPosition? end) => $"A copy of the damaged files is in {SetAsideFolder}. " + (end is { } last
+        ? $"The member deletes it when it can prove that it holds the same entries up to {last.Index} again. If it stays after the repair, "
+        : "The member cannot tell what it contains. When the ensemble has your data, ") + "check it with quorate inspect and delete it.";
+
+    public static string NoRoomAside(string damage) => $"{damage} A repair first sets the damaged files aside, but {SetAsideFolder} still "
+        + "holds files of an earlier repair. Nothing was changed. Move that folder out of dataDir and dataLogDir, or delete it if you "
+        + "do not need it, then start the server again.";
 
     public static string OtherMember(ulong segment, ulong birth, ulong expected) =>
         $"journal segment {segment} was written by another member (birth {birth:x16}, the superblock says {expected:x16}). "

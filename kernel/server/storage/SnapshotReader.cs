@@ -34,8 +34,6 @@ internal sealed class SnapshotReader(ulong snapshot, ISnapshotContent content)
     {
         while (true)
         {
-            if (scan.Failure is { } failure)
-                return Damage(failure);
             var bytes = scan.Bytes;
             if (bytes.Length < SnapshotChunk.HeaderBytes && !scan.AtEnd)
                 return SnapshotReadResult.NeedsMore;

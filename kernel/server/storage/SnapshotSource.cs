@@ -91,7 +91,7 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
             return SnapshotSourceResult.NotMine;
         _ticket = default;
         if (outcome != DiskOutcome.Done)
-            return Damage("could not be read");
+            return Damage("could not be read. Check its permissions, the device and the system log");
         while (Length < portion.Length)
         {
             if (_at.Left == 0)

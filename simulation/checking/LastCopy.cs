@@ -1,0 +1,113 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Machines;
+using Quorate.Kernel.Storage;
+using Quorate.Simulation.Disks;
+
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of deletions: a member never deletes its last copy of anything (kernel/docs/design.md#files-set-aside). After a failed read,
+/// a start changes nothing and does not succeed. A member with a damaged disk deletes a file only if it has set a copy aside, or holds the
+/// committed entries of the file elsewhere. It deletes a copy only if it holds all entries of the damaged folder again, in the same
+/// history. The only voter of an ensemble begins no repair.
+/// </summary>
+/// <remarks>
+/// The checker reads the flushed bytes of the disks, and compares them with the committed log. <see cref="DiskFirst"/> checks the deletions
+/// on disks without damage.
+/// </remarks>
+internal sealed class LastCopy(World world, LogAgreement log) : Checker
+{
+    private readonly DurableLog?[] _found = new DurableLog?[byte.MaxValue + 1];     // by id: a damaged disk at the last start
+    private readonly List<LogPosition>?[] _setAside = new List<LogPosition>?[byte.MaxValue + 1];   // the ends of the folders set aside
+    private LogIndex _applied;
+    private Membership? _membership;   // the last one that any member has applied
+
+    /// <inheritdoc/>
+    public override void Started(ServerId member)
+    {
+        var disk = world.Members[world.NodeOf(member)].Disk;
+        _found[member.Value] = disk.Damage.HasHappened ? DurableLog.Of(disk) : null;
+        if (_setAside[member.Value] is not null && !disk.Files.Any(static file => file.Name.IsSetAside && file.Length > 0))
+            _setAside[member.Value] = null;
+    }
+
+    /// <summary>Checks a server that has read its disk and takes part.</summary>
+    public void Recovered(MemberComputer member)
+    {
+        if (member.Disk.HasFailedRead)
+            Report($"Member {member.Id} has started although it could not read a file.");
+    }
+
+    /// <summary>Checks a disk request.</summary>
+    public void Asked(MemberComputer member, in Effect request)
+    {
+        var file = request.Place.File;
+        if (request.Kind is not (EffectKind.DiskWrite or EffectKind.DiskDrop or EffectKind.DiskSetAside))
+            return;
+        if (member.IsReading && member.Disk.HasFailedRead)
+            Report($"Member {member.Id} could not read a file during its start, and changes {DiskRequests.NameOf(file)}.");
+        if (_found[member.Id.Value] is not { } found)
+            return;
+        if (request.Kind == EffectKind.DiskSetAside)
+            SetsAside(member, found);
+        else if (request.Kind == EffectKind.DiskDrop && file.IsSetAside)
+            DeletesCopy(member, file);
+        else if (request.Kind == EffectKind.DiskDrop && !member.Disk.Has(file.ToSetAside()))
+            Deletes(member, found, file);
+    }
+
+    /// <inheritdoc/>
+    public override void Applied(ServerId member, in AppliedEntry entry)
+    {
+        if (entry.Index <= _applied)
+            return;
+        _applied = entry.Index;
+        if (entry.Command.ReconfigDecision is { IsEmpty: false } decision
+            && ReconfigDecision.Read(decision).Membership is { IsEmpty: false } membership)
+            _membership = Membership.Decode(membership);
+    }
+
+    private void SetsAside(MemberComputer member, DurableLog found)
+    {
+        if (_membership is { IsJoint: false, Voters: [var voter] } && voter.Id == member.Id)
+            Report($"Member {member.Id} is the only voter, and begins a repair that no other member needs to be able to finish.");
+        var end = found.WitnessedRecords.Select(static record => record.Entry).Concat(found.NamedSnapshots.Select(static it => it.Position))
+            .DefaultIfEmpty().MaxBy(static entry => entry.Index);
+        if (_setAside[member.Id.Value]?.Contains(end) != true)
+            (_setAside[member.Id.Value] ??= []).Add(end);
+    }
+
+    private void Deletes(MemberComputer member, DurableLog found, DiskFile file)
+    {
+        if (!member.IsReading && IsDeceived(member))
+            return;
+        var held = found.WitnessedRecords.Where(record => file == new DiskFile(DiskFileKind.Journal, record.Segment))
+            .Select(static record => record.Entry).LastOrDefault(entry => log.IsCommitted(entry) == true);
+        if (file.Kind == DiskFileKind.Snapshot)
+            held = found.NamedSnapshots.FirstOrDefault(snapshot => snapshot.Number == file.Number).Position;
+        if (held != default && !Holds(DurableLog.Of(member.Disk, without: file), held))
+            Report($"Member {member.Id} deletes {DiskRequests.NameOf(file)} with the committed entry {held.Index}. "
+                + "It has set no copy aside, and its other files do not contain the log up to there.");
+    }
+
+    private void DeletesCopy(MemberComputer member, DiskFile file)
+    {
+        if (_setAside[member.Id.Value] is not { } ends || IsDeceived(member))
+            return;
+        var disk = DurableLog.Of(member.Disk);
+        foreach (var end in ends.Where(end => !Holds(disk, end)))
+            Report($"Member {member.Id} deletes {DiskRequests.NameOf(file)}, but does not hold entry {end.Index} of term {end.Term}, "
+                + "which it has set aside.");
+        _setAside[member.Id.Value] = null;
+    }
+
+    /// <summary>Returns whether a disk has the history up to an entry. A snapshot contains only the committed history.</summary>
+    private bool Holds(DurableLog disk, LogPosition entry) => disk.IsInSnapshot(entry.Index)
+        ? log.IsCommitted(entry) != false
+        : disk.HasAllUpTo(entry) || disk.HasSegmentWithoutHeader;
+
+    /// <summary>Returns whether the disk has lost data that its server has no reason to doubt.</summary>
+    private static bool IsDeceived(MemberComputer member) =>
+        member.Disk.Damage.IsUndetected || member.Disk.Files.Any(static file => file.HasFalseFlush);
+}

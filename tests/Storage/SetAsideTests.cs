@@ -1,0 +1,149 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Storage;
+using static Quorate.Tests.Storage.RepairTargetTests;
+
+namespace Quorate.Tests.Storage;
+
+/// <summary>A member never deletes the last copy of its data (kernel/docs/design.md#failed-reads, #files-set-aside).</summary>
+public class SetAsideTests
+{
+    /// <summary>Returns a folder with a snapshot of ten entries, and two more entries in segments of their own.</summary>
+    private static StorageHarness WithSnapshot()
+    {
+        var folder = TenEntries(segmentBytes: 4184);
+        folder.TakeSnapshot(1, "state of ten");
+        return folder.Append(4, "k", "l").Rest();
+    }
+
+    private static StorageHarness WithDamagedSnapshot()
+    {
+        var folder = WithSnapshot();
+        folder.Disk.Flip(DiskFileKind.Snapshot, 1, 0);
+        return folder;
+    }
+
+    /// <summary>Returns the files that are set aside, as a folder of their own.</summary>
+    private static MemoryDisk SetAsideOf(MemoryDisk disk)
+    {
+        var folder = new MemoryDisk();
+        foreach (var (kind, number) in disk.Files)
+            if (new DiskFile(kind, number).ToOriginal() is var original && original.Kind != kind)
+                folder[original.Kind, number] = [.. disk[kind, number]];
+        return folder;
+    }
+
+    /// <summary>Returns whether the member deletes the files that are set aside, if its log is flushed up to an index.</summary>
+    private static bool Deletes(StorageHarness member, ulong flushed)
+    {
+        member.Others = (ticket, outcome, _) => member.Recovery.SetAside.Completed(ticket, outcome, member.Effects);
+        member.Recovery.SetAside.DeleteIfContained(new(flushed), member.Effects);
+        return !member.Settle().Disk.Files.Any(static file => file.Kind >= DiskFileKind.SetAsideSuperblock);
+    }
+
+    [Theory]
+    [InlineData(DiskOutcome.Failed), InlineData(DiskOutcome.Missing)]
+    public void Any_read_that_fails_ends_the_start_and_changes_nothing(DiskOutcome outcome)
+    {
+        var folder = Started(WithDamagedSnapshot(), RecoveryResult.Damaged).Append(4, "a", "b").Rest();
+        folder.TakeSnapshot(1, "state of two");
+        folder.Append(4, "c").Rest();
+        var (before, failing, reads) = (folder.Disk.Contents(), 0, 0);
+        folder.Disk.OutcomeOf = request =>
+            request.Kind is EffectKind.DiskRead or EffectKind.DiskList && ++reads == failing ? outcome : DiskOutcome.Done;
+        Started(folder, RecoveryResult.Recovered);
+        for (failing = reads; failing > 0; failing--)
+        {
+            reads = 0;
+            Assert.Contains("could not be read", Started(folder, RecoveryResult.Refused).Recovery.Refusal);
+            Assert.Equal(before, folder.Disk.Contents());
+        }
+    }
+
+    [Fact]
+    public void The_whole_folder_is_set_aside_wherever_a_crash_interrupts_the_start()
+    {
+        for (var requests = 0; requests < 40; requests++)
+        {
+            var folder = WithDamagedSnapshot();
+            var before = folder.Disk.Contents();
+            new StorageHarness(folder.Disk) { IsAlone = false }.StartAndCrash(requests, () => requests % 2 == 0);
+            var next = new StorageHarness(folder.Disk) { IsAlone = false }.Restarted();
+            Assert.Equal(before, SetAsideOf(folder.Disk).Contents());
+            Assert.Equal(folder.Last, next.Recovery.SetAside.End);
+        }
+    }
+
+    [Theory]
+    [InlineData(EffectKind.DiskWrite), InlineData(EffectKind.DiskSetAside)]
+    public void Without_space_for_the_copy_the_start_ends_and_deletes_nothing(EffectKind failing)
+    {
+        var folder = WithDamagedSnapshot();
+        var files = folder.Disk.Files;
+        folder.Disk.OutcomeOf = request => request.Kind == failing ? DiskOutcome.Full : DiskOutcome.Done;
+        Assert.Contains("no space left", Started(folder, RecoveryResult.Refused).Recovery.Refusal);
+        Assert.Empty(files.Except(folder.Disk.Files));
+    }
+
+    [Fact]
+    public void The_copy_is_deleted_when_its_last_entry_is_applied_and_flushed_again()
+    {
+        var folder = WithDamagedSnapshot();
+        Started(folder, RecoveryResult.Damaged);
+        var next = Started(folder, RecoveryResult.Recovered);
+        next.Recovery.SetAside.Applied(folder.Last with { Chain = 1 });
+        Assert.False(Deletes(next, flushed: 12));
+        next.Recovery.SetAside.Applied(folder.Last);
+        Assert.False(Deletes(next, flushed: 11));
+        Assert.True(Deletes(next, flushed: 12));
+    }
+
+    [Theory]
+    [InlineData(4, 11, false), InlineData(4, 12, false), InlineData(4, 13, true), InlineData(5, 13, false)]
+    public void A_received_snapshot_contains_the_copy_if_it_continues_its_term(uint term, ulong index, bool contains)
+    {
+        var next = Started(WithDamagedSnapshot(), RecoveryResult.Damaged);
+        next.Recovery.SetAside.Installed(new(new(index), new(term), Chain: 1));
+        Assert.Equal(contains, Deletes(next, flushed: 20));
+    }
+
+    [Fact]
+    public void Only_the_operator_deletes_a_copy_whose_manifest_is_damaged()
+    {
+        var folder = WithDamagedSnapshot();
+        Started(folder, RecoveryResult.Damaged).Disk.Flip(DiskFileKind.SetAsideManifest, 0, 0);
+        var next = Started(folder, RecoveryResult.Recovered);
+        next.Recovery.SetAside.Applied(folder.Last);
+        Assert.False(Deletes(next, flushed: 12));
+    }
+
+    [Fact]
+    public void Damage_during_the_repair_adds_to_the_copy_and_replaces_nothing()
+    {
+        var folder = TenEntries(segmentBytes: 4184);
+        Rot(folder, 1, segment: 5);
+        var before = folder.Disk.Contents();
+        Started(folder, RecoveryResult.Damaged);
+        Rot(Started(folder, RecoveryResult.Damaged).Append(4, "e").Rest(), 1, segment: 11);
+        Assert.Equal(folder.Last, Started(folder, RecoveryResult.Damaged).Recovery.SetAside.End);
+        var copy = SetAsideOf(folder.Disk);
+        Assert.True(copy.Has(DiskFileKind.Journal, 11));
+        copy.Remove(DiskFileKind.Journal, 11);
+        Assert.Equal(before, copy.Contents());
+    }
+
+    [Fact]
+    public void The_copy_of_an_earlier_repair_stops_the_next_one()
+    {
+        var folder = TenEntries();
+        Rot(folder, 5);
+        var next = Started(Started(folder, RecoveryResult.Damaged).Append(5, "E", "F").Rest(), RecoveryResult.Recovered);
+        next.Superblock.Write(next.Superblock.State, next.Effects);
+        Rot(next.Settle(), 1, segment: 2);
+        var before = folder.Disk.Contents();
+        Assert.Contains("Move that folder out of", Started(folder, RecoveryResult.Refused).Recovery.Refusal);
+        Assert.Equal(before, folder.Disk.Contents());
+        foreach (var (kind, number) in folder.Disk.Files.Where(static file => file.Kind >= DiskFileKind.SetAsideSuperblock))
+            folder.Disk.Remove(kind, number);
+        Started(folder, RecoveryResult.Damaged);
+    }
+}
