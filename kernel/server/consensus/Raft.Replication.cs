@@ -80,9 +80,8 @@ internal sealed partial class Raft
         Invariant.Holds(index <= Committed);
         Applied = index;
         ApplyMemberships();
-        if (_isAlone)
-            Log.DropThrough(index);   // there are no followers that need them
-        else if (Takes(Failpoint.EvictEntries))
+        // Without followers only the journal needs them: a member under repair applies entries before it has written them.
+        if (_isAlone || Takes(Failpoint.EvictEntries))
             Log.DropThrough(Droppable);
     }
 
