@@ -13,7 +13,8 @@ internal static class SpecialWorlds
     {
         0 => WithShippedLimits(scenario),
         <= 25 => WithFullLog(scenario),
-        >= 2940 => WithBusyMembers(Quiet(scenario)),
+        >= 2985 when scenario.Members <= 3 => WithBusyMembers(Quiet(scenario)),
+        >= 2950 when scenario.Members <= 3 => WithBacklog(Quiet(scenario)),
         _ when scenario.Members < 3 => null,
         <= 75 => WithRevertedDisk(Quiet(scenario)),
         <= 100 => WithRepairByObserver(Quiet(scenario)),
@@ -124,33 +125,37 @@ internal static class SpecialWorlds
         };
     }
 
-    /// <summary>
-    /// Keeps the members busy with slow batches, so that they are always late and inputs wait. The session of a client that stops must
-    /// expire in time, and those whose pings wait in an inbox must not.
-    /// </summary>
+    /// <summary>Makes the members late for every batch. The session of a client that stops must expire in time all the same.</summary>
     private static Scenario WithBusyMembers(Scenario scenario)
     {
-        var chance = scenario.Choice("swarm busy members");
-        var (milliseconds, inputs) = Pick(ref chance, (3, 2), (12, 8), (12, 256), (40, 256));
-        var reader = new ClientPlan
-        {
-            Number = 0,
-            Workload = "readers",
-            Operations = 1_000_000,
-            ThinkTime = TimeSpan.FromMilliseconds(1),
-            SessionTimeout = TimeSpan.FromSeconds(8),
-        };
-        var readers = Enumerable.Range(1, 3 * scenario.Members).Select(number => reader with { Number = number }).ToList();
+        var readers = 6 * scenario.Members;
         return WithClients(scenario with
         {
-            Storm = TimeSpan.FromSeconds(12),
-            BatchTime = TimeSpan.FromMilliseconds(milliseconds),
-            BatchInputs = inputs,
+            Storm = TimeSpan.FromSeconds(18),
+            Settings = new() { ElectionTimeout = TimeSpan.FromMilliseconds(300), MinSessionTimeout = TimeSpan.FromSeconds(2) },
+            BatchTime = TimeSpan.FromMilliseconds(25),
             Limits = scenario.Limits with { AnswerBytesPerBatch = 1 },
-            Clients = readers,
-            Faults = [Parse($"at 2.5s pause c{readers.Count + 1} for 12s")],
-        }, LatePinger.Name, 6);
+            Clients = Crowd(readers, "readers", TimeSpan.FromMilliseconds(1)),
+            Faults = [Parse($"at 2.5s pause c{readers + 1} for 18s")],
+        }, LatePinger.Name, 3);
     }
+
+    /// <summary>Lets bursts of requests queue up in punctual members. A session whose ping waits behind them must not expire.</summary>
+    private static Scenario WithBacklog(Scenario scenario) => WithClients(scenario with
+    {
+        Storm = TimeSpan.FromSeconds(12),
+        BatchTime = TimeSpan.FromMilliseconds(2),
+        BatchInputs = 1,
+        Clients = Crowd(4, "pipeline", TimeSpan.FromMilliseconds(100)),
+    }, LatePinger.Name, 12);
+
+    private static List<ClientPlan> Crowd(int count, string workload, TimeSpan thinkTime) =>
+    [
+        .. Enumerable.Range(1, count).Select(number => new ClientPlan
+        {
+            Number = number, Workload = workload, Operations = 1_000_000, ThinkTime = thinkTime, SessionTimeout = TimeSpan.FromSeconds(8),
+        }),
+    ];
 
     /// <summary>Returns a healthy world with a steady writer, whose journals keep all entries.</summary>
     private static Scenario Quiet(Scenario scenario) => new()
