@@ -72,6 +72,12 @@ public sealed record Limits
     public int RequestsOutstanding { get; init; } = 200_000;
 
     /// <summary>
+    /// Memory for the unanswered requests and the identities of all connections, in bytes, with the unused parts of their buffers. Beyond
+    /// it, the connections that have the most are closed until a quarter of it is free.
+    /// </summary>
+    public long RequestBufferBytes { get; init; } = 16L << 30;
+
+    /// <summary>
     /// Bytes of received requests that wait to be processed, of all connections. Beyond it, the server stops reading from connections that
     /// send until theirs are processed. Limit of the host.
     /// </summary>
@@ -258,6 +264,7 @@ public sealed record Limits
         Demand(InflightFrames >= 1 && InflightBytes >= 1, "InflightFrames and InflightBytes must be at least 1");
         Demand(LogRingEntries >= 16, "LogRingEntries must be at least 16");
         Demand(RequestBytesPerConnection >= FrameBytes, "RequestBytesPerConnection must hold one frame of FrameBytes");
+        Demand(RequestBufferBytes >= FrameBytes, "RequestBufferBytes must hold one frame of FrameBytes");
         Demand(UnflushedBytes >= 0, "UnflushedBytes must not be negative");
         Demand(RequestsPerConnection >= 1, "RequestsPerConnection must be at least 1");
         Demand(AnswerBytesPerBatch >= 1 && ReadWindowMax >= Fronts.ReadWindow.InitialWindow,

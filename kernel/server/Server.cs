@@ -169,6 +169,9 @@ public sealed class Server : IReplica
         (_raft.Log.Count + _forwarder.Count + Machine.Sessions.Rows + Machine.Tree.Count + (_context.Front?.ItemCount ?? 0L))
         * WorkMeter.ItemBytes + _raft.Log.BytesAfter(_raft.Log.Base) + Machine.Tree.Bytes + Machine.Tree.Acls.Bytes;
 
+    /// <summary>The memory of znodes, watches and unanswered requests, in bytes, with its free parts (docs/design.md#memory).</summary>
+    internal long HeldBytes => Machine.Tree.HeldBytes + (_context.Front?.HeldBytes ?? 0);
+
     /// <summary>Processes an input: advances the time, then handles the input.</summary>
     public void Step(in Input input, Effects effects)
     {

@@ -69,7 +69,7 @@ internal sealed class ZnodeHistory(string path)
     {
         Since ??= machine.AppliedTime;
         for (var i = 0; i < changes.Count; i++)
-            if (changes.Path(changes[i]) is var changed && Covers(changed))
+            if (machine.Tree.PathAt(changes[i].Path) is var changed && Covers(changed))
                 Add(machine, KindOf(changes[i].Kind), changed, machine.AppliedTime, changes.Zxid, command.Session, command.Kind);
     }
 

@@ -80,6 +80,29 @@ public class SnapshotInstallTests
         }
     }
 
+    [Theory]
+    [InlineData(200_000, true)]
+    [InlineData(2_000_000, false)]
+    public void A_member_closes_its_connections_early_if_the_second_state_needs_their_memory(int dataBytes, bool isClosed)
+    {
+        var settings = new Settings { SegmentBytes = 4096, SnapshotEveryEntries = 20, SnapshotsKept = 1 };
+        var told = new List<string>();
+        var world = new ServerWorld(3, 0, settings, new() { LogRingEntries = 16, DataBytes = dataBytes }, static (_, _) => { }, told.Add);
+        world.Elect(1);
+        world.Connect("writer", 1);
+        world.Connect("reader", 3);
+        world.Client("writer").Create("/large", new('x', 150_000));
+        world.Run(settings.HeartbeatInterval);
+        world.Cut(1, 3);
+        Write(world, 150);
+        world[3].IsDiskSlow = true;
+        world.Heal();
+        var before = world[3].Server.Machine;
+        world.Run(4 * settings.HeartbeatInterval);
+        Assert.True(world[1].Server.Raft.AwaitsSnapshot(world[3].Id) && world[3].Server.Machine == before);
+        Assert.Equal(isClosed, told.Contains("reader is hung up"));
+    }
+
     private static void Write(ServerWorld world, int count)
     {
         for (var i = 0; i < count; i++)

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using CsCheck;
 using Quorate.Kernel.Trees;
 
@@ -5,9 +6,6 @@ namespace Quorate.Tests.Trees;
 
 public class BlobTests
 {
-    /// <summary>The memory for the small chunks of a size, which is never released.</summary>
-    private const int SmallChunks = 20 << 10;
-
     [Fact]
     public void Stored_data_can_be_read_until_it_is_freed() =>
         Gen.Select(Gen.Int[0, 3], Gen.OneOf(Gen.Int[0, 300], Gen.Int[0, 20_000]), Gen.Int[0, 999]).Array[1, 400].Sample(steps =>
@@ -24,7 +22,7 @@ public class BlobTests
                 {
                     var bytes = new byte[length];
                     Array.Fill(bytes, (byte)pick);
-                    model.Add((blobs.Store(bytes), bytes));
+                    model.Add((blobs.Store(0, bytes), bytes));
                 }
             }
             foreach (var (blob, bytes) in model)
@@ -42,10 +40,10 @@ public class BlobTests
     public void Null_differs_from_empty_and_neither_takes_memory()
     {
         var blobs = new Blobs();
-        var (none, empty) = (blobs.Store(default, isNull: true), blobs.Store(default));
+        var (none, empty) = (blobs.Store(0, default, isNull: true), blobs.Store(0, default));
         Assert.True(none.IsNull);
         Assert.False(empty.IsNull);
-        Assert.Equal((0, 0, 0L), (none.Size, empty.Size, blobs.Reserved));
+        Assert.Equal((0, 0, 0L), (none.Size, empty.Size, blobs.HeldBytes));
     }
 
     [Theory]
@@ -60,38 +58,36 @@ public class BlobTests
     {
         var blobs = new Blobs();
         while (blobs.Bytes < 10 << 20)
-            blobs.Store(new byte[length]);
-        Assert.InRange(blobs.Reserved, blobs.Bytes, (long)(blobs.Bytes * 1.14));
+            blobs.Store(0, new byte[length]);
+        Assert.InRange(blobs.HeldBytes, blobs.Bytes, (long)(blobs.Bytes * 1.14) + sizeof(int) * blobs.Count);
     }
 
     [Fact]
-    public void Freed_chunks_of_one_size_serve_another()
-    {
-        var blobs = new Blobs();
-        var stored = new List<Blob>();
-        for (var i = 0; i < 50_000; i++)
-            stored.Add(blobs.Store(new byte[100]));
-        var reserved = blobs.Reserved;
-        stored.ForEach(blobs.Free);
-        for (var i = 0; i < 25_000; i++)
-            blobs.Store(new byte[200]);
-        Assert.InRange(blobs.Reserved, 25_000 * 200, reserved + SmallChunks);
-        blobs.CheckInvariants();
-    }
-
-    [Fact]
-    public void Memory_beyond_a_small_pool_is_released()
-    {
-        var blobs = new Blobs();
-        var stored = new List<Blob>();
-        for (var i = 0; i < 200_000; i++)
-            stored.Add(blobs.Store(new byte[100]));
-        stored.ForEach(blobs.Free);
-        Assert.InRange(blobs.Reserved, 0, (8 << 20) + SmallChunks);
-        for (var i = 0; i < 200_000; i++)
-            blobs.Store(new byte[100]);
-        blobs.CheckInvariants();
-    }
+    public void Compaction_keeps_the_bytes_and_leaves_few_blocks_free() =>
+        Gen.Select(Gen.OneOf(Gen.Int[64, 300], Gen.Int[300, 16_384]), Gen.Int[2, 2000]).Array[2, 6].Sample(waves =>
+        {
+            var (blobs, owners) = (new Blobs(), new Owners());
+            foreach (var (length, keptEach) in waves)
+            {
+                var (first, bytes) = (owners.Blobs.Count, new byte[length]);
+                for (var owner = first; owner < first + (3 << 20) / length; owner++)
+                {
+                    Array.Fill(bytes, (byte)owner);
+                    owners.Blobs.Add(blobs.Store(owner, bytes));
+                }
+                for (var owner = first; owner < owners.Blobs.Count; owner++)
+                    if (owner % keptEach != 0)
+                    {
+                        blobs.Free(owners.Blobs[owner]);
+                        owners.Blobs[owner] = default;
+                        blobs.Compact(owners);
+                    }
+                Assert.InRange(blobs.HeldBytes, blobs.Bytes, (blobs.Bytes + 11 * blobs.Count) * 6 / 5 + Blobs.SpareBytes);
+            }
+            for (var owner = 0; owner < owners.Blobs.Count; owner++)
+                Assert.False(blobs[owners.Blobs[owner]].ContainsAnyExcept((byte)owner));
+            blobs.CheckInvariants();
+        }, iter: 20);
 
     [Fact]
     public void A_value_of_many_megabytes_has_its_own_array()
@@ -99,11 +95,18 @@ public class BlobTests
         var blobs = new Blobs();
         var bytes = new byte[17 << 20];
         bytes[^1] = 7;
-        var blob = blobs.Store(bytes);
+        var blob = blobs.Store(0, bytes);
         Assert.True(blobs[blob].SequenceEqual(bytes));
-        Assert.Equal(bytes.Length, blobs.Reserved);
+        Assert.Equal(bytes.Length, blobs.HeldBytes);
         blobs.Free(blob);
-        Assert.Equal(0, blobs.Reserved);
-        Assert.Equal(blob, blobs.Store(bytes));   // its number is reused
+        Assert.Equal(0, blobs.HeldBytes);
+        Assert.Equal(blob, blobs.Store(0, bytes));   // its number is reused
+    }
+
+    private sealed class Owners : IBlobOwners
+    {
+        public List<Blob> Blobs { get; } = [];
+
+        public ref Blob ReferenceTo(uint place, int owner) => ref CollectionsMarshal.AsSpan(Blobs)[owner];
     }
 }

@@ -16,7 +16,7 @@ public class CursorProperties
             pair.EndTransaction(commit: random.Below(2) == 0);
 
             var (expected, digest) = (pair.Model.Clone(), pair.Tree.Digest);
-            pair.Tree.BeginSnapshot(sink);
+            pair.Tree.BeginSnapshot(sink, overflowBytes: (int)random.Below(3) * 300);
             foreach (var op in during)
             {
                 pair.Do(op);
@@ -127,13 +127,13 @@ public class CursorProperties
         var id = tree.AclOf(tree.Find("/a"));
         tree.BeginSnapshot(sink);
         tree.SetAcl(tree.Find("/a"), AclTable.OpenToAll);
-        tree.Acls.Sweep();
+        tree.Sweep();
         tree.Create("/b", acl: AclLists.Two);
         Assert.Equal(id, tree.AclOf(tree.Find("/b")));
         Assert.True(tree.Advance(100));
         var loaded = Load(sink.Records, new(1));
         Assert.Equal(AclLists.Bob, loaded.Acls[loaded.AclOf(loaded.Find("/a"))].Bytes.ToArray());
-        loaded.Acls.Sweep();
+        loaded.Sweep();
         loaded.CheckInvariants();
     }
 

@@ -62,7 +62,7 @@ internal sealed class TreePair
                 break;
             default:
                 if (!Model.InTransaction)
-                    Tree.Acls.Sweep();
+                    Tree.Sweep();
                 break;
         }
         if (!Model.InTransaction)

@@ -201,7 +201,7 @@ public class TreeTests
             Span<byte> data = stackalloc byte[400];
             for (var i = 0; i < times; i++)
             {
-                tree.Acls.Sweep();
+                tree.Sweep();
                 tree.Begin();
                 var two = tree.Acls.Intern(AclLists.Read(AclLists.Two));
                 var slot = tree.Create(tree.Find("/q"u8), "/q/child"u8, data[..(i % 400)], false, two, i % 5, new(i), i);

@@ -9,6 +9,9 @@ internal sealed class ByteQueue(int kept = 64 << 10)
     private int _head, _end;
     private long _origin;   // the position of _bytes[0]
 
+    /// <summary>The size of the array, in bytes.</summary>
+    public int Capacity => _bytes.Length;
+
     /// <summary>Appends a copy and returns its position.</summary>
     public long Append(ReadOnlySpan<byte> bytes)
     {
@@ -32,6 +35,13 @@ internal sealed class ByteQueue(int kept = 64 << 10)
         _origin = position;
         _head = _end = 0;
         if (_bytes.Length > kept)
+            _bytes = [];
+    }
+
+    /// <summary>Releases the array if the queue is empty.</summary>
+    public void Trim()
+    {
+        if (_end == 0)
             _bytes = [];
     }
 

@@ -10,6 +10,9 @@ internal sealed class Ring<T>(int bound)
     /// <summary>The number of items.</summary>
     public int Count { get; private set; }
 
+    /// <summary>The number of items that the array can hold.</summary>
+    public int Capacity => _items.Length;
+
     /// <summary>Whether the maximum is reached.</summary>
     public bool IsFull => Count == bound;
 
@@ -55,6 +58,13 @@ internal sealed class Ring<T>(int bound)
     {
         Array.Clear(_items);
         _head = Count = 0;
+    }
+
+    /// <summary>Releases the array if the queue is empty.</summary>
+    public void Trim()
+    {
+        if (Count == 0)
+            (_items, _head) = ([], 0);
     }
 
     private void Grow()

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Quorate.Kernel.Machines;
 
 namespace Quorate.Kernel.Fronts;
@@ -112,7 +113,13 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
     /// <summary>Whether the client does not read its replies.</summary>
     public bool IsStalled { get; set; }
     /// <summary>The records of requests that could not be served at once.</summary>
-    public ByteQueue Records { get; } = new();
+    public ByteQueue Records { get; private set; } = new();
+
+    /// <summary>The memory for requests and identities, in bytes. The arena of early frames is at least half full.</summary>
+    public long BufferBytes =>
+        Records.Capacity + (long)Requests.Capacity * Unsafe.SizeOf<Request>() + 2L * (EarlyFrames?.Length ?? 0) + _identities.Length;
+    /// <summary>The value of <see cref="BufferBytes"/> in the sum of all connections.</summary>
+    public long CountedBufferBytes { get; set; }
 
     /// <summary>The number of unanswered frames of all kinds.</summary>
     public int Unanswered { get; set; }
@@ -131,6 +138,9 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
     public int LastReply { get; set; }
 
     public ConnectionStatistics Statistics = ConnectionStatistics.Fresh;
+
+    /// <summary>Releases the records of a closed connection, to which queues may refer for some more time.</summary>
+    public void DropRecords() => (Records, EarlyFrames) = (new(), null);
 
     /// <summary>Replaces the authenticated identities.</summary>
     public void SetIdentities(ReadOnlySpan<byte> identities) => (_identities, LastAcl) = (identities.ToArray(), default);

@@ -32,6 +32,9 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     /// <summary>The number of unanswered requests, without those of clients that do not read their replies.</summary>
     public int Unanswered { get; private set; }
 
+    /// <summary>The memory for the requests and identities of all connections, in bytes, as last counted.</summary>
+    public long BufferBytes { get; private set; }
+
     /// <summary>The highest slot ever used, plus 1.</summary>
     public int Slots => _usedSlots;
 
@@ -113,8 +116,21 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     /// <summary>Removes a connection that is closed, by the client or by the server.</summary>
     public void Closed(ConnectionId id)
     {
-        if (_byId.Remove(id, out var connection) && !connection.IsGone)
+        if (!_byId.Remove(id, out var connection))
+            return;
+        if (!connection.IsGone)
             Remove(connection);
+        connection.DropRecords();
+    }
+
+    /// <summary>Counts the buffers of a connection again, and enforces <see cref="Limits.RequestBufferBytes"/>.</summary>
+    public void CountBuffers(Connection connection, Effects effects)
+    {
+        if (connection.IsGone)
+            return;
+        Recount(connection);
+        if (BufferBytes > limits.RequestBufferBytes)
+            ShrinkBuffers(effects);
     }
 
     /// <summary>Whether watches of closed connections are left.</summary>
@@ -202,8 +218,36 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         statistics.Requests.Add(latency);
     }
 
+    private void Recount(Connection connection)
+    {
+        var bytes = connection.BufferBytes;
+        BufferBytes += bytes - connection.CountedBufferBytes;
+        connection.CountedBufferBytes = bytes;
+    }
+
+    // It frees a quarter of the limit, so that the connections are not visited again for each request.
+    private void ShrinkBuffers(Effects effects)
+    {
+        var largest = 0L;
+        for (var slot = 0; slot < _usedSlots; slot++)
+            if (_slots[slot] is { } connection)
+            {
+                connection.Records.Trim();
+                connection.Requests.Trim();
+                Recount(connection);
+                largest = Math.Max(largest, connection.CountedBufferBytes);
+            }
+        var wanted = limits.RequestBufferBytes / 4 * 3;
+        for (var least = largest; BufferBytes > wanted; least /= 2)
+            for (var slot = 0; slot < _usedSlots && BufferBytes > wanted; slot++)
+                if (_slots[slot] is { } connection && connection.CountedBufferBytes >= least)
+                    Refuse(connection, $"the unanswered requests of all clients take more than {wanted} bytes, "
+                        + "and it has the most (quorate.maxRequestBufferBytes)", effects);
+    }
+
     private void Remove(Connection connection)
     {
+        BufferBytes -= connection.CountedBufferBytes;
         connection.State = ConnectionState.Gone;
         if (!connection.IsStalled)
             Unanswered -= connection.Unanswered;

@@ -66,6 +66,9 @@ internal sealed class Front
     /// <summary>The number of unanswered requests.</summary>
     public int OutstandingRequests => _connections.Unanswered;
 
+    /// <summary>The memory of watches and unanswered requests, in bytes.</summary>
+    public long HeldBytes => _watchTable.HeldBytes + _connections.BufferBytes;
+
     /// <summary>The number of data watches and child watches. A persistent watch counts as both.</summary>
     public int WatchCount => _watchTable.DataCount + _watchTable.ChildCount;
 
@@ -127,6 +130,7 @@ internal sealed class Front
                 _throttle.RequestReceived(connection, frame.Length, effects);
                 break;
         }
+        _connections.CountBuffers(connection, effects);
     }
 
     /// <summary>Handles a sasl packet that the host has evaluated.</summary>
@@ -139,6 +143,7 @@ internal sealed class Front
         if (connection.State == ConnectionState.Established)
             _touches.Heard(connection, now);
         _authentication.Sasl(connection, SaslStep.Read(step), effects);
+        _connections.CountBuffers(connection, effects);
     }
 
     /// <summary>
@@ -460,6 +465,7 @@ internal sealed class Front
             if (connection.State is ConnectionState.Established or ConnectionState.ReadOnly)
                 Dispatch(connection, frame, isHashed, effects);
         }
+        _connections.CountBuffers(connection, effects);
     }
 
     /// <summary>Closes the connection of a session that has ended, without a reply.</summary>

@@ -29,7 +29,7 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
     /// </summary>
     internal const long WorkMax = 128 << 20;
 
-    private readonly record struct TriggeredEvent(WatchEvent What, Slice Path, int Acl);
+    private readonly record struct TriggeredEvent(WatchEvent What, Blob Path, int Acl);
 
     private ulong _event;
     private long _aclEntriesUntil, _workUntil;
@@ -91,14 +91,14 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
             {
                 case ChangeKind.Created:
                     Notify(new(WatchEvent.NodeCreated, change.Path, change.Acl), ForData, changes, effects);
-                    Notify(new(WatchEvent.NodeChildrenChanged, ParentOf(changes, change), change.ParentAcl), ForChildren, changes, effects);
+                    Notify(new(WatchEvent.NodeChildrenChanged, ParentOf(change.Path), change.ParentAcl), ForChildren, changes, effects);
                     break;
                 case ChangeKind.DataSet:
                     Notify(new(WatchEvent.NodeDataChanged, change.Path, change.Acl), ForData, changes, effects);
                     break;
                 case ChangeKind.Deleted:
                     Notify(new(WatchEvent.NodeDeleted, change.Path, change.Acl), ForData | ForChildren, changes, effects);
-                    Notify(new(WatchEvent.NodeChildrenChanged, ParentOf(changes, change), change.ParentAcl), ForChildren, changes, effects);
+                    Notify(new(WatchEvent.NodeChildrenChanged, ParentOf(change.Path), change.ParentAcl), ForChildren, changes, effects);
                     break;
                 default:
                     Invariant.Broken("unknown kind of change");
@@ -124,7 +124,7 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
     {
         _event++;
         _frame = default;
-        var path = changes.Paths[triggered.Path];
+        var path = machine.Tree.PathAt(triggered.Path);
         var first = table.FirstFor(path, kinds, out var onlyLasting);
         Notify(triggered, first, onlyLasting, kinds, changes, effects);
         if ((kinds & WatchKinds.Recursive) == 0)
@@ -191,7 +191,7 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
         if (_frame.Length > 0)
             return _frame;
         var start = effects.Arena.Length;
-        Notification.Write(effects.Writer, triggered.What, changes.Paths[triggered.Path], changes.Zxid);
+        Notification.Write(effects.Writer, triggered.What, machine.Tree.PathAt(triggered.Path), changes.Zxid);
         return _frame = new(start, effects.Arena.Length - start);
     }
 
@@ -216,9 +216,6 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
         return connection.LastAcl.MayRead;
     }
 
-    private static Slice ParentOf(Changes changes, in Change change) => ParentOf(changes, change.Path);
-
     /// <summary>Returns the parent's path as a part of the path. The parent of a top-level znode is the root, "/".</summary>
-    private static Slice ParentOf(Changes changes, Slice path) =>
-        path with { Length = Math.Max(1, ((ReadOnlySpan<byte>)changes.Paths[path]).LastIndexOf((byte)'/')) };
+    private Blob ParentOf(Blob path) => path with { Length = Math.Max(1, machine.Tree.PathAt(path).LastIndexOf((byte)'/')) };
 }

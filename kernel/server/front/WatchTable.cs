@@ -74,8 +74,11 @@ internal sealed class WatchTable
     /// <summary>The number of watched paths.</summary>
     public int PathCount => _paths.Count;
 
-    /// <summary>The memory that the watches take, in bytes: each watched path once, and <see cref="WatchBytes"/> for each watch.</summary>
+    /// <summary>What the watches count for their limit: each watched path once, and <see cref="WatchBytes"/> for each watch.</summary>
     public long Bytes => _paths.Stored + (long)Count * WatchBytes;
+
+    /// <summary>The memory of the watches, in bytes, with free slots and free blocks.</summary>
+    public long HeldBytes => _paths.HeldBytes + _watches.HeldBytes + _chains.HeldBytes;
 
     /// <summary>Returns the number of paths that a connection watches.</summary>
     public int CountOf(int connection) => connection < _connections.Length ? _connections[connection].Count : 0;
@@ -287,7 +290,7 @@ internal sealed class WatchTable
             _watches[gone.NextOfConnection].PreviousOfConnection = gone.PreviousOfConnection;
     }
 
-    private long WeightOf(int path) => _paths[path].Length + WatchBytes;
+    private long WeightOf(int path) => _paths[path].Bytes.Length + WatchBytes;
 }
 
 /// <summary>The watches of a connection on a path.</summary>

@@ -1,3 +1,5 @@
+using Quorate.Kernel.Trees;
+
 namespace Quorate.Kernel.Machines;
 
 /// <summary>The kinds of changes to a znode.</summary>
@@ -13,10 +15,10 @@ internal enum ChangeKind : byte
 
 /// <summary>A change that can trigger watches. Changes are in the order in which they were made.</summary>
 /// <param name="Kind">The kind of the change.</param>
-/// <param name="Path">The znode's path, in <see cref="Changes.Paths"/>.</param>
+/// <param name="Path">The znode's path, for <see cref="Tree.PathAt"/>; valid until the next entry is applied.</param>
 /// <param name="Acl">The znode's ACL (for a deletion, its last one); valid until the next entry is applied.</param>
 /// <param name="ParentAcl">The parent's ACL, for events about children.</param>
-internal readonly record struct Change(ChangeKind Kind, Slice Path, int Acl, int ParentAcl);
+internal readonly record struct Change(ChangeKind Kind, Blob Path, int Acl, int ParentAcl);
 
 /// <summary>
 /// The changes of an applied entry that can trigger watches. Empty if the entry failed: the changes of a failed multi are dropped.
@@ -31,23 +33,14 @@ internal sealed class Changes
     /// <summary>The zxid of the entry.</summary>
     public Zxid Zxid { get; set; }
 
-    /// <summary>The memory of the paths.</summary>
-    public Arena Paths { get; } = new();
-
     public ref readonly Change this[int position] => ref _changes[position];
 
-    public ReadOnlySpan<byte> Path(in Change change) => Paths[change.Path];
-
-    public void Add(ChangeKind kind, ReadOnlySpan<byte> path, int acl, int parentAcl)
+    public void Add(ChangeKind kind, Blob path, int acl, int parentAcl)
     {
         if (Count == _changes.Length)
             Array.Resize(ref _changes, Count * 2);
-        _changes[Count++] = new(kind, Paths.Append(path), acl, parentAcl);
+        _changes[Count++] = new(kind, path, acl, parentAcl);
     }
 
-    public void Clear()
-    {
-        Count = 0;
-        Paths.Clear();
-    }
+    public void Clear() => Count = 0;
 }

@@ -84,7 +84,7 @@ internal sealed partial class Machine
         Invariant.Holds(Utf8Formatter.TryFormat(version.Value, hex, out var digits, new('x')));
         _configText.Append(hex[..digits]);
         Tree.Publish(slot, _configText.Written, version, time.Milliseconds);
-        changes.Add(ChangeKind.DataSet, SystemNodes.Config, Tree.AclOf(slot), AclTable.OpenToAll);
+        changes.Add(ChangeKind.DataSet, Tree.StoredPathOf(slot), Tree.AclOf(slot), AclTable.OpenToAll);
         return slot;
     }
 

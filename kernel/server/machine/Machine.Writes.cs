@@ -117,7 +117,7 @@ internal sealed partial class Machine
         var acl = Tree.Acls.Intern(ReadList(_fixed.Written));
         var parentAcl = Tree.AclOf(parent);
         var slot = Tree.Create(parent, path, request.Data, request.DataIsNull, acl, owner, requester.Zxid, requester.Time.Milliseconds);
-        changes.Add(ChangeKind.Created, path, acl, parentAcl);
+        changes.Add(ChangeKind.Created, Tree.StoredPathOf(slot), acl, parentAcl);
         ReplyCreated(requester, op, slot, reply);
         return ErrorCode.Ok;
     }
@@ -211,7 +211,7 @@ internal sealed partial class Machine
         if (!Matches(request.Version, Tree.VersionOf(slot)))
             return ErrorCode.BadVersion;
         Tree.SetData(slot, request.Data, request.DataIsNull, requester.Zxid, requester.Time.Milliseconds);
-        changes.Add(ChangeKind.DataSet, request.Path, Tree.AclOf(slot), AclTable.OpenToAll);
+        changes.Add(ChangeKind.DataSet, Tree.StoredPathOf(slot), Tree.AclOf(slot), AclTable.OpenToAll);
         if (requester.InMulti)
             MultiHeader.Write(reply, OpCode.SetData, ErrorCode.Ok);
         Tree.StatOf(slot).Write(reply);
@@ -258,7 +258,7 @@ internal sealed partial class Machine
 
     private void Remove(int slot, Zxid zxid, Changes changes)
     {
-        changes.Add(ChangeKind.Deleted, Tree.PathOf(slot), Tree.AclOf(slot), Tree.AclOf(Tree.ParentOf(slot)));
+        changes.Add(ChangeKind.Deleted, Tree.StoredPathOf(slot), Tree.AclOf(slot), Tree.AclOf(Tree.ParentOf(slot)));
         Tree.Delete(slot, zxid);
     }
 

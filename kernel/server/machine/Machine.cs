@@ -74,7 +74,7 @@ internal sealed partial class Machine
     {
         Invariant.Holds(entry.Index == AppliedIndex.Next);
         Invariant.Holds(entry.Term >= AppliedTerm);
-        Tree.Acls.Sweep();
+        Tree.Sweep();
         changes.Clear();
         var replied = reply.Arena.Appended;
         var outcome = command.Kind switch

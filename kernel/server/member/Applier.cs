@@ -17,12 +17,14 @@ internal sealed class Applier(
     private readonly Arena _reply = new();
     private int _entriesInBatch;
     private long _workInBatch;
+    private bool _waitsForSnapshot;
 
     /// <summary>Whether committed entries wait for earlier reads of their sessions (docs/design.md#reads-before-later-writes).</summary>
     public bool HasBacklog { get; private set; }
 
     /// <summary>Whether committed entries are left for the next batch.</summary>
-    public bool HasMore => IsBatchFull && _raft.Applied < _raft.Committed;
+    public bool HasMore =>
+        (IsBatchFull || _waitsForSnapshot) && _raft.Applied < _raft.Committed && !context.Machine.Tree.IsSnapshotBehind;
 
     private bool IsBatchFull => _entriesInBatch >= _limits.EntriesPerBatch || _workInBatch / WorkMeter.ItemBytes >= _limits.WorkPerBatch
         || (_entriesInBatch > 0 && _raft.Takes(Failpoint.SlowApply));
@@ -36,6 +38,9 @@ internal sealed class Applier(
         HasBacklog = false;
         while (_raft.Applied < _raft.Committed && !IsBatchFull)
         {
+            _waitsForSnapshot = context.Machine.Tree.IsSnapshotBehind;
+            if (_waitsForSnapshot)
+                return;
             var entry = _raft.Log[_raft.Applied.Next];
             var command = CommandCodec.Read(entry.Body);
             incarnation.Review(command, effects);

@@ -56,6 +56,17 @@ internal sealed class SnapshotInstaller(
         }
         if (!_receiver.IsFull && _receiver.Progress == SnapshotProgress.Writing)
             Answer(from, portion.Snapshot, _receiver.Wanted, PortionAnswer.Continue, effects);
+        MakeRoomForBothStates(effects);
+    }
+
+    /// <summary>
+    /// Closes the client connections early if the second state needs the memory of their buffers (docs/design.md#memory). The installation
+    /// would close them anyway.
+    /// </summary>
+    private void MakeRoomForBothStates(Effects effects)
+    {
+        if (context.Machine.Tree.HeldBytes + _loading!.Machine.Tree.HeldBytes > context.Limits.DataBytes)
+            context.Front.HangUpAll(effects, exceptLeaderless: true);
     }
 
     /// <summary>

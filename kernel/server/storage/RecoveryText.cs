@@ -77,7 +77,7 @@ internal static class RecoveryText
     public static string RingTooSmall(LogIndex commit, LogIndex last) =>
         $"The journal ends at entry {last}, but only entries up to {commit} are known to be committed. "
         + "The others do not fit into the memory for recent entries, which was larger when they were written. "
-        + "Start the server with the former value of jute.maxbuffer, which determines that size.";
+        + "Start the server with the former value of jute.maxbuffer and the former memory, which determine that size.";
 
     public static string JournalExcluded(ulong snapshot) =>
         $"Snapshot {snapshot} has replaced the journal, which is deleted.";

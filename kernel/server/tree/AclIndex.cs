@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Kernel.Trees;
@@ -43,6 +44,9 @@ internal sealed class AclIndex
 
     /// <summary>The number of address prefixes, which are compared one after the other.</summary>
     public int Prefixes => _prefixes.Count;
+
+    /// <summary>The memory of the index, in bytes.</summary>
+    public long HeldBytes => _grants.Length * Unsafe.SizeOf<Grant>() + _prefixes.Capacity * Unsafe.SizeOf<(IpPrefix, Permissions)>();
 
     /// <summary>Returns the permissions of an identity of any scheme except ip.</summary>
     /// <param name="list">The encoded list from which the index was created.</param>

@@ -13,6 +13,9 @@ internal sealed class AclTable
     /// <summary>The id of the list with all permissions for world:anyone. It is never counted and never freed.</summary>
     public const int OpenToAll = 0;
 
+    /// <summary>The owner of the list with the id 0 in <see cref="Blobs"/>. Lower numbers are slots of znodes.</summary>
+    public const int FirstOwner = 1 << 30;
+
     private const ulong DigestSalt = 0x6A09E667F3BCC908;
 
     /// <summary>The size above which a list has an index. A shorter list is read as fast.</summary>
@@ -42,6 +45,7 @@ internal sealed class AclTable
     private int[] _unreferenced = new int[16];
     private int _unreferencedCount;
     private ulong _lastSerial;
+    private long _indexBytes;
 
     internal AclTable(Blobs blobs, ulong key)
     {
@@ -63,7 +67,10 @@ internal sealed class AclTable
     /// <summary>The size of all lists in bytes, each counted once.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The list with an id, as a view that is valid until the list is freed.</summary>
+    /// <summary>The memory of the table and the indexes, without the lists, in bytes.</summary>
+    public long HeldBytes => _entries.HeldBytes + _chains.HeldBytes + _indexBytes;
+
+    /// <summary>The list with an id, as a view that is valid until the next entry is applied.</summary>
     public AclList this[int id]
     {
         get
@@ -124,8 +131,8 @@ internal sealed class AclTable
                 continue;
             _chains.Remove(id);
             Bytes -= entry.List.Length;
-            if (IsLong(id))
-                _indexes.Remove(id);
+            if (IsLong(id) && _indexes.Remove(id, out var index))
+                _indexBytes -= index.HeldBytes;
             _blobs.Free(entry.List);
             _entries.Return(id);
         }
@@ -142,6 +149,9 @@ internal sealed class AclTable
 
     /// <summary>Returns the encoded list.</summary>
     internal ReadOnlySpan<byte> BytesOf(int id) => _blobs[_entries[id].List];
+
+    /// <summary>Returns the reference to the blob of a list, by its owner in <see cref="Blobs"/>.</summary>
+    internal ref Blob BlobOf(int owner) => ref _entries[owner - FirstOwner].List;
 
     /// <summary>Returns the key for the list's content in digests. It is equal on all members.</summary>
     internal ulong DigestKeyOf(int id) => _entries[id].DigestKey;
@@ -200,11 +210,12 @@ internal sealed class AclTable
     private int Add(ReadOnlySpan<byte> list, uint hash)
     {
         var id = _entries.Take();
-        _entries[id] = new() { List = _blobs.Store(list), Hash = hash, DigestKey = Hash64.Bytes(list, DigestSalt), Serial = ++_lastSerial };
+        var stored = _blobs.Store(FirstOwner + id, list);
+        _entries[id] = new() { List = stored, Hash = hash, DigestKey = Hash64.Bytes(list, DigestSalt), Serial = ++_lastSerial };
         Bytes += list.Length;
         _chains.Add(id);
         if (IsLong(id))
-            _indexes.Add(id, new(this[id], HashKey));
+            _indexBytes += (_indexes[id] = new(this[id], HashKey)).HeldBytes;
         return id;
     }
 

@@ -1,5 +1,4 @@
 using System.Numerics;
-using System.Runtime.InteropServices;
 
 namespace Quorate.Kernel.Trees;
 
@@ -15,35 +14,49 @@ internal readonly record struct Blob(uint Place, int Length)
     public int Size => Math.Max(Length, 0);
 }
 
-/// <summary>The storage for paths, data and ACL lists: slabs with size classes.</summary>
+/// <summary>The holder of the references to blobs, which <see cref="Blobs.Compact"/> updates.</summary>
+internal interface IBlobOwners
+{
+    /// <summary>Returns the only reference to the blob at <paramref name="place"/>, which was stored for this owner.</summary>
+    ref Blob ReferenceTo(uint place, int owner);
+}
+
+/// <summary>The storage for paths, data and ACL lists: slabs with size classes, and compaction (docs/design.md#memory).</summary>
 /// <remarks>
-/// A chunk of 128 KiB is divided into blocks of one size. A chunk without used blocks goes to a pool and may serve another size, so that
-/// memory is not stranded when the sizes of stored values change. Only the first two chunks of a size are smaller and stay with it, so that
-/// a small tree takes little memory. Sizes are multiples of 8 bytes up to 256, then eight steps per doubling, so rounding wastes at most an
-/// eighth. Values larger than an eighth of a chunk have their own arrays. A place has 32 bits and counts units of 8 bytes, which reaches 32
-/// GiB; the highest places are the numbers of the large arrays. Values never move, so spans are valid until their blob is freed.
+/// A chunk is divided into blocks of one size. Sizes are multiples of 8 bytes up to 256, then eight steps per doubling, so rounding wastes
+/// at most an eighth. Chunks grow with their size class up to 128 KiB, so that a small tree takes little memory. Values larger than 16 KiB
+/// have their own arrays. A place has 32 bits and counts units of 8 bytes, which reaches 32 GiB; the highest places are the numbers of the
+/// large arrays. Spans are valid until their blob is freed, or until <see cref="Compact"/>.
 /// </remarks>
 internal sealed class Blobs
 {
+    /// <summary>The bytes of free blocks that <see cref="Compact"/> leaves, in addition to a sixteenth of the used ones.</summary>
+    public const int SpareBytes = 2 << 20;
+
     private const int UnitShift = 3, ChunkShift = 14, ChunkUnits = 1 << ChunkShift, UnitMask = ChunkUnits - 1;
-    private const int ChunkBytes = ChunkUnits << UnitShift;
     private const int FineUnits = 32, LargestUnits = ChunkUnits / 8, LargestBytes = LargestUnits << UnitShift;
     private const int Classes = FineUnits + 6 * 8;
-    private const int SmallChunks = 2, SmallestUnits = 256, SmallFactor = 8;
-    private const int LargeMax = 1 << 20, PoolMax = 64;
+    private const int SmallestUnits = 256;
+    private const int LargeMax = 1 << 22;
     private const uint FirstLarge = uint.MaxValue - LargeMax + 1;
     private const int ChunksMax = (int)(FirstLarge >> ChunkShift);
 
-    /// <summary>A slab. The chunks of a class with free blocks form a list, and so do the chunks without a class.</summary>
+    /// <summary>A slab. The chunks of a class with free blocks form a list, and so do the chunks without arrays.</summary>
     private struct Chunk
     {
         public byte[]? Bytes;
+        public int[]? Owners;      // of each block; a free block has the complement of the next free block + 1
         public int Class;
-        public int Units;          // length of its array in units
         public int Live;
-        public int Cut;            // units that were used at least once
-        public int FirstFree;      // first free block as unit + 1; each free block has the next one
+        public int Cut;            // blocks that were used at least once
+        public int FirstFree;      // first free block + 1
         public int Previous, Next;
+    }
+
+    private struct SizeClass
+    {
+        public int Open;           // first chunk with a free block, as chunk + 1
+        public int Live, Free;     // blocks
     }
 
     private struct Large
@@ -52,14 +65,13 @@ internal sealed class Blobs
         public int NextFree;
     }
 
-    private readonly int[] _open = new int[Classes];   // first chunk with a free block, as chunk + 1
-    private readonly byte[] _small = new byte[Classes];   // number of small chunks
+    private readonly SizeClass[] _classes = new SizeClass[Classes];
     private Chunk[] _chunks = new Chunk[8];
     private Large[] _large = [];
     private int _chunkCount, _largeCount;
-    private int _pool, _pooled;                        // first chunk + 1 without a class that keeps its array; their number
-    private int _bare;                                 // first chunk + 1 without a class and without an array
+    private int _bare;                                 // first chunk + 1 without arrays
     private int _freeLarge;                            // first free number + 1
+    private long _usedBytes, _freeBytes;               // of the blocks in chunks, each with its owner
 
     /// <summary>The size of the stored bytes, without rounding.</summary>
     public long Bytes { get; private set; }
@@ -67,14 +79,14 @@ internal sealed class Blobs
     /// <summary>The number of stored blobs that are not empty.</summary>
     public int Count { get; private set; }
 
-    /// <summary>The allocated memory in bytes.</summary>
-    public long Reserved { get; private set; }
+    /// <summary>The allocated memory in bytes, free blocks included.</summary>
+    public long HeldBytes { get; private set; }
 
     /// <summary>The stored bytes; empty for null.</summary>
     public ReadOnlySpan<byte> this[Blob blob] => blob.Length <= 0 ? default : BlockOf(blob);
 
-    /// <summary>Stores a copy of <paramref name="bytes"/>, or null.</summary>
-    public Blob Store(ReadOnlySpan<byte> bytes, bool isNull = false)
+    /// <summary>Stores a copy of <paramref name="bytes"/>, or null, for an owner that is not negative.</summary>
+    public Blob Store(int owner, ReadOnlySpan<byte> bytes, bool isNull = false)
     {
         if (isNull)
             return Blob.Null;
@@ -82,7 +94,8 @@ internal sealed class Blobs
             return default;
         Bytes += bytes.Length;
         Count++;
-        var blob = new Blob(bytes.Length > LargestBytes ? TakeLarge(bytes.Length) : TakeBlock(ClassOf(bytes.Length)), bytes.Length);
+        var place = bytes.Length > LargestBytes ? TakeLarge(bytes.Length) : TakeBlock(ClassOf(bytes.Length), owner);
+        var blob = new Blob(place, bytes.Length);
         bytes.CopyTo(BlockOf(blob));
         return blob;
     }
@@ -98,6 +111,17 @@ internal sealed class Blobs
             FreeLarge((int)(blob.Place - FirstLarge));
         else
             FreeBlock((int)(blob.Place >> ChunkShift), (int)(blob.Place & UnitMask));
+    }
+
+    /// <summary>Moves blobs into free blocks and releases their chunks, until few blocks are free.</summary>
+    /// <remarks>
+    /// Without it, one blob would keep a whole chunk from serving other sizes. Each chunk that is emptied takes away free blocks in
+    /// proportion to its size, so the bytes copied are proportional to the bytes freed.
+    /// </remarks>
+    public void Compact(IBlobOwners owners)
+    {
+        while (_freeBytes > SpareBytes + _usedBytes / 16)
+            Evacuate(_classes[MostWastefulClass()].Open - 1, owners);
     }
 
     private Span<byte> BlockOf(Blob blob) => blob.Place >= FirstLarge
@@ -121,107 +145,109 @@ internal sealed class Blobs
         return (step + 9) << (doubling + 2);
     }
 
-    private uint TakeBlock(int sizeClass)
+    private static int BlockBytes(int sizeClass) => (UnitsOf(sizeClass) << UnitShift) + sizeof(int);
+
+    private static bool IsFull(in Chunk chunk) => chunk.Live == chunk.Owners!.Length;
+
+    private uint TakeBlock(int sizeClass, int owner)
     {
-        var number = _open[sizeClass] - 1;
-        if (number < 0)
-            number = OpenChunk(sizeClass);
+        ref var open = ref _classes[sizeClass].Open;
+        var number = open == 0 ? OpenChunk(sizeClass) : open - 1;
         ref var chunk = ref _chunks[number];
-        int unit;
-        if (chunk.FirstFree != 0)
-        {
-            unit = chunk.FirstFree - 1;
-            chunk.FirstFree = NextFree(chunk, unit);
-        }
+        var block = chunk.FirstFree - 1;
+        if (block < 0)
+            block = chunk.Cut++;
         else
-        {
-            unit = chunk.Cut;
-            chunk.Cut += UnitsOf(sizeClass);
-        }
+            chunk.FirstFree = ~chunk.Owners![block];
+        chunk.Owners![block] = owner;
         chunk.Live++;
+        CountBlocks(sizeClass, live: 1, free: -1);
         if (IsFull(chunk))
-            Unlink(number, ref _open[sizeClass]);
-        return (uint)number << ChunkShift | (uint)unit;
+            Unlink(number, ref open);
+        return (uint)number << ChunkShift | (uint)(block * UnitsOf(sizeClass));
     }
 
     private void FreeBlock(int number, int unit)
     {
         ref var chunk = ref _chunks[number];
-        ref var open = ref _open[chunk.Class];
         if (IsFull(chunk))
-            Link(number, ref open);
-        NextFree(chunk, unit) = chunk.FirstFree;
-        chunk.FirstFree = unit + 1;
-        if (--chunk.Live > 0 || IsSmall(chunk))
-            return;
-        Unlink(number, ref open);
-        if (_pooled < PoolMax)
-        {
-            _pooled++;
-            Link(number, ref _pool);
-            return;
-        }
-        chunk.Bytes = null;
-        Reserved -= ChunkBytes;
-        Link(number, ref _bare);
+            Link(number, ref _classes[chunk.Class].Open);
+        var block = unit / UnitsOf(chunk.Class);
+        (chunk.Owners![block], chunk.FirstFree) = (~chunk.FirstFree, block + 1);
+        chunk.Live--;
+        CountBlocks(chunk.Class, live: -1, free: 1);
     }
 
-    private static ref int NextFree(in Chunk chunk, int unit) =>
-        ref MemoryMarshal.AsRef<int>(chunk.Bytes.AsSpan(unit << UnitShift, sizeof(int)));
-
-    private static bool IsFull(in Chunk chunk) => chunk.FirstFree == 0 && chunk.Cut + UnitsOf(chunk.Class) > chunk.Units;
-
-    private static bool IsSmall(in Chunk chunk) => chunk.Units < ChunkUnits;
-
-    private int OpenChunk(int sizeClass)
+    private void CountBlocks(int sizeClass, int live, int free)
     {
-        var isSmall = _small[sizeClass] < SmallChunks;
-        var number = isSmall ? BareChunk() : IdleChunk();
-        ref var chunk = ref _chunks[number];
-        if (chunk.Bytes is null)
-        {
-            chunk.Units = isSmall ? SmallUnits(sizeClass) : ChunkUnits;
-            chunk.Bytes = new byte[chunk.Units << UnitShift];
-            Reserved += chunk.Bytes.Length;
-        }
-        (chunk.Class, chunk.Live, chunk.Cut, chunk.FirstFree) = (sizeClass, 0, 0, 0);
-        Link(number, ref _open[sizeClass]);
-        return number;
+        long bytes = BlockBytes(sizeClass);
+        _classes[sizeClass].Live += live;
+        _classes[sizeClass].Free += free;
+        _usedBytes += live * bytes;
+        _freeBytes += free * bytes;
+        HeldBytes += (live + free) * bytes;
     }
 
     /// <summary>
-    /// Returns the size of a small chunk: a few blocks for the first one of a size class, several times as many for the second.
+    /// Returns the number of blocks for a new chunk. New chunks of all classes together are smaller than the free blocks that
+    /// <see cref="Compact"/> leaves, so it always finds a class that it can improve.
     /// </summary>
-    private int SmallUnits(int sizeClass)
+    private int NewChunkBlocks(int sizeClass)
     {
         var units = UnitsOf(sizeClass);
-        var blocks = Math.Max(SmallestUnits / units, 1);
-        return units * (_small[sizeClass]++ == 0 ? blocks : Math.Min(blocks * SmallFactor, (ChunkUnits - 1) / units));
+        return Math.Clamp(_classes[sizeClass].Live / 32, Math.Max(SmallestUnits / units, 1), ChunkUnits / units);
     }
 
-    private int IdleChunk()
+    private int MostWastefulClass()
     {
-        if (_pool == 0)
-            return BareChunk();
-        _pooled--;
-        return TakeFirst(ref _pool);
+        var (found, most) = (-1, 0L);
+        for (var sizeClass = 0; sizeClass < Classes; sizeClass++)
+            if ((long)(_classes[sizeClass].Free - NewChunkBlocks(sizeClass)) * BlockBytes(sizeClass) is var waste && waste > most)
+                (found, most) = (sizeClass, waste);
+        return found;
+    }
+
+    private void Evacuate(int number, IBlobOwners owners)
+    {
+        var chunk = _chunks[number];   // a copy, since new chunks may move the table
+        var units = UnitsOf(chunk.Class);
+        Unlink(number, ref _classes[chunk.Class].Open);
+        for (var block = 0; block < chunk.Cut; block++)
+        {
+            if (chunk.Owners![block] is var owner && owner < 0)
+                continue;
+            var place = (uint)number << ChunkShift | (uint)(block * units);
+            ref var blob = ref owners.ReferenceTo(place, owner);
+            Invariant.Holds(blob.Place == place && blob.Length > 0);
+            var moved = blob with { Place = TakeBlock(chunk.Class, owner) };
+            BlockOf(blob).CopyTo(BlockOf(moved));
+            blob = moved;
+        }
+        CountBlocks(chunk.Class, live: -chunk.Live, free: chunk.Live - chunk.Owners!.Length);
+        _chunks[number] = default;
+        Link(number, ref _bare);
+    }
+
+    private int OpenChunk(int sizeClass)
+    {
+        var (number, blocks) = (BareChunk(), NewChunkBlocks(sizeClass));
+        _chunks[number] = new() { Bytes = new byte[blocks * UnitsOf(sizeClass) << UnitShift], Owners = new int[blocks], Class = sizeClass };
+        CountBlocks(sizeClass, live: 0, free: blocks);
+        Link(number, ref _classes[sizeClass].Open);
+        return number;
     }
 
     private int BareChunk()
     {
-        if (_bare != 0)
-            return TakeFirst(ref _bare);
+        if (_bare - 1 is var number and >= 0)
+        {
+            Unlink(number, ref _bare);
+            return number;
+        }
         Invariant.Holds(_chunkCount < ChunksMax);
         if (_chunkCount == _chunks.Length)
             Array.Resize(ref _chunks, _chunkCount * 2);
         return _chunkCount++;
-    }
-
-    private int TakeFirst(ref int first)
-    {
-        var number = first - 1;
-        Unlink(number, ref first);
-        return number;
     }
 
     private void Link(int number, ref int first)
@@ -257,48 +283,48 @@ internal sealed class Blobs
             number = _largeCount++;
         }
         _large[number].Bytes = new byte[length];
-        Reserved += length;
+        HeldBytes += length;
         return FirstLarge + (uint)number;
     }
 
     private void FreeLarge(int number)
     {
         ref var large = ref _large[number];
-        Reserved -= large.Bytes!.Length;
+        HeldBytes -= large.Bytes!.Length;
         (large.Bytes, large.NextFree) = (null, _freeLarge);
         _freeLarge = number + 1;
     }
 
-    /// <summary>Checks the slabs: every block is used, free or was never used, and the lists are complete.</summary>
+    /// <summary>Checks the slabs: every block is used, free or was never used, and the lists and sums are complete.</summary>
     public void CheckInvariants()
     {
-        var live = 0;
-        var reserved = 0L;
+        var (live, held, freeBytes) = (0, 0L, 0L);
         for (var number = 0; number < _chunkCount; number++)
         {
             ref readonly var chunk = ref _chunks[number];
-            if (chunk.Bytes is not null)
-                reserved += chunk.Bytes.Length;
-            if (chunk.Live == 0)
+            if (chunk.Owners is null)
                 continue;
             var free = 0;
-            for (var at = chunk.FirstFree; at != 0; at = NextFree(chunk, at - 1))
+            for (var at = chunk.FirstFree; at != 0; at = ~chunk.Owners[at - 1])
                 free++;
-            Invariant.Holds((chunk.Live + free) * UnitsOf(chunk.Class) == chunk.Cut);
+            Invariant.Holds(chunk.Live + free == chunk.Cut);
             live += chunk.Live;
+            held += chunk.Bytes!.Length + chunk.Owners.Length * sizeof(int);
         }
         for (var number = 0; number < _largeCount; number++)
             if (_large[number].Bytes is { } bytes)
-            {
-                live++;
-                reserved += bytes.Length;
-            }
-        Invariant.Holds(live == Count);
-        Invariant.Holds(reserved == Reserved);
+                (live, held) = (live + 1, held + bytes.Length);
         for (var sizeClass = 0; sizeClass < Classes; sizeClass++)
-            for (var at = _open[sizeClass]; at != 0; at = _chunks[at - 1].Next)
-                Invariant.Holds(
-                    _chunks[at - 1].Class == sizeClass && !IsFull(_chunks[at - 1])
-                    && (_chunks[at - 1].Live > 0 || IsSmall(_chunks[at - 1])));
+        {
+            var free = 0;
+            for (var at = _classes[sizeClass].Open; at != 0; at = _chunks[at - 1].Next)
+            {
+                Invariant.Holds(_chunks[at - 1].Class == sizeClass && !IsFull(_chunks[at - 1]));
+                free += _chunks[at - 1].Owners!.Length - _chunks[at - 1].Live;
+            }
+            Invariant.Holds(free == _classes[sizeClass].Free);
+            freeBytes += (long)free * BlockBytes(sizeClass);
+        }
+        Invariant.Holds(live == Count && held == HeldBytes && freeBytes == _freeBytes);
     }
 }

@@ -52,6 +52,9 @@ internal sealed class Ephemerals
     /// <summary>The number of ephemerals.</summary>
     public int Count => _places.Live;
 
+    /// <summary>The memory of the table, in bytes.</summary>
+    public long HeldBytes => _places.HeldBytes + _rows.HeldBytes + _chains.HeldBytes;
+
     /// <summary>Returns the oldest ephemeral of a session, or <see cref="Tree.None"/>.</summary>
     public int First(SessionId session) => Find(session) is var row && row == Tree.None ? Tree.None : _places[_rows[row].First].Znode;
 

@@ -11,6 +11,9 @@ internal sealed class PathIndex(Slab<Znode> slots, Blobs blobs, ulong key)
     /// <summary>The number of paths.</summary>
     public int Count => _chains.Count;
 
+    /// <summary>The memory of the index, in bytes.</summary>
+    public long HeldBytes => _chains.HeldBytes;
+
     /// <summary>Finds the slot of a path, or <see cref="Tree.None"/>.</summary>
     public int Find(ReadOnlySpan<byte> path)
     {

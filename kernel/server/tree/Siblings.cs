@@ -9,6 +9,9 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
 {
     private readonly Slab<ChildList> _lists = new();
 
+    /// <summary>The memory of the lists, in bytes.</summary>
+    public long HeldBytes => _lists.HeldBytes;
+
     /// <summary>Returns the oldest child, or <see cref="Tree.None"/>.</summary>
     public int FirstOf(int parent) => slots[parent].Children is var list && list < 0 ? Tree.None : _lists[list].First;
 

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Quorate.Kernel.Trees;
 
 /// <summary>A struct for a <see cref="Slab{T}"/>, with a link that the slab uses while the slot is free.</summary>
@@ -26,6 +28,9 @@ internal sealed class Slab<T> where T : struct, ISlot
 
     /// <summary>The number of used slots.</summary>
     public int Live { get; private set; }
+
+    /// <summary>The memory of all slots that were ever used, in bytes. It is never released.</summary>
+    public long HeldBytes { get; private set; }
 
     public ref T this[int slot] => ref _chunks[slot >> Shift][slot & Mask];
 
@@ -67,10 +72,12 @@ internal sealed class Slab<T> where T : struct, ISlot
         if (chunk == _chunks.Length)
             Array.Resize(ref _chunks, Math.Max(4, _chunks.Length * 2));
         ref var slots = ref _chunks[chunk];
-        if (slots is null)
-            slots = new T[chunk == 0 ? FirstSlots : ChunkSlots];
-        else if ((HighWater & Mask) == slots.Length)
-            Array.Resize(ref slots, slots.Length * 2);
+        var before = slots?.Length ?? 0;
+        if ((HighWater & Mask) == before)
+        {
+            Array.Resize(ref slots, chunk == 0 ? Math.Max(FirstSlots, before * 2) : ChunkSlots);
+            HeldBytes += (long)(slots.Length - before) * Unsafe.SizeOf<T>();
+        }
         return HighWater++;
     }
 }

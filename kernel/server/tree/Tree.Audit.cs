@@ -9,7 +9,7 @@ internal sealed partial class Tree
         var digest = Digest.Empty;
         for (var slot = Root; slot < HighWater; slot++)
             if (IsLive(slot))
-                digest += ContributionOf(slot);
+                digest += ContributionOf(_slots[slot]);
         return digest;
     }
 
@@ -42,6 +42,8 @@ internal sealed partial class Tree
                 Invariant.Holds(QuotaValuesOf(slot) == QuotaValues.Parse(DataOf(slot, out _)));
             limits += Quotas.IsLimits(PathOf(slot)) ? 1 : 0;
         }
+        foreach (var blob in _dropped)
+            (stored, blobs) = (stored + blob.Size, blobs + (blob.Size > 0 ? 1 : 0));
         Acls.CheckInvariants(references, out var lists, out var listBytes);
         _blobs.CheckInvariants();
         _ephemerals.CheckInvariants();

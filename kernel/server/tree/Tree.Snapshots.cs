@@ -13,16 +13,24 @@ internal sealed partial class Tree
     /// <summary>Whether a snapshot is in progress.</summary>
     public bool IsInSnapshot => _cursor is not null;
 
+    /// <summary>
+    /// Whether the snapshot has yet to write the former state of changed znodes. A <see cref="Sweep"/> would copy all of that into its sink
+    /// at once, so the next entry should wait.
+    /// </summary>
+    public bool IsSnapshotBehind => _cursor is { IsBehind: true };
+
     /// <summary>The highest slot ever used, plus 1.</summary>
     internal int HighWater => _slots.HighWater;
 
     /// <summary>
     /// Begins a snapshot of the current state. There can be only one at a time, and it cannot begin inside a transaction.
     /// </summary>
-    public void BeginSnapshot(ISnapshotSink sink)
+    /// <param name="sink">Receives the records.</param>
+    /// <param name="overflowBytes">The bytes of changing znodes that a full sink still gets at once.</param>
+    public void BeginSnapshot(ISnapshotSink sink, int overflowBytes = TreeCursor.OverflowBytes)
     {
         Invariant.Holds(_cursor is null && !_undo.IsOpen);
-        _cursor = new(this, sink, ++_snapshots);
+        _cursor = new(this, sink, ++_snapshots, overflowBytes);
     }
 
     /// <summary>Continues the snapshot by up to <paramref name="budget"/> znodes, fewer if its sink is full.</summary>
@@ -39,28 +47,30 @@ internal sealed partial class Tree
     /// <summary>Cancels the snapshot, if there is one.</summary>
     public void AbandonSnapshot() => _cursor = null;
 
+    /// <summary>Returns what a snapshot records of a znode. It stays valid until the next <see cref="Sweep"/>.</summary>
+    internal (Znode Znode, long EphemeralOrdinal) StateOf(int slot) =>
+        (_slots[slot], _slots[slot].IsEphemeral ? _ephemerals.OrdinalOf(slot) : 0);
+
     /// <summary>Writes a znode's record, with the number that its ACL has in the snapshot.</summary>
     /// <returns>The znode's contribution to the digest.</returns>
-    internal Digest Record(int slot, int aclNumber, ISnapshotSink sink)
+    internal Digest Record(in Znode znode, long ephemeralOrdinal, int aclNumber, ISnapshotSink sink)
     {
-        ref readonly var znode = ref _slots[slot];
         var path = _blobs[znode.Path];
         var data = _blobs[znode.Data];
         Work.Visit(path.Length + data.Length);
-        var ephemeralOrdinal = znode.IsEphemeral ? _ephemerals.OrdinalOf(slot) : 0;
         ZnodeRecord.Write(sink, znode, aclNumber, ephemeralOrdinal, path, data, znode.Data.IsNull);
-        return ContributionOf(slot);
+        return ContributionOf(znode);
     }
 
     /// <summary>Whether a slot below <see cref="HighWater"/> has a znode.</summary>
     internal bool IsLive(int slot) => !_slots[slot].IsFree;
 
     /// <summary>Computes a znode's contribution to the digest from its stored bytes, so that it can be compared with the summaries.</summary>
-    internal Digest ContributionOf(int slot)
+    private Digest ContributionOf(in Znode znode)
     {
-        ref readonly var znode = ref _slots[slot];
         var pathKey = TreeDigest.PathKey(_blobs[znode.Path]);
-        return TreeDigest.Rest(pathKey, znode, Acls.DigestKeyOf(znode.Acl)) + TreeDigest.Data(pathKey, _blobs[znode.Data], znode.Data.IsNull);
+        var data = TreeDigest.Data(pathKey, _blobs[znode.Data], znode.Data.IsNull);
+        return TreeDigest.Rest(pathKey, znode, Acls.DigestKeyOf(znode.Acl)) + data;
     }
 
     /// <summary>Loads a record of a snapshot. The first record replaces the system znodes; the tree must not have any others.</summary>
@@ -121,7 +131,7 @@ internal sealed partial class Tree
         (znode.Parent, znode.Children, znode.PreviousSibling, znode.NextSibling) = (None, None, None, None);
         znode.Acl = record.Acl == 0 ? AclTable.OpenToAll : loading.Lists[record.Acl - 1];
         Acls.Retain(znode.Acl);
-        (znode.Path, znode.Data) = (_blobs.Store(record.Path), _blobs.Store(record.Data, record.DataIsNull));
+        (znode.Path, znode.Data) = (_blobs.Store(slot, record.Path), _blobs.Store(slot, record.Data, record.DataIsNull));
         Summarize(slot);
         if (znode.IsEphemeral && !_ephemerals.Add(slot, record.EphemeralOrdinal))
             loading.DisorderedSessions.Add(znode.Owner);

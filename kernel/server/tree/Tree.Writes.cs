@@ -104,7 +104,7 @@ internal sealed partial class Tree
         ref var fresh = ref _slots[slot];
         fresh = znode;
         (fresh.Children, fresh.PreviousSibling, fresh.NextSibling) = (None, None, None);
-        (fresh.Path, fresh.Data) = (_blobs.Store(path), _blobs.Store(data, dataIsNull));
+        (fresh.Path, fresh.Data) = (_blobs.Store(slot, path), _blobs.Store(slot, data, dataIsNull));
         Work.Visit(path.Length + data.Length);
         Summarize(slot);
         if (slot != Root)
@@ -134,7 +134,7 @@ internal sealed partial class Tree
         {
             ref readonly var entry = ref _undo[i];
             if (entry.Kind == UndoKind.Data)
-                _blobs.Free(entry.Before.Data);
+                _dropped.Add(entry.Before.Data);
             else if (entry.Kind == UndoKind.Deleted)
                 Drop(entry.Before);
         }
@@ -237,11 +237,11 @@ internal sealed partial class Tree
         ref var znode = ref _slots[slot];
         Grow(slot, data.Length - znode.Data.Size);
         var old = znode.Data;
-        znode.Data = _blobs.Store(data, isNull);
+        znode.Data = _blobs.Store(slot, data, isNull);
         Work.Touch(data.Length);
         Summarize(slot);
         if (!_undo.IsOpen)
-            _blobs.Free(old);
+            _dropped.Add(old);
     }
 
     /// <summary>Adds the growth of a znode's data to all sums.</summary>
@@ -290,7 +290,7 @@ internal sealed partial class Tree
 
     private void Drop(in Znode gone)
     {
-        _blobs.Free(gone.Path);
-        _blobs.Free(gone.Data);
+        _dropped.Add(gone.Path);
+        _dropped.Add(gone.Data);
     }
 }

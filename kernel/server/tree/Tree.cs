@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Trees;
 /// change nothing, so any number of threads may read while no thread writes. Spans refer to the tree's own memory and are valid until the
 /// next change.
 /// </remarks>
-internal sealed partial class Tree
+internal sealed partial class Tree : IBlobOwners
 {
     /// <summary>The value for no slot.</summary>
     public const int None = -1;
@@ -22,6 +22,7 @@ internal sealed partial class Tree
     private readonly Ephemerals _ephemerals;
     private readonly SlotSet _containersAndTtls = new();
     private readonly UndoLog _undo = new();
+    private readonly List<Blob> _dropped = [];   // paths and data that are freed at the next sweep
 
     /// <summary>Creates a tree that has only the system znodes.</summary>
     public Tree(ulong hashKey)
@@ -46,6 +47,10 @@ internal sealed partial class Tree
     /// <summary>The size of all paths and data, in bytes.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The memory of znodes, paths, data and ACLs, in bytes, with free slots and free blocks.</summary>
+    public long HeldBytes => _slots.HeldBytes + _blobs.HeldBytes + _index.HeldBytes + _siblings.HeldBytes + _ephemerals.HeldBytes
+        + _dataDigests.HeldBytes + _quotaValues.HeldBytes + Acls.HeldBytes;
+
     /// <summary>The sum of the contributions of all znodes. Equal trees have equal digests.</summary>
     public Digest Digest { get; private set; }
 
@@ -63,6 +68,14 @@ internal sealed partial class Tree
     internal int FindChild(int parent, ReadOnlySpan<byte> path, uint hash) => _index.FindChild(parent, path, hash);
 
     public ReadOnlySpan<byte> PathOf(int slot) => slot == Root ? "/"u8 : _blobs[_slots[slot].Path];
+
+    /// <summary>
+    /// Returns where the path of a znode is stored. That is valid until the next <see cref="Sweep"/>, also after the znode is deleted.
+    /// </summary>
+    public Blob StoredPathOf(int slot) => _slots[slot].Path;
+
+    /// <summary>Returns a path from <see cref="StoredPathOf"/>; the root has the empty blob.</summary>
+    public ReadOnlySpan<byte> PathAt(Blob stored) => stored.Length == 0 ? "/"u8 : _blobs[stored];
 
     public ReadOnlySpan<byte> NameOf(int slot) => Paths.Name(PathOf(slot));
 
@@ -150,4 +163,26 @@ internal sealed partial class Tree
 
     /// <summary>Returns the next container or TTL znode in slot order, or <see cref="None"/>. The container cleaner uses it.</summary>
     public int NextContainerOrTtl(int after) => _containersAndTtls.Next(after);
+
+    /// <summary>
+    /// Frees the paths, data and ACLs that changes have left unused, and compacts the rest. Until then, watch events and the snapshot in
+    /// progress read them without a copy (docs/design.md#memory). Must not be called inside a transaction.
+    /// </summary>
+    public void Sweep()
+    {
+        _cursor?.WritePostponed(evenIfFull: true);
+        foreach (var blob in _dropped)
+            _blobs.Free(blob);
+        _dropped.Clear();
+        Acls.Sweep();
+        _blobs.Compact(this);
+    }
+
+    ref Blob IBlobOwners.ReferenceTo(uint place, int owner)
+    {
+        if (owner >= AclTable.FirstOwner)
+            return ref Acls.BlobOf(owner);
+        ref var znode = ref _slots[owner];
+        return ref znode.Data.Length > 0 && znode.Data.Place == place ? ref znode.Data : ref znode.Path;
+    }
 }
