@@ -2,34 +2,48 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>Default limits that depend on the memory available to this process.</summary>
 /// <remarks>
-/// The available memory is that of the machine or the container, or <c>DOTNET_GCHeapHardLimit</c>. The shares leave space for memory that
-/// is not counted: outstanding requests and replies, recent entries, uncollected garbage, and the runtime.
+/// The available memory is that of the machine or the container, or <c>DOTNET_GCHeapHardLimit</c>. A state at all its limits takes less
+/// than two fifths of it, because a member that receives a snapshot holds two states. At other times, clients use the room of the second
+/// one (kernel/docs/design.md#memory).
 /// </remarks>
 internal static class MemoryBasedLimits
 {
-    /// <summary>Memory of a znode in addition to its path and data, including the spare capacity of tables.</summary>
-    private const int ZnodeBytes = 200;
+    /// <summary>The bytes for the runtime, and for buffers that hold a few requests however small the memory is.</summary>
+    private const long Reserved = 40 << 20;
 
-    /// <summary>Memory of an idle connection. A session needs less.</summary>
-    private const int ConnectionBytes = 10_000;
-
-    /// <summary>Sets the limits that the configuration does not set, for a process with this much memory.</summary>
-    public static Limits Apply(Limits limits, long memory) => limits with
+    /// <summary>Returns the default limits of a process with this much memory, for the largest frame that the limits name.</summary>
+    public static Limits Apply(Limits limits, long available)
     {
-        DataBytes = Math.Min(limits.DataBytes, memory * 2 / 5),
-        Znodes = (int)Math.Clamp(memory / 5 / ZnodeBytes, 1000, limits.Znodes),
-        WatchBytes = Math.Clamp(memory / 16, limits.FrameBytes, Math.Max(limits.FrameBytes, limits.WatchBytes)),
-        AclBytes = Math.Min(limits.AclBytes, memory / 64),
-        Connections = (int)Math.Clamp(memory / 5 / ConnectionBytes, 100, limits.Connections),
-        Sessions = (int)Math.Clamp(memory / 5 / ZnodeBytes, 1000, limits.Sessions),
-        QueuedRequestBytes = Math.Min(limits.QueuedRequestBytes, memory / 16),
-        PartialRequestBytes = Math.Max(4L * limits.FrameBytes, Math.Min(limits.PartialRequestBytes, memory / 8)),
-        UnreadBytesPerConnection = Math.Min(limits.UnreadBytesPerConnection, memory / 16),
-        UnreadBytes = Math.Min(limits.UnreadBytes, memory / 8),
-        ListBytes = (int)Math.Min(limits.ListBytes, memory / 64),
-        NotificationBytesPerTransaction = Math.Min(limits.NotificationBytesPerTransaction, memory / 32),
-        UncommittedBytes = Math.Clamp(memory / 32, 4L * limits.FrameBytes, Math.Max(4L * limits.FrameBytes, limits.UncommittedBytes)),
-    };
+        var memory = Math.Max(available - Reserved, available / 4);
+        var frame = limits.FrameBytes;
+        var perConnection = Share(128, frame, limits.RequestBytesPerConnection);
+        return limits with
+        {
+            DataBytes = Share(5, 0, limits.DataBytes),
+            Znodes = (int)Share(2500, 1000, limits.Znodes),
+            AclBytes = Share(256, 0, limits.AclBytes),
+            Sessions = (int)Share(10_000, 1000, limits.Sessions),
+
+            Connections = (int)Share(100_000, 100, limits.Connections),
+            WatchBytes = Share(32, frame, limits.WatchBytes),
+            RequestBytesPerConnection = (int)perConnection,
+            RequestBufferBytes = Share(8, 8 * perConnection, limits.RequestBufferBytes),
+            QueuedRequestBytes = Share(32, 0, limits.QueuedRequestBytes),
+            PartialRequestBytes = Share(16, 4L * frame, limits.PartialRequestBytes),
+            UnreadBytesPerConnection = Share(32, 2L * frame, limits.UnreadBytesPerConnection),
+            UnreadBytes = Share(16, 4L * frame, limits.UnreadBytes),
+            ListBytes = (int)Share(64, frame, limits.ListBytes),
+            MultiReadBytes = (int)Share(64, frame, limits.MultiReadBytes),
+            NotificationBytesPerTransaction = Share(64, frame, limits.NotificationBytesPerTransaction),
+
+            UncommittedBytes = Share(32, 4L * frame, limits.UncommittedBytes),
+            LogRingBytes = (int)Share(32, 4L * frame, limits.LogRingBytes),
+            InflightBytes = (int)Share(64, 1, limits.InflightBytes),
+            SnapshotBytesInFlight = (int)Share(128, 1, limits.SnapshotBytesInFlight),
+        };
+
+        long Share(int divisor, long least, long most) => Math.Max(least, Math.Min(memory / divisor, most));
+    }
 
     /// <summary>The memory available to this process.</summary>
     public static long Available => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;

@@ -217,15 +217,11 @@ internal sealed class ServerOptionsBuilder
     {
         var frame = FrameBytes ?? new Limits().FrameBytes;
         var limits = MemoryBasedLimits.Apply(new() { FrameBytes = frame }, MemoryBasedLimits.Available);
-        limits = limits with
-        {
-            LogRingBytes = Math.Max(limits.LogRingBytes, 4 * frame),
-            RequestBytesPerConnection = Math.Max(limits.RequestBytesPerConnection, frame),
-        };
         foreach (var change in LimitChanges)
             limits = change(limits);
         CheckHoldsFrame(limits.WatchBytes, "quorate.maxWatchBytes", "path", frame);
         CheckHoldsFrame(limits.RequestBytesPerConnection, "quorate.maxRequestBytesPerConnection", "request", frame);
+        CheckHoldsFrame(limits.RequestBufferBytes, "quorate.maxRequestBufferBytes", "request", frame);
         CheckHoldsFrame(limits.PartialRequestBytes, "quorate.maxPartialRequestBytes", "request", frame);
         if (limits.ReservedDescriptors >= FileDescriptors.Max)
             throw Refused(string.Create(CultureInfo.InvariantCulture,

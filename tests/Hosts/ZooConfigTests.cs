@@ -37,6 +37,7 @@ public class ZooConfigTests
         { "quorate.maxRequestsPerConnection", "73", o => o.Limits.RequestsPerConnection, 73 },
         { "quorate.maxRequestBytesPerConnection", "5000000", o => o.Limits.RequestBytesPerConnection, 5_000_000 },
         { "quorate.maxQueuedRequestBytes", "5000", o => o.Limits.QueuedRequestBytes, 5000L },
+        { "quorate.maxRequestBufferBytes", "5000003", o => o.Limits.RequestBufferBytes, 5_000_003L },
         { "quorate.maxPartialRequestBytes", "5000001", o => o.Limits.PartialRequestBytes, 5_000_001L },
         { "quorate.maxUncommittedBytes", "5001", o => o.Limits.UncommittedBytes, 5001L },
         { "quorate.maxUnreadBytesPerConnection", "5002", o => o.Limits.UnreadBytesPerConnection, 5002L },
