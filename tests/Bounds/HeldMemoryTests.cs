@@ -1,0 +1,112 @@
+using CsCheck;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
+using Quorate.Kernel.Machines;
+using Quorate.Tests.Machines;
+using Quorate.Tests.Servers;
+
+namespace Quorate.Tests.Bounds;
+
+/// <summary>The memory that a server holds, with free blocks and copies, within its limits (kernel/docs/design.md#memory).</summary>
+public class HeldMemoryTests(ITestOutputHelper output)
+{
+    private static readonly int[] ShrinkingSizes = [8200, 4100, 2049, 1025, 513, 257, 129];
+
+    /// <summary>The search for the worst case. <c>QUORATE_HISTORIES</c> sets the number of histories.</summary>
+    [Fact]
+    public void No_history_holds_more_memory_than_the_limits_allow()
+    {
+        var histories = int.TryParse(Environment.GetEnvironmentVariable("QUORATE_HISTORIES"), out var wanted) ? wanted : 4;
+        var shares = new List<(string Phases, double Tree, double Clients, double Buffers)>();
+        Phase.Any.Array[2, 12].Sample(phases =>
+        {
+            var history = new MemoryHistory().Run(phases);
+            shares.Add((string.Join(' ', phases), history.TreeShare, history.ClientShare, history.BufferShare));
+        }, iter: histories, threads: 1);
+        output.WriteLine($"tree: {shares.MaxBy(static run => run.Tree)}");
+        output.WriteLine($"clients: {shares.MaxBy(static run => run.Clients)}");
+        output.WriteLine($"buffers: {shares.MaxBy(static run => run.Buffers)}");
+    }
+
+    [Theory]
+    [InlineData(PhaseKind.Data)]
+    [InlineData(PhaseKind.Names)]
+    internal void A_few_znodes_of_each_former_size_do_not_keep_its_memory(PhaseKind kind) =>
+        new MemoryHistory().Run([.. ShrinkingSizes.SelectMany(size => new Phase[] { new(kind, size), new(PhaseKind.Thin, KeptEach: 14) })]);
+
+    [Fact]
+    public void A_few_watches_of_each_former_size_do_not_keep_its_memory() => new MemoryHistory().Run(
+        [.. Enumerable.Range(0, 24).Select(static i => new Phase(PhaseKind.Watches, (int)(400 * Math.Pow(1.15, i)), KeptEach: 40))]);
+
+    [Theory]
+    [InlineData(PhaseKind.EphemeralNames, PhaseKind.CloseInSnapshot)]
+    [InlineData(PhaseKind.Data, PhaseKind.FailingMultiInSnapshot)]
+    internal void A_small_request_does_not_copy_all_data_into_a_snapshot(PhaseKind fill, PhaseKind change) =>
+        new MemoryHistory().Run(new(fill, 60_000), new(change), new(PhaseKind.Restart));
+
+    [Fact]
+    public void Entries_wait_while_a_snapshot_needs_the_data_that_an_earlier_one_deleted()
+    {
+        var world = World.Serving(limits: new() { SnapshotBytesInFlight = 100_000 });
+        var (owner, other) = (world.Client(), world.Client());
+        for (var i = 0; i < 60; i++)
+            owner.Create($"/{i}", new('x', 100_000), flags: 1).SendAll();
+        var largest = 0;
+        world.DiskRequested = request => largest = Math.Max(largest, request.Bytes.Length);
+        world.SlowDisk = true;
+        world.Execute(OperatorRequest.Snapshot);
+        owner.CloseSession().SendAll();
+        other.Create("/next").SendAll();
+        world.SlowDisk = false;
+        world.Finish();
+        other.Expect("create /next");
+        Assert.InRange(largest, 0, 2 << 20);
+        var digest = world.Server.Machine.Tree.Digest;
+        world.Wait(0.1);
+        Assert.Equal(digest, world.KillAndRestart().Server.Machine.Tree.Digest);
+    }
+
+    [Fact]
+    public void The_end_of_a_session_copies_no_paths()
+    {
+        var driver = new MachineDriver();
+        var session = driver.OpenSession();
+        for (var i = 1u; i <= 50; i++)
+            driver.Create(session, i, $"/{i}{new string('x', 100_000)}", flags: 1);
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        driver.Apply(new() { Kind = CommandKind.ExpireSession, Session = session });
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 100_000);
+        Assert.Equal(50, driver.Changes.Count);
+    }
+
+    [Fact]
+    public void Clients_whose_requests_take_the_most_memory_are_closed_and_the_others_continue()
+    {
+        var world = World.Serving(limits: new() { FrameBytes = 100_000, RequestBufferBytes = 400_000 });
+        var modest = world.Client();
+        var greedy = Enumerable.Range(0, 10).Select(_ => world.Client()).ToList();
+        foreach (var client in greedy.Prepend(modest))
+        {
+            world.Deliver(InputKind.ClientStalled, client.Id.Value, default);
+            client.Exists(client == modest ? "/" : "/" + new string('x', 90_000)).SendAll();
+        }
+        Assert.InRange(greedy.Count(static client => !client.IsHungUp), 3, 4);
+        Assert.Contains(world.Notes, static note => note.Contains("quorate.maxRequestBufferBytes", StringComparison.Ordinal));
+        world.Deliver(InputKind.ClientDrained, modest.Id.Value, default);
+        world.Settle();
+        modest.Expect("exists v0");
+    }
+
+    [Theory]
+    [InlineData(96)]
+    [InlineData(768)]
+    [InlineData(64_000)]
+    public void The_default_limits_leave_room_for_a_second_state(long mebibytes)
+    {
+        const int SessionBytes = 200, RuntimeBytes = 20 << 20;
+        var limits = MemoryBasedLimits.Apply(new(), mebibytes << 20);
+        var state = MemoryHistory.TreeBound(limits) + (long)SessionBytes * limits.Sessions;
+        var log = limits.LogRingBytes + limits.UncommittedBytes + limits.QueuedRequestBytes;
+        Assert.InRange(2 * state + MemoryHistory.WatchBound(limits) + log + RuntimeBytes, 0, mebibytes << 20);
+    }
+}
