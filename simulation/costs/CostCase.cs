@@ -56,7 +56,7 @@ internal enum Dimension
     /// <summary>The binary logarithm of the default limit on lists, divided by the limit in force.</summary>
     ListLimitShift,
     OperationCount,
-    /// <summary>What the operations name: 0 the first leaf, 1 one leaf after the other, 2 their parent, 3 a znode that is missing.</summary>
+    /// <summary>What the operations name: 0 the first leaf, 1 one leaf after the other, 2 their parent, 3 a missing znode.</summary>
     Target,
     /// <summary>The auth entries in the ACL that an operation sends; without any it is open to all.</summary>
     AuthEntries,
@@ -83,7 +83,7 @@ internal sealed class CostCase(CostRequest request, int[] values)
     /// <summary>The length of a leaf's path, roughly.</summary>
     public long PathBytes => this[Dimension.TopNameBytes] + 2L * this[Dimension.Depth] + this[Dimension.LeafNameBytes] + 8;
 
-    /// <summary>An estimate of the bytes that are sent to build the state and to make the request. The time of a trial grows with it.</summary>
+    /// <summary>An estimate of the bytes that build the state and make the request. The time of a trial grows with it.</summary>
     public long Size
     {
         get

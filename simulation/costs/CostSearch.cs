@@ -3,7 +3,7 @@ using Quorate.Kernel.Ground;
 
 namespace Quorate.Simulation.Costs;
 
-/// <summary>A search for the most expensive requests: it keeps the worst case of each request under each objective, and varies these.</summary>
+/// <summary>A search for expensive requests: it keeps the worst case of each request under each objective, and varies these.</summary>
 /// <param name="seed">Decides all variations.</param>
 /// <param name="sizeMax">The largest <see cref="CostCase.Size"/> to try.</param>
 internal sealed class CostSearch(ulong seed, long sizeMax)

@@ -22,7 +22,8 @@ internal sealed class CostServer
 
         public void Throttle(ConnectionId connection, bool hold) { }   // each client has one request at a time
 
-        public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => server._completions.Enqueue((InputKind.DiskDone, request.Ticket.Value));
+        public void Disk(in Effect request, ReadOnlySpan<byte> bytes) =>
+            server._completions.Enqueue((InputKind.DiskDone, request.Ticket.Value));
     }
 
     public CostServer(Limits limits)
@@ -77,8 +78,8 @@ internal sealed class CostServer
         _driver.Deliver(new() { Now = _now, Kind = kind, Subject = subject, Bytes = bytes });
         for (_driver.EndBatch(); _completions.Count > 0 || Server.NextDeadline <= _now.Instant; _driver.EndBatch())
         {
-            var next = _completions.TryDequeue(out var completion) ? completion : (InputKind.Tick, 0);
-            _driver.Deliver(new() { Now = _now, Kind = next.Item1, Subject = next.Item2 });
+            (kind, subject) = _completions.TryDequeue(out var completion) ? completion : (InputKind.Tick, 0);
+            _driver.Deliver(new() { Now = _now, Kind = kind, Subject = subject });
         }
     }
 }

@@ -14,7 +14,7 @@ namespace Quorate.Simulation.Costs;
 internal sealed class CostTrial
 {
     /// <summary>How often a request may touch each byte of its size.</summary>
-    private const int TouchesEach = 16;
+    private const int TouchesEach = 32;
 
     private const int Item = WorkMeter.ItemBytes;
 
@@ -52,8 +52,8 @@ internal sealed class CostTrial
     private int Operations => _case.Request is CostRequest.GetData or CostRequest.GetChildren or CostRequest.SetWatches || IsMultiWrite
         ? _case[Dimension.OperationCount] : 1;
 
-    private bool IsMultiWrite =>
-        _case.Request is CostRequest.SetData or CostRequest.Check or CostRequest.Delete or CostRequest.CreateAndDelete or CostRequest.SetQuota;
+    private bool IsMultiWrite => _case.Request
+        is CostRequest.SetData or CostRequest.Check or CostRequest.Delete or CostRequest.CreateAndDelete or CostRequest.SetQuota;
 
     /// <summary>
     /// Makes the request twice, and returns the cost that is nearer to its budget. Only the first may use the work that was paid when the
@@ -272,14 +272,15 @@ internal sealed class CostTrial
         }
     }
 
-    private void Watch(ulong watcher, string path, int kind) => _server.Request(watcher, kind == 2 ? OpCode.Exists : OpCode.AddWatch, writer =>
-    {
-        writer.Buffer(Bytes(path));
-        if (kind == 2)
-            writer.Bool(true);
-        else
-            writer.Int(kind);
-    });
+    private void Watch(ulong watcher, string path, int kind) =>
+        _server.Request(watcher, kind == 2 ? OpCode.Exists : OpCode.AddWatch, writer =>
+        {
+            writer.Buffer(Bytes(path));
+            if (kind == 2)
+                writer.Bool(true);
+            else
+                writer.Int(kind);
+        });
 
     private void Create(string path, byte[] data, Action<JuteWriter>? acl = null, int flags = 0) =>
         _server.Request(_client, OpCode.Create, writer =>

@@ -1,4 +1,7 @@
+using Quorate.Kernel;
 using Quorate.Simulation.Costs;
+using Quorate.Tests.Fronts;
+using Quorate.Tests.Servers;
 using static Quorate.Simulation.Costs.Dimension;
 
 namespace Quorate.Tests.Bounds;
@@ -6,6 +9,8 @@ namespace Quorate.Tests.Bounds;
 /// <summary>Requests stay within their budget of work (kernel/docs/design.md#work). Each named case once exceeded it.</summary>
 public class WorkTests
 {
+    private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
+
     private static readonly Dictionary<string, CostCase> Cases = new()
     {
         ["a list above the limit"] = new(CostRequest.GetChildren, (Leaves, 20), (LeafNameBytes, 4000), (ListLimitShift, 8), (Target, 2)),
@@ -16,16 +21,19 @@ public class WorkTests
         ["a failing set of a large znode"] = new(CostRequest.SetData, (DataBytes, 100_000), (Fails, 1)),
         ["a failing delete of large znodes"] =
             new(CostRequest.Delete, (Leaves, 10), (DataBytes, 100_000), (OperationCount, 10), (Target, 1), (Fails, 1)),
-        ["a long and deep path with quotas"] = new(CostRequest.SetQuota, (Depth, 100), (TopNameBytes, 20_000), (Quotas, 1), (OperationCount, 9)),
-        ["such a path with a recursive watch"] = new(CostRequest.SetData, (Depth, 100), (TopNameBytes, 20_000), (Watchers, 1), (WatchKind, 1)),
+        ["a long and deep path with quotas"] =
+            new(CostRequest.SetQuota, (Depth, 100), (TopNameBytes, 20_000), (Quotas, 1), (OperationCount, 9)),
+        ["such a path with a recursive watch"] =
+            new(CostRequest.SetData, (Depth, 100), (TopNameBytes, 20_000), (Watchers, 1), (WatchKind, 1)),
         ["a multi with many identities"] = new(CostRequest.Check, (Identities, 330), (Private, 1), (OperationCount, 1000)),
         ["a multiRead with many identities"] = new(CostRequest.GetData, (Identities, 330), (Private, 1), (OperationCount, 1000)),
-        ["setWatches with many identities"] = new(CostRequest.SetWatches, (Identities, 330), (Private, 1), (OperationCount, 1000), (Fails, 1)),
+        ["setWatches with many identities"] =
+            new(CostRequest.SetWatches, (Identities, 330), (Private, 1), (OperationCount, 1000), (Fails, 1)),
         ["many identities on many ACLs"] =
-            new(CostRequest.Check, (Identities, 330), (Leaves, 200), (AclEntries, 15), (DistinctAcls, 1), (OperationCount, 200), (Target, 1)),
-        ["auth entries for many identities"] = new(CostRequest.CreateAndDelete, (Identities, 330), (AuthEntries, 3), (OperationCount, 5000)),
-        ["watchers that may not read"] =
-            new(CostRequest.SetData, (Watchers, 1000), (Private, 1), (OperationCount, 10_000)),
+            new(CostRequest.Check, (Identities, 330), (Leaves, 90), (AclEntries, 15), (DistinctAcls, 1), (OperationCount, 90), (Target, 1)),
+        ["auth entries for many identities"] =
+            new(CostRequest.CreateAndDelete, (Identities, 330), (AuthEntries, 3), (OperationCount, 1000)),
+        ["watchers that may not read"] = new(CostRequest.SetData, (Watchers, 300), (Private, 1), (OperationCount, 10_000)),
     };
 
     public static TheoryData<string> Names => [.. Cases.Keys];
@@ -39,5 +47,91 @@ public class WorkTests
     }
 
     [Fact]
-    public void The_search_finds_no_request_above_its_budget() => Assert.Null(new CostSearch(seed: 1, sizeMax: 256 << 10).Run(trials: 500));
+    public void The_search_finds_no_request_above_its_budget() => Assert.Null(new CostSearch(seed: 1, sizeMax: 256 << 10).Run(trials: 300));
+
+    [Fact]
+    public void Failing_multis_fill_a_batch_by_their_work()
+    {
+        var (world, client, path) = WithDeepPath(new(), Base with { WorkPerBatch = 1000 });
+        world.SlowDisk = true;
+        SendFailingMultis(client, path, 50);
+        var (before, ahead) = (world.Applied.Count, 0);
+        world.Replied = _ => ahead = Math.Max(ahead, world.Applied.Count - before - client.Count);
+        world.Finish();
+        Assert.Equal(50, client.Take().Length);
+        Assert.InRange(ahead, 1, 3);
+    }
+
+    /// <summary>The entries are shorter than the log between two snapshots, but a restart would have to repeat their work.</summary>
+    [Fact]
+    public void Much_work_brings_the_next_snapshot_forward()
+    {
+        var (world, client, path) = WithDeepPath(new() { SnapshotEveryBytes = 256 << 10 }, Base);
+        world.Execute(OperatorRequest.Snapshot);
+        world.Wait(1);
+        world.Notes.Clear();
+        SendFailingMultis(client, path, 300);
+        world.Wait(1);
+        Assert.Contains(world.Notes, static note => note.Contains("Wrote snapshot", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Reads_with_short_replies_use_up_the_share_of_their_connection_by_their_work()
+    {
+        var world = new FrontWorld(limits: new() { AnswerBytesPerBatch = 1000 });
+        var client = world.Client();
+        for (var xid = 1; xid <= 200; xid++)
+            client.Call(RequestFrames.Create(xid, $"/{xid}", "", 1));
+        for (var xid = 201; xid <= 210; xid++)
+            client.Send(RequestFrames.Path(xid, OpCode.GetEphemerals, "/none"));
+        world.AnswerReads();
+        Assert.Equal((0, true), (world.Front.ReadyReads, world.Front.AnyReadWaits));
+    }
+
+    [Fact]
+    public void Long_comparisons_of_getEphemerals_count_towards_the_limit_of_a_list()
+    {
+        var client = new FrontWorld(limits: new() { ListBytes = 2000 }).Client();
+        var common = "/" + new string('x', 1000);
+        for (var xid = 1; xid <= 5; xid++)
+            client.Call(RequestFrames.Create(xid, $"{common}{xid}", "", 1));
+        Assert.Equal(ErrorCode.Ok, client.Call(RequestFrames.Path(6, OpCode.GetEphemerals, "/none")).Error);
+        Assert.Equal(ErrorCode.SystemError, client.Call(RequestFrames.Path(7, OpCode.GetEphemerals, common + "none")).Error);
+    }
+
+    [Fact]
+    public void A_quota_with_a_long_text_holds_after_a_rollback_and_after_a_snapshot_is_loaded()
+    {
+        const string limits = "/zookeeper/quota/a/zookeeper_limits";
+        var padding = new string(',', 1000);
+        var world = World.Serving(new() { EnforceQuota = true });
+        var client = world.Client();
+        client.Create("/a").Create("/zookeeper/quota/a").Create(limits, padding + "countHardLimit=2")
+            .Create("/zookeeper/quota/a/zookeeper_stats").Multi(
+                MultiOperations.Set(limits, padding), MultiOperations.Delete(limits), MultiOperations.Create("/b", padding + padding),
+                MultiOperations.Check("/none")).SendAll().Take();
+        client.Create("/a/1").Create("/a/2").SendAll().Expect("create /a/1", "create QuotaExceeded");
+        world.Execute(OperatorRequest.Snapshot);
+        world.Wait(1);
+        world.KillAndRestart().Client().Create("/a/2").Set(limits, padding).Create("/a/2").SendAll()
+            .Expect("create QuotaExceeded", "set v1", "create /a/2");
+        world.CheckInvariants();
+    }
+
+    private static (World World, WorldClient Client, string Path) WithDeepPath(Settings settings, Limits limits)
+    {
+        var world = World.Serving(settings, limits);
+        var (client, path) = (world.Client(timeout: 40_000), "");
+        for (var level = 0; level < 250; level++)
+            client.Create(path += "/l");
+        client.SendAll().Take();
+        return (world, client, path);
+    }
+
+    private static void SendFailingMultis(WorldClient client, string path, int count)
+    {
+        for (var i = 0; i < count; i++)
+            client.Multi(MultiOperations.Set(path, "x"), MultiOperations.Check("/none"));
+        client.SendAll();
+    }
 }

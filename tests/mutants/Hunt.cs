@@ -1,6 +1,7 @@
 using System.Reflection;
 using Quorate.Simulation;
 using Quorate.Simulation.Checking;
+using Quorate.Simulation.Costs;
 using Quorate.Simulation.Learning;
 
 namespace Quorate.Planted;
@@ -11,7 +12,7 @@ namespace Quorate.Planted;
 /// the bugs are halved until single ones fail. A bug counts only if the seed fails with it alone, and passes without it.
 /// </remarks>
 /// <param name="bugs">The bugs.</param>
-/// <param name="members">The number of members.</param>
+/// <param name="members">The number of members; 0 for the search for expensive requests in place of the swarm.</param>
 /// <param name="strategy">How the scenarios are chosen.</param>
 internal sealed class Hunt(IEnumerable<Mutants> bugs, int members, Strategy strategy = Strategy.Plain)
 {
@@ -39,6 +40,11 @@ internal sealed class Hunt(IEnumerable<Mutants> bugs, int members, Strategy stra
     {
         for (var seed = first; seed < first + seeds && _remaining.Count > 0; seed++)
         {
+            if (members == 0)
+            {
+                SearchCosts(seed);
+                continue;
+            }
             var start = Environment.CpuUsage.TotalTime;
             var scenario = _corpus?.Draw(seed) ?? Swarm.Expand(seed, members);
             Mutant.Activate([.. _remaining]);
@@ -53,6 +59,25 @@ internal sealed class Hunt(IEnumerable<Mutants> bugs, int members, Strategy stra
                 Narrow([.. _remaining], outcome.Violation, scenario, seed);
         }
         return _remaining.Count == 0;
+    }
+
+    private void SearchCosts(ulong seed)
+    {
+        foreach (var bug in _remaining.ToArray())
+        {
+            Mutant.Activate(bug);
+            if (new CostSearch(seed, sizeMax: 128 << 10).Run(trials: 300) is not { } cost)
+                continue;
+            Mutant.Activate();
+            if (new CostTrial(cost.Case).Measure().IsOverBudget)
+            {
+                Console.WriteLine($"Seed {seed} exceeds a budget without a planted bug: {cost}");
+                continue;
+            }
+            _remaining.Remove(bug);
+            Catches.Add(new(bug, nameof(CostSearch), seed, members));
+            Console.WriteLine($"{bug} caught by {nameof(CostSearch)} at seed {seed}: {cost}");
+        }
     }
 
     /// <summary>Writes a scenario to the current folder if its seed does not repeat it. Returns a sentence that names the file.</summary>

@@ -481,6 +481,15 @@ internal enum Mutants
     [Planted("Watch events", 1, "A client takes a reply as proof of no missed events while it still sets its watches.")]
     ResumePointMovesEarly,
 
+    [Planted("Work", 0, "Each write below a quota parses its text again.")]
+    QuotaTextParsedAgain,
+
+    [Planted("Work", 0, "A change hashes the old data of a znode, also in a multi that fails.")]
+    OldDataHashedAgain,
+
+    [Planted("Work", 0, "Each operation of a request compares all identities of its client.")]
+    IdentitiesComparedAgain,
+
     [Planted("Recipes", 3, "A waiting client does not list the queue again when the reply to its listing is lost.")]
     LostListingNotRepeated,
 

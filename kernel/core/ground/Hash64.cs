@@ -66,7 +66,7 @@ internal static class Hash64
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Fold(ulong a, ulong b) => Math.BigMul(a, b, out _) ^ (a * b);
 
-    /// <summary>A keyed hash of growing prefixes. It reads each byte once, so the hashes of all levels of a path cost as much as one.</summary>
+    /// <summary>A keyed hash of growing prefixes. It reads each byte once, so all levels of a path cost as much as one.</summary>
     public struct Prefixes(ulong key)
     {
         private readonly ulong _key = key;

@@ -1,7 +1,7 @@
 namespace Quorate.Kernel.Ground;
 
 /// <summary>A count of work in bytes touched: copied, hashed, compared or parsed (docs/design.md#work).</summary>
-/// <remarks>The count is local to a member. It may delay work or close a connection, but it never decides the outcome of an entry.</remarks>
+/// <remarks>The count is local to a member. It may delay work or close a connection, but decides no outcome of an entry.</remarks>
 internal sealed class WorkMeter
 {
     /// <summary>The bytes that a visit to an item counts: a cache line.</summary>

@@ -278,7 +278,8 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
 
     /// <summary>Whether the names of the children exceed the limit. No child is visited, since the error would not pay for it.</summary>
     private bool HasLongList(int slot) =>
-        machine.Tree.ChildCountOf(slot) is > 0 and var count && sizeof(int) * (count + 1L) + machine.Tree.NameBytesOf(slot) > limits.ListBytes;
+        machine.Tree.ChildCountOf(slot) is > 0 and var count
+        && sizeof(int) * (count + 1L) + machine.Tree.NameBytesOf(slot) > limits.ListBytes;
 
     private void WriteChildren(int slot, JuteWriter writer, WorkMeter work)
     {

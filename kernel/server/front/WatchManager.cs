@@ -150,7 +150,8 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
             {
                 table.RemoveKinds(watch, WatchKinds.All);
                 if (connection is not null)
-                    connections.Refuse(connection, "one transaction matched too many watches; use smaller multis or fewer watches", effects);
+                    connections.Refuse(
+                        connection, "one transaction met too many watches; use smaller multis or fewer persistent watches", effects);
                 continue;
             }
             var matching = table[watch].Kinds & kinds;

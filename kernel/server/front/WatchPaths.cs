@@ -40,7 +40,8 @@ internal sealed class WatchPaths : IBlobOwners
     public int Find(ReadOnlySpan<byte> bytes) => Count == 0 ? None : Find(bytes, HashOf(bytes));
 
     /// <summary>Finds a path that has recursive watches, or <see cref="None"/>. Continues the hash of a shorter prefix.</summary>
-    public int FindRecursive(ReadOnlySpan<byte> bytes, ref Hash64.Prefixes hash) => Find(bytes, HashOf(bytes, ref hash), onlyRecursive: true);
+    public int FindRecursive(ReadOnlySpan<byte> bytes, ref Hash64.Prefixes hash) =>
+        Find(bytes, HashOf(bytes, ref hash), onlyRecursive: true);
 
     /// <summary>Returns the number of a path, and adds the path if it is new.</summary>
     public int Intern(ReadOnlySpan<byte> bytes)

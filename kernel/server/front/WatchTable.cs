@@ -140,7 +140,7 @@ internal sealed class WatchTable
         return watched.First;
     }
 
-    /// <summary>Finds the first watch on a level of a path, if the level has recursive watches. Continues the hash of the level above.</summary>
+    /// <summary>Finds the first watch on a level that has recursive watches. Continues the hash of the level above.</summary>
     public int FirstAbove(ReadOnlySpan<byte> level, ref Hash64.Prefixes hash) =>
         _paths.FindRecursive(level, ref hash) is var number && number == WatchPaths.None ? None : _paths[number].First;
 

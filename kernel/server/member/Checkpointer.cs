@@ -70,7 +70,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     /// <summary>Requests the last snapshot before the server stops, if anything was applied since the one before.</summary>
     public void RequestLast() => IsRequested = _entries > 0;
 
-    /// <summary>Counts an applied entry. One that takes much work counts as longer than it is, since a restart has to repeat the work.</summary>
+    /// <summary>Counts an applied entry. One with much work counts as longer than it is, since a restart repeats the work.</summary>
     public void Applied(int bodyLength, long work)
     {
         _entries++;

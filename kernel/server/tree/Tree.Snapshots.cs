@@ -65,7 +65,7 @@ internal sealed partial class Tree
     /// <summary>Whether a slot below <see cref="HighWater"/> has a znode.</summary>
     internal bool IsLive(int slot) => !_slots[slot].IsFree;
 
-    /// <summary>Computes a znode's contribution to the digest from its stored bytes, so that it can be compared with the summaries.</summary>
+    /// <summary>Computes a znode's contribution to the digest from its stored bytes, without the summaries.</summary>
     private Digest ContributionOf(in Znode znode)
     {
         var pathKey = TreeDigest.PathKey(_blobs[znode.Path]);
