@@ -66,7 +66,12 @@ internal static class Export
                 : throw new StartRefusedException($"{source} does not exist. Name the data folder of a member, or a backup file.");
             if (export is not { Summary: { } summary, Cutover: { } cutover })
                 throw new StartRefusedException($"{source}: {export.Refusal}");
+            var superblock = isStopped ? Superblock(source) : null;
             await wait.Pass(cutover, cancel);
+            // Each start writes the superblock, so it also shows a server that has stopped again.
+            if (isStopped && (DataFolder.HolderOf(source) is not null || !Superblock(source).SequenceEqual(superblock)))
+                throw new StartRefusedException($"A server was started on {source} during the export, which would lack its writes. "
+                    + "Stop all members, make sure that nothing restarts them, and run the command again.");
             target.Write(export);
             Print(summary, cutover, source, target.DataDir);
             if (!isStopped)
@@ -86,6 +91,8 @@ internal static class Export
             return Failed;
         }
     }
+
+    private static byte[] Superblock(string folder) => File.ReadAllBytes(DiskFiles.PathOf(new(DiskFileKind.Superblock, 0), folder, folder));
 
     private static async Task<FolderExport> OfRunning(string source, TimeSpan waitMax, WallTime now, CancellationToken cancel)
     {

@@ -180,6 +180,30 @@ public sealed class ExportTests
         Assert.True(Directory.GetLastWriteTimeUtc(folder["new/version-2"]) >= due);
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task An_export_is_refused_if_its_server_has_run_during_the_wait()
+    {
+        using var folder = new TempFolder();
+        await using var server = new QuorateProcess(ServerSettings.LongSessions);
+        await server.Start(TestContext.Current.CancellationToken);
+        using var session = new RawSession(server.Port, 10_000);
+        await server.Kill();
+        using var export = new CommandProcess("export", server.Data, "--to", folder["new"]);
+        while (!export.Output.Contains("Waiting until", StringComparison.Ordinal))
+            await Task.Delay(10, Cancel);
+
+        export.Signal(Signals.Stop);
+        await server.Start(Cancel);
+        using (var late = new RawSession(server.Port, 10_000))
+            late.Create("/late");
+        await server.Kill();
+        export.Signal(Signals.Continue);
+
+        Assert.Equal(1, await export.Exit(Cancel));
+        Vectors.Says("during the export, which would lack its writes", export.Output);
+        Assert.False(Directory.Exists(folder["new"]));
+    }
+
     private static void Populate(RawSession session)
     {
         foreach (var (path, mode) in ((string, int)[])[
