@@ -34,13 +34,29 @@ public sealed class CompletionTests : IAsyncLifetime
             foreach (var name in names)
                 await client.CreateAsync(name, cancellationToken: cancel);
 
-        // After the Tab key, Ctrl-A goes to the start of the line. There printf is typed, which writes the arguments.
-        await Type($"{shell} {option} -i", [setup, .. names.Select(name => $"quorate get {name[..2]}\t\u0001printf '%s\\n' >>words ")]);
+        await Type($"{shell} {option} -i", [setup, .. names.Select(name => Completing(name[..2]))]);
 
         Assert.False(File.Exists(_folder["ran"]));
         var completed = shell == "bash" ? [.. Escaped, .. Expanding.Select(name => name[..2])] : names;
         Assert.Equal(completed.SelectMany(name => (string[])["quorate", "get", name]), File.ReadAllLines(_folder["words"]));
     }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Bash_completes_a_name_after_the_characters_at_which_it_splits_words()
+    {
+        Tools.NeedShell("bash");
+        const string name = "/db 1:5432=a@b;touch ran";
+        string[] beginnings = [@"/db\", @"/db\ 1:", @"/db\ 1:54", @"/db\ 1:5432=", @"/db\ 1:5432=a@", @"/db\ 1:5432=a@b\;t"];
+        await using (var client = await ZooClient.ConnectAsync(_server.Endpoint, TestContext.Current.CancellationToken))
+            await client.CreateAsync(name, cancellationToken: TestContext.Current.CancellationToken);
+
+        await Type("bash --norc -i", ["source <(quorate completion bash)", .. beginnings.Select(Completing)]);
+
+        Assert.Equal(beginnings.SelectMany(_ => (string[])["quorate", "get", name]), File.ReadAllLines(_folder["words"]));
+    }
+
+    // After the Tab key, Ctrl-A goes to the start of the line. There printf is typed, which writes the arguments.
+    private static string Completing(string beginning) => $"quorate get {beginning}\t\u0001printf '%s\\n' >>words ";
 
     private async Task Type(string shell, string[] lines)
     {

@@ -11,11 +11,14 @@ internal static class Completion
             _quorate() {
                 # Clients choose the names of znodes, and bash inserts a completion as it is. So special characters are escaped.
                 # Names are left out if a backslash does not protect them inside quotes or backquotes.
-                local line=${COMP_LINE:0:COMP_POINT} word=${2%%\\ *} name
-                line=${line%"$2"}${word//\\/}
+                # Bash replaces only the end of the word, $2, which begins after a colon or an equals sign.
+                local line=${COMP_LINE:0:COMP_POINT} last='(\\.|[^\ ])*\\?$' word asked name
+                [[ $line =~ $last ]] && word=${BASH_REMATCH[0]}
+                asked=${word%%\\ *}
+                line=${line%"$word"}${asked//\\/}
                 COMPREPLY=()
                 while IFS= read -r name; do
-                    [[ $name == "$2"* ]] && COMPREPLY+=("$name")
+                    [[ $name == "$word"* ]] && COMPREPLY+=("${name#"${word%"$2"}"}")
                 done < <(quorate "[suggest:${#line}]" "$line" 2>/dev/null | sed '/[$`\\!"'\'']/d; s/[][ #&()*;<>?^{|}~]/\\&/g')
             }
             complete -o default -F _quorate quorate
