@@ -19,7 +19,8 @@ internal static class JobCommands
 
 
         The program finds the fencing token in QUORATE_FENCING_TOKEN: a number that is higher than that of every earlier holder. The
-        systems that the program changes should refuse a lower number than they have seen.
+        systems that the program changes should refuse a lower number than they have seen. A token such as 33038470132269057 does not fit
+        the doubles of awk, jq or JavaScript. Compare it as a 64-bit integer: [ "$QUORATE_FENCING_TOKEN" -lt "$highest" ].
 
         When this computer loses contact with the servers, the program gets SIGTERM, and SIGKILL a while later, before another computer can
         start it. It runs again when it is its turn again. This also holds if quorate itself is stopped or killed.
