@@ -1,5 +1,6 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Clients;
+using Quorate.Kernel.Recipes;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Recipes;
@@ -139,12 +140,38 @@ public sealed class ContenderTests
         var (own, earlier, later) = ($"~lock-{ownNumber}", $"earlier-lock-{otherNumber}", $"later-lock-{otherNumber}");
         var scripted = new ScriptedContender();
         scripted.Created(own).Read(0x77).TakeOutput();
-        Assert.Equal($"GetData /q/{later}", scripted.Listed(earlier, own, later).TakeOutput());
+        Assert.Equal($"GetData /q/{later}", scripted.Listed(earlier, later, own).TakeOutput());
         Assert.Equal("GetChildren /q", scripted.Read(0x78, owner: 5).TakeOutput());
-        Assert.Equal($"GetData /q/{earlier}", scripted.Listed(earlier, own, later).TakeOutput());
+        Assert.Equal($"GetData /q/{earlier}", scripted.Listed(earlier, later, own).TakeOutput());
         Assert.Equal("", scripted.Read(0x76, owner: 6).TakeOutput());
         Assert.Equal("GetChildren /q", scripted.Event(earlier).TakeOutput());
         Assert.Equal("Won 0x77", scripted.Listed(own, later, $"new-lock-{otherNumber}").TakeOutput());
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void At_the_end_of_the_counter_the_first_of_a_crowd_needs_few_lists(int permits)
+    {
+        var marker = $"of{permits}-lease-2147483647";
+        string[] queue = [$"~{marker}", .. Enumerable.Range(0, 500).Select(i => $"later{i}-{marker}")];
+        var scripted = new ScriptedContender(LockMode.Semaphore(permits));
+        scripted.Created(queue[0]).Read(0x77).TakeOutput();
+        for (var lists = 0; lists < 12 && !scripted.MayAct; lists++)
+            for (var reads = scripted.Listed(queue).TakeOutput().AsSpan().Count("GetData"); reads > 0; reads--)
+                scripted.Read(0x78, owner: 5);
+        Assert.True(scripted.MayAct);
+    }
+
+    [Theory]
+    [InlineData("a-lock-2147483647", "~lock-2147483647", "b-lock-2147483647")]
+    [InlineData("a-lock-2147483647", "~lock--2147483648", "b-lock--2147483647")]
+    [InlineData("a-lock--2147483648", "~lock--2147483647", "b-lock--2147483646")]
+    public void At_the_end_of_the_counter_a_contender_reads_its_likely_predecessor_first(string earlier, string own, string later)
+    {
+        var scripted = new ScriptedContender();
+        scripted.Created(own).Read(0x77).TakeOutput();
+        Assert.Equal($"GetData /q/{earlier}", scripted.Listed(earlier, own, later).TakeOutput());
     }
 
     [Fact]

@@ -179,7 +179,8 @@ internal sealed partial class Contender
     {
         var reader = new JuteReader(body);
         predecessor.IsWatched = true;
-        _isQueueStale |= DataReply.Read(ref reader).Stat.Czxid > Token && _predecessors.RuleOut(predecessor.Name);
+        if (DataReply.Read(ref reader).Stat.Czxid > Token && _predecessors.RuleOut(predecessor.Name))
+            _isQueueStale |= _listing == 0;   // a list that is under way will leave it out
     }
 
     private void Deleted(in RecipeInput input, RecipeEffects effects)

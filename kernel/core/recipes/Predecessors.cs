@@ -4,22 +4,24 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Kernel.Recipes;
 
 /// <summary>
-/// The nearest predecessors of a contender, nearest first, and whether they are watched. There are at most as many as permits.
+/// The nearest predecessors of a contender, nearest first, and whether they are watched.
 /// </summary>
 /// <remarks>
 /// The lock is not free while the nearest contender that excludes this one exists, or as many holders of its semaphore as there are
 /// permits. When one of them is deleted, the queue must be listed again. So a contender watches no more znodes than that.
 /// <para>If the numbers do not tell which of two znodes is earlier, the other one counts as a predecessor until its czxid shows that it is
-/// later. That concerns only the znodes of the first list: all others were created after the contender's.</para>
+/// later. That concerns only the znodes of the first list: all others were created after the contender's. While too few of them
+/// turn out to be earlier, each round reads twice as many. So the first of a crowd needs few lists to learn that it is first.</para>
 /// </remarks>
 internal sealed class Predecessors(LockMode mode)
 {
     private Predecessor[] _nearest = [];
-    private bool _isExcluded;            // the only entry is a contender that excludes this one
+    private bool _isExcluded;            // the entries are contenders that exclude this one
     private bool _isFirstList = true;
     private HashSet<string>? _maybeEarlier;
+    private int _ruledOut;
 
-    /// <summary>The number of predecessors, at most the number of permits.</summary>
+    /// <summary>The number of predecessors to read and watch.</summary>
     public int Count => _nearest.Length;
 
     public bool IsOwnTurn => !_isExcluded && _nearest.Length < mode.Permits;
@@ -32,7 +34,8 @@ internal sealed class Predecessors(LockMode mode)
     public struct Predecessor
     {
         public byte[] Name;
-        public int Number;
+        /// <summary>How far ahead of the contender it seems to be; only the order of these values counts.</summary>
+        public long Distance;
         /// <summary>The outstanding read that sets the watch; 0 for none.</summary>
         public ulong ReadTicket;
         public bool IsWatched;
@@ -44,8 +47,8 @@ internal sealed class Predecessors(LockMode mode)
         if (!LockMode.TryParseNumber(own, out var number))
             return false;
         var isThere = false;
-        var sharing = new Predecessor[Math.Min(mode.Permits, queue.Count)];
-        var excluding = new Predecessor[1];
+        var sharing = new Predecessor[Math.Min(mode.Permits, queue.Count) + _ruledOut];
+        var excluding = new Predecessor[1 + _ruledOut];
         var (shared, excluded) = (0, 0);
         foreach (var name in queue)
         {
@@ -54,25 +57,32 @@ internal sealed class Predecessors(LockMode mode)
             else if (!LockMode.TryParseNumber(name, out var other) || mode.ReadsWith(name) || !CountsAsEarlier(name, other, number))
                 continue;
             else if (mode.SharesPermitsWith(name))
-                Insert(sharing, ref shared, name, other);
+                Insert(sharing, ref shared, name, Distance(other, number, isThere));
             else
-                Insert(excluding, ref excluded, name, other);
+                Insert(excluding, ref excluded, name, Distance(other, number, isThere));
         }
         (_isExcluded, _isFirstList) = (excluded > 0, false);
         var nearest = _isExcluded ? excluding[..excluded] : sharing[..shared];
         for (var i = 0; i < nearest.Length; i++)
             if (Find(nearest[i].Name) is var known and >= 0)
                 nearest[i] = _nearest[known];
-        _nearest = nearest;
+        var needed = nearest[..Math.Min(nearest.Length, _isExcluded ? 1 : mode.Permits)];
+        _nearest = _ruledOut > 0 && Array.TrueForAll(needed, static one => one.IsWatched) ? needed : nearest;
         return isThere;
     }
 
     /// <summary>
     /// Notes that a znode was created after the contender's. Returns whether that changes the predecessors of the next list.
     /// </summary>
-    public bool RuleOut(ReadOnlySpan<byte> name) => _maybeEarlier?.Remove(Key(name)) == true;
+    public bool RuleOut(ReadOnlySpan<byte> name)
+    {
+        if (_maybeEarlier?.Remove(Key(name)) != true)
+            return false;
+        _ruledOut++;
+        return true;
+    }
 
-    public void Clear() => (_nearest, _isExcluded, _isFirstList, _maybeEarlier) = ([], false, true, null);
+    public void Clear() => (_nearest, _isExcluded, _isFirstList, _maybeEarlier, _ruledOut) = ([], false, true, null, 0);
 
     public int Find(ReadOnlySpan<byte> name)
     {
@@ -104,18 +114,22 @@ internal sealed class Predecessors(LockMode mode)
     private static string Key(ReadOnlySpan<byte> name) => Encoding.Latin1.GetString(name);
 
     /// <summary>
-    /// Inserts a znode and keeps those with the latest numbers, latest first. At the end of the counter this order is a guess, which
-    /// decides only how often a contender is woken.
+    /// Ranks a znode by its number, and then by its place in the list. At the end of the counter this order is a guess, which decides only
+    /// how many requests a contender needs.
     /// </summary>
-    private static void Insert(Predecessor[] nearest, ref int count, ReadOnlySpan<byte> name, int number)
+    private static long Distance(int other, int own, bool isListedAfterOwn) =>
+        (2L * unchecked((uint)(own - other))) + (isListedAfterOwn ? 1 : 0);
+
+    /// <summary>Inserts a znode and keeps the nearest ones, nearest first.</summary>
+    private static void Insert(Predecessor[] nearest, ref int count, ReadOnlySpan<byte> name, long distance)
     {
         var at = count;
-        while (at > 0 && unchecked((uint)nearest[at - 1].Number <= (uint)number))
+        while (at > 0 && nearest[at - 1].Distance >= distance)
             at--;
         if (at == nearest.Length)
             return;
         count = Math.Min(count + 1, nearest.Length);
         Array.Copy(nearest, at, nearest, at + 1, count - at - 1);
-        nearest[at] = new() { Name = name.ToArray(), Number = number };
+        nearest[at] = new() { Name = name.ToArray(), Distance = distance };
     }
 }
