@@ -7,10 +7,10 @@ internal static class ClientErrors
     public static string Describe(OpCode op, string? path) => path is null ? op.ToString() : $"{op} of {path}";
 
     /// <summary>Creates the exception for an error that a server returned.</summary>
-    public static ZooException Of(ErrorCode error, OpCode op, string? path) => error switch
+    public static ZooException Of(ErrorCode error, OpCode op, string? path, bool isSequential = false) => error switch
     {
         ErrorCode.NoNode => new NoNodeException(op, path),
-        ErrorCode.NodeExists => new NodeExistsException(op, path),
+        ErrorCode.NodeExists => new NodeExistsException(op, path, isSequential),
         ErrorCode.BadVersion => new BadVersionException(op, path),
         ErrorCode.NotEmpty => new NotEmptyException(op, path),
         ErrorCode.NoChildrenForEphemerals => new NoChildrenForEphemeralsException(op, path),

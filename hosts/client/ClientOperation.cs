@@ -15,6 +15,9 @@ internal abstract class ClientOperation : ICompletion
     /// <summary>The path that the caller gave.</summary>
     public string? Path { get; protected set; }
 
+    /// <summary>Whether the server appends a number to the path.</summary>
+    public bool IsSequential { get; set; }
+
     /// <summary>The lock or leadership that the operation needs; null for none. When it ends, the operation fails.</summary>
     public ContenderHandle? RequiredLock { get; set; }
 
@@ -58,7 +61,7 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
 
     public void Begin(OpCode op, string? path, ReplyReader<T> reader, ErrorCode accepted)
     {
-        (Op, Path, _reader, _accepted) = (op, path, reader, accepted);
+        (Op, Path, IsSequential, _reader, _accepted) = (op, path, false, reader, accepted);
         _holders = Holders;
         _isCompleted = 0;
     }
@@ -90,7 +93,7 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
     {
         if (answer.Error != ErrorCode.Ok && answer.Error != _accepted)
         {
-            _problem = ClientErrors.Of(answer.Error, Op, Path);
+            _problem = ClientErrors.Of(answer.Error, Op, Path, IsSequential);
             return;
         }
         var reader = new JuteReader(answer.Body);

@@ -52,6 +52,7 @@ public sealed partial class ZooClient
             var created = CreateReply.Read(ref reader, OpCode.Create2);
             return new(ZnodePath.Read(created.Path, answer.ChrootBytes), created.Stat);
         });
+        operation.IsSequential = isSequential;
         CreateRecords.Write(new(operation.Record), _servers.Chroot, path, data.Span, kind, acl, timeToLive);
         return Begin(operation, cancellationToken);
     }

@@ -35,8 +35,19 @@ public sealed class NoNodeException(OpCode operation, string? path) : ZooExcepti
 });
 
 /// <summary>The znode exists already.</summary>
-public sealed class NodeExistsException(OpCode operation, string? path)
-    : ZooException(ErrorCode.NodeExists, operation, path, $"{path} exists already.");
+public sealed class NodeExistsException : ZooException
+{
+    /// <summary>Creates the exception for a path.</summary>
+    public NodeExistsException(OpCode operation, string? path)
+        : this(operation, path, isSequential: false) { }
+
+    internal NodeExistsException(OpCode operation, string? path, bool isSequential)
+        : base(ErrorCode.NodeExists, operation, path, isSequential
+            ? $"{path} with the next sequence number exists already. The counter of a parent stops at 2147483647. "
+                + "Give each znode a prefix of its own, or delete the parent and create it again."
+            : $"{path} exists already.")
+    { }
+}
 
 /// <summary>The znode has another version than expected: another client has changed it.</summary>
 public sealed class BadVersionException(OpCode operation, string? path)

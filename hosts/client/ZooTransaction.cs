@@ -6,7 +6,7 @@ public sealed class ZooTransaction
 {
     private readonly ZooClient _client;
     private readonly Arena _record = new(256, 64 << 10);
-    private readonly List<(OpCode Op, string Path)> _operations = [];
+    private readonly List<(OpCode Op, string Path, bool IsSequential)> _operations = [];
     private readonly string _chroot;
     private ContenderHandle? _requiredLock;
     private bool _isSent;
@@ -60,7 +60,7 @@ public sealed class ZooTransaction
         for (var i = 0; i < results.Count; i++)
             if (results[i].Error is not (ErrorCode.Ok or ErrorCode.RuntimeInconsistency))
                 throw new TransactionFailedException(
-                    i, ClientErrors.Of(results[i].Error, _operations[i].Op, _operations[i].Path), results,
+                    i, ClientErrors.Of(results[i].Error, _operations[i].Op, _operations[i].Path, _operations[i].IsSequential), results,
                     isGuard: i == 0 && _requiredLock is not null);
         return results;
     }
@@ -83,7 +83,7 @@ public sealed class ZooTransaction
     internal ZooTransaction BeginGuarded(Guard guard, ContenderHandle handle)
     {
         guard.Begin(new(_record));
-        _operations.Add((OpCode.Check, handle.Path));
+        _operations.Add((OpCode.Check, handle.Path, false));
         _requiredLock = handle;
         return this;
     }
@@ -101,7 +101,7 @@ public sealed class ZooTransaction
         ArgumentNullException.ThrowIfNull(path);
         if (ZnodePath.Fault(path, isSequential) is { } fault)
             throw new ArgumentException($"'{path}' is not a path of a znode: it {fault}.", nameof(path));
-        _operations.Add((op, path));
+        _operations.Add((op, path, isSequential));
         var writer = new JuteWriter(_record);
         RequestRecord.Operation(writer, op);
         return writer;

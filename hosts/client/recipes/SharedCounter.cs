@@ -100,13 +100,16 @@ public sealed class SharedCounter
         var text = Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture));
         try
         {
-            if (version is { } seen)
+            // After 2³² − 1 writes the version is −1, which a write takes for any version. The version after the write tells instead.
+            if (version == ZooClient.AnyVersion)
+                await client.Transaction().SetData(_path, text).Check(_path, 0).CommitAsync(cancellationToken).ConfigureAwait(IsSimulated);
+            else if (version is { } seen)
                 await client.SetDataAsync(_path, text, seen, cancellationToken).ConfigureAwait(IsSimulated);
             else
                 await client.CreateBelowContainers(_path, text, ZnodeKind.Persistent, cancellationToken).ConfigureAwait(IsSimulated);
             return true;
         }
-        catch (ZooException faster) when (faster is BadVersionException or NodeExistsException or NoNodeException)
+        catch (ZooException faster) when (faster.Code is ErrorCode.BadVersion or ErrorCode.NodeExists or ErrorCode.NoNode)
         {
             return false;
         }
