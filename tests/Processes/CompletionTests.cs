@@ -55,6 +55,22 @@ public sealed class CompletionTests : IAsyncLifetime
         Assert.Equal(beginnings.SelectMany(_ => (string[])["quorate", "get", name]), File.ReadAllLines(_folder["words"]));
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task Nothing_in_a_name_runs_that_zsh_completes_inside_backquotes()
+    {
+        Tools.NeedShell("zsh");
+        string[] names = ["/1`mark`", @"/2\;mark", "/3;mark"];
+        await using (var client = await ZooClient.ConnectAsync(_server.Endpoint, TestContext.Current.CancellationToken))
+            foreach (var name in names)
+                await client.CreateAsync(name, cancellationToken: TestContext.Current.CancellationToken);
+        const string setup = "mark() { touch ran }; bindkey -e; autoload compinit; compinit -uD; source <(quorate completion zsh)";
+
+        await Type("zsh -f -i", [setup, .. names.Select(name => $"echo `quorate get {name[..2]}\t --json` >>found")]);
+
+        Assert.False(File.Exists(_folder["ran"]));
+        Assert.Contains("/3;mark", File.ReadAllText(_folder["found"]), StringComparison.Ordinal);
+    }
+
     // After the Tab key, Ctrl-A goes to the start of the line. There printf is typed, which writes the arguments.
     private static string Completing(string beginning) => $"quorate get {beginning}\t\u0001printf '%s\\n' >>words ";
 

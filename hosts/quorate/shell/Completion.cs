@@ -28,6 +28,8 @@ internal static class Completion
             _quorate() {
                 local -a found
                 found=("${(@f)$(quorate "[suggest:$CURSOR]" "$BUFFER" 2>/dev/null)}")
+                # Inside backquotes, zsh removes the backslashes with which compadd protects these characters.
+                [[ $PREBUFFER$LBUFFER == *\`* ]] && found=(${found:#*[\$\`\\\"]*})
                 compadd -a found
             }
             compdef _quorate quorate
