@@ -10,9 +10,14 @@ internal sealed class HerdEffect : Checker
     /// <param name="client">The name of the client.</param>
     /// <param name="watches">The number of watches.</param>
     /// <param name="permits">The number of permits.</param>
-    public void Watched(string client, int watches, int permits)
+    /// <param name="ruledOut">
+    /// The number of znodes that have turned out to be later. At the end of the counter only reads tell the order, so a contender may read
+    /// that many more while it searches for its predecessors.
+    /// </param>
+    public void Watched(string client, int watches, int permits, int ruledOut = 0)
     {
-        if (watches > permits + 1)
-            Report($"{client} watches {watches} znodes of a queue at once, including its own. At most {permits + 1} are needed.");
+        var most = permits + 1 + ruledOut;
+        if (watches > most)
+            Report($"{client} watches {watches} znodes of a queue at once, including its own. At most {most} are needed.");
     }
 }

@@ -88,6 +88,9 @@ internal sealed partial class Contender : Recipe
     /// </summary>
     public bool HasSeenQueue { get; private set; }
 
+    /// <summary>The number of znodes that turned out to be later when they were read; 0 before the end of the counter.</summary>
+    public int RuledOut => _predecessors.RuledOut;
+
     private Instant GivesUpAt => _isWaitOver ? _settings.TryUntil : _settings.WaitUntil;
 
     /// <inheritdoc/>

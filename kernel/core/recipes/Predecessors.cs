@@ -92,6 +92,9 @@ internal sealed class Predecessors(LockMode mode)
         return -1;
     }
 
+    /// <summary>The number of znodes whose czxid has shown that they are later.</summary>
+    public int RuledOut => _ruledOut;
+
     public int FindByTicket(ulong ticket)
     {
         for (var i = 0; i < _nearest.Length; i++)
