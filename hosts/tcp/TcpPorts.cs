@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The kernel's output ports, over sockets and files. Called on the kernel thread only, while a batch is settled.</summary>
+/// <summary>The kernel's output ports, over sockets and files. Called on the kernel thread only, during a batch.</summary>
 /// <param name="clients">The connections of clients.</param>
 /// <param name="unflushed">Receives the connections whose output must be flushed.</param>
 /// <param name="peers">The links with other members.</param>

@@ -24,7 +24,15 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     public Server Server => server;
 
     /// <summary>Passes one input of the batch to the server.</summary>
-    public void Deliver(in Input input) => server.Step(input, _effects);
+    /// <remarks>
+    /// Effects that take megabytes are performed at once: a batch has hundreds of inputs, and four letters can ask for a long listing.
+    /// </remarks>
+    public void Deliver(in Input input)
+    {
+        server.Step(input, _effects);
+        if (_effects.Arena.Length >= BatchBytes)
+            Perform();
+    }
 
     /// <summary>
     /// Ends the batch: answers ready reads until neither reads nor backlog are left, submits the journal writes and performs the effects.

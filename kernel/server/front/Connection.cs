@@ -57,6 +57,8 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
 
     public bool IsGone => State == ConnectionState.Gone;
 
+    public bool IsReadOnly => State == ConnectionState.ReadOnly;
+
     /// <summary>The authenticated identities, encoded.</summary>
     public ReadOnlySpan<byte> Identities => _identities;
 

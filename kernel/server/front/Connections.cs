@@ -67,9 +67,9 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         return connection;
     }
 
-    /// <summary>Sets the time at which the connection is closed unless a request arrives before.</summary>
-    public void SetDeadline(Connection connection, Instant deadline) =>
-        _handshakes.Set(connection.Slot, connection.HandshakeDeadline = deadline);
+    /// <summary>Keeps the connection of a read-only client open for another session timeout.</summary>
+    public void Renew(Connection connection) => _handshakes.Set(
+        connection.Slot, connection.HandshakeDeadline = Now.Instant + TimeSpan.FromMilliseconds(connection.TimeoutMilliseconds));
 
     /// <summary>Clears the deadline of a connection that has sent its ConnectRequest.</summary>
     public void HandshakeReceived(Connection connection) => _handshakes.Clear(connection.Slot);

@@ -42,11 +42,10 @@ internal sealed class Front
         _waitingConnections = new(replication, _throttle);
         _handshake = new(context, random, _connections, _touches, _waitingConnections);
         _watches = new(_watchTable, _connections, machine, settings, limits);
-        var reads = new Reads(machine, settings, limits);
-        _ready = new(reads);
+        _ready = new(new(machine, settings, limits));
         var watchRequests = new WatchRequests(_watches, _watchTable, new(_watches, _connections, machine), _connections, machine);
         _pipeline = new(context, _connections, _touches, _throttle, _waitingConnections, _ready, watchRequests);
-        _readOnly = new(incarnation, _connections, machine, reads, watchRequests);
+        _readOnly = new(incarnation, _connections, machine);
     }
 
     /// <summary>
@@ -361,6 +360,8 @@ internal sealed class Front
         _handshake.Clear();
         _waitingConnections.Clear();
         _touches.Clear();
+        if (exceptLeaderless)
+            return;   // read-only clients may wait for reads
         _ready.Clear();
         _pipeline.ClearReadWindow();
     }
@@ -408,7 +409,8 @@ internal sealed class Front
                     "a request before authentication (enforce.auth.schemes)", effects);
                 break;
             case var _ when connection.State == ConnectionState.ReadOnly:
-                _readOnly.HandleRequest(connection, header, record, effects);
+                _connections.Renew(connection);
+                _pipeline.HandleRequest(connection, header, record, effects);
                 break;
             case OpCode.Ping:
                 _throttle.RequestReceived(connection, frame.Length, effects);

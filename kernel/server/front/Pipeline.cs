@@ -39,13 +39,13 @@ internal sealed class Pipeline(
     // applied, but the membership change is not complete yet
     private (Connection Connection, ulong Sequence, byte[] Reply)? _reconfigured;
 
-    /// <summary>Handles a request of a connection whose session is established.</summary>
+    /// <summary>Handles a request of a connection whose session is established, or of a read-only client.</summary>
     public void HandleRequest(Connection connection, RequestHeader header, ReadOnlySpan<byte> record, Effects effects)
     {
         var last = connection.Requests.Count;
         ref var request = ref connection.Requests.Enqueue(new()
         {
-            Kind = KindOf(connection, header.Op, record),
+            Kind = connection.IsReadOnly ? RequestKind.Read : KindOf(connection, header.Op, record),
             Xid = header.Xid,
             Op = header.Op,
             Length = record.Length,
@@ -202,7 +202,9 @@ internal sealed class Pipeline(
 
     private void TakeRead(Connection connection, ref Request request, int last, ReadOnlySpan<byte> record)
     {
-        if (Operations.IsUnknown(request.Op))
+        if (connection.IsReadOnly)
+            request.Number = 0;   // no leader could confirm it
+        else if (Operations.IsUnknown(request.Op))
             connection.State = ConnectionState.Closing;
         else if (context.Settings.LinearizableReads)
             request.Number = touches.Synced(connection);
@@ -317,6 +319,7 @@ internal sealed class Pipeline(
     {
         var connection = read.Connection;
         ref readonly var request = ref read.Request;
+        _readWindow.Answered(connection, read.Answer.Length, read.Work);
         if (WatchRequests.Covers(request.Op))
             watchRequests.Execute(connection, request.Xid, request.Op, ready.Record(read), effects);
         else
@@ -326,8 +329,12 @@ internal sealed class Pipeline(
         var isUnknown = Operations.IsUnknown(request.Op);
         connection.Ready--;
         Answered(connection, context.Machine.Zxid, effects);
+        if (connection.IsReadOnly)
+            connections.Renew(connection);   // its next request may wait unread for this answer
         if (isUnknown)
             connections.Refuse(connection, $"a request of the unknown type {(int)request.Op}", effects);
+        else if (connection.IsReadOnly && request.Op == OpCode.CloseSession)
+            connections.HangUp(connection, effects);
         else if (connection.Ready == 0)
         {
             _readWindow.Grow(connection);
@@ -340,7 +347,6 @@ internal sealed class Pipeline(
         Invariant.Holds(read.Writer is not null);
         context.Statistics.ResponseSize.Add(read.Answer.Length - sizeof(int) - ReplyHeader.Length);
         context.Audit.Read(read.Connection, read.Request.Op, ready.Record(read), read.Writer.Arena[read.Answer]);
-        _readWindow.Answered(read.Connection, read.Answer.Length, read.Work);
         ReadWork += read.Work;
         connections.Reply(read.Connection, effects.Arena.Append(read.Writer.Arena[read.Answer]), effects);
         if (read.ReadWatch == ReadWatch.None)

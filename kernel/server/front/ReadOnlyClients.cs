@@ -6,12 +6,11 @@ namespace Quorate.Kernel.Fronts;
 
 /// <summary>The handling of clients in read-only mode (readonlymode.enabled): a member without a leader answers their reads.</summary>
 /// <remarks>
-/// Such a client sees the state that this member has applied, and may set watchRequests.Watches. Nothing that it does reaches the log or a
-/// leader. When there is a leader again, its connection is closed, and it connects again. Each request is answered at once, since none has
-/// to wait for another (docs/semantics.md#read-only-mode).
+/// Such a client sees the state that this member has applied, and may set watches. Nothing that it does reaches the log or a leader: the
+/// <see cref="Pipeline"/> handles each of its requests as a read, with the same flow control. When there is a leader again, its connection
+/// is closed, and it connects again (docs/semantics.md#read-only-mode).
 /// </remarks>
-internal sealed class ReadOnlyClients(
-    Incarnation incarnation, Connections connections, Machine machine, Reads reads, WatchRequests watchRequests)
+internal sealed class ReadOnlyClients(Incarnation incarnation, Connections connections, Machine machine)
 {
     private const ulong LocalSession = 1UL << 63, Numbers = uint.MaxValue;
 
@@ -38,7 +37,7 @@ internal sealed class ReadOnlyClients(
             return true;
         }
         connection.State = ConnectionState.ReadOnly;
-        Heard(connection);
+        connections.Renew(connection);
         Span<byte> password = stackalloc byte[ConnectResponse.PasswordLength];
         BinaryPrimitives.WriteUInt128BigEndian(password, connection.Password);
         var start = effects.Arena.Length;
@@ -47,25 +46,6 @@ internal sealed class ReadOnlyClients(
             withReadOnly: true, isReadOnly: true);
         connections.Reply(connection, start, effects);
         return true;
-    }
-
-    /// <summary>Answers a request.</summary>
-    public void HandleRequest(Connection connection, RequestHeader header, ReadOnlySpan<byte> record, Effects effects)
-    {
-        Heard(connection);
-        if (WatchRequests.Covers(header.Op))
-            watchRequests.Execute(connection, header.Xid, header.Op, record, effects);
-        else if (header.Op is OpCode.Ping or OpCode.CloseSession)
-            Reply(connection, header.Xid, ErrorCode.Ok, effects);
-        else if (Operations.Of(header.Op).Kind is OperationKind.Write or OperationKind.Membership or OperationKind.Sync)
-            Reply(connection, header.Xid, ErrorCode.NotReadOnly, effects);
-        else
-            Read(connection, header, record, effects);
-        connections.CountServed(connection, header.Op, header.Xid, machine.Zxid, connections.Now.Instant);
-        if (header.Op == OpCode.CloseSession)
-            connections.HangUp(connection, effects);
-        else if (Operations.IsUnknown(header.Op))
-            connections.Refuse(connection, $"a request of the unknown type {(int)header.Op}", effects);
     }
 
     /// <summary>
@@ -80,27 +60,5 @@ internal sealed class ReadOnlyClients(
             return true;
         var row = machine.Sessions.Find(connection.Session);
         return row != Sessions.None && machine.Sessions[row].Password == connection.Password;
-    }
-
-    private void Heard(Connection connection) =>
-        connections.SetDeadline(connection, connections.Now.Instant + TimeSpan.FromMilliseconds(connection.TimeoutMilliseconds));
-
-    private void Read(Connection connection, RequestHeader header, ReadOnlySpan<byte> record, Effects effects)
-    {
-        var start = effects.Arena.Length;
-        var arming = reads.Answer(connection, header.Xid, header.Op, record, effects.Writer, machine.Access);
-        connections.Reply(connection, start, effects);
-        if (arming == ReadWatch.None)
-            return;
-        var reader = new JuteReader(record);
-        watchRequests.Watches.Set(
-            connection, ReadRequest.Read(ref reader).Path, arming == ReadWatch.Data ? WatchKinds.Data : WatchKinds.Child, effects);
-    }
-
-    private void Reply(Connection connection, int xid, ErrorCode error, Effects effects)
-    {
-        var start = effects.Arena.Length;
-        ReplyHeader.WriteFrame(effects.Writer, xid, machine.Zxid, error);
-        connections.Reply(connection, start, effects);
     }
 }

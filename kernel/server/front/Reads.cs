@@ -56,6 +56,8 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
             OpCode.GetAllChildrenNumber => GetAllChildrenNumber(connection, access, ref reader, writer),
             OpCode.GetEphemerals => GetEphemerals(connection, access.Work, ref reader, writer),
             OpCode.WhoAmI => WhoAmI(connection, writer),
+            OpCode.Ping or OpCode.CloseSession when connection.IsReadOnly => ErrorCode.Ok,
+            _ when connection.IsReadOnly && NeedsLeader(op) => ErrorCode.NotReadOnly,
             OpCode.Reconfig => RefuseReconfig(ref reader),
             OpCode.Sync => ErrorCode.MarshallingError,   // a sync that can be decoded is not handled as a read
             _ when Operations.Changes(op) => ErrorCode.MarshallingError,   // the other writes are proposed
@@ -70,6 +72,9 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
         ReplyHeader.WriteFrame(writer, xid, error == ErrorCode.Unimplemented ? new Zxid(-1) : machine.Zxid, error);
         return arming;
     }
+
+    private static bool NeedsLeader(OpCode op) =>
+        Operations.Of(op).Kind is OperationKind.Write or OperationKind.Membership or OperationKind.Sync;
 
     private ErrorCode Exists(Connection connection, Access access, ref JuteReader reader, JuteWriter writer, ref ReadWatch arming)
     {

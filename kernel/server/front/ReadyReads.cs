@@ -32,8 +32,15 @@ internal sealed class ReadyReads(Reads reads)
     public void Answer(int read, ReplyWriter reply)
     {
         ref var ready = ref _reads[_first + read];
-        if (ready.Connection.IsGone || WatchRequests.Covers(ready.Request.Op))
+        if (ready.Connection.IsGone)
             return;
+        if (WatchRequests.Covers(ready.Request.Op))
+        {
+            // It is executed later, with the whole slice. So it counts beforehand, with the most that it can send.
+            ready.Work = (long)ready.Request.Length * WatchReplay.EventBytesPerByte * ReadWindow.WorkPerByte;
+            reply.Access.Work.Touch(ready.Work);
+            return;
+        }
         var (start, work) = (reply.Arena.Length, reply.Work);
         ready.ReadWatch = reads.Answer(ready.Connection, ready.Request.Xid, ready.Request.Op, Record(ready), reply.Writer, reply.Access);
         ready.Answer = new(start, reply.Arena.Length - start);

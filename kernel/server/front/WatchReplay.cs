@@ -14,6 +14,9 @@ namespace Quorate.Kernel.Fronts;
 /// </remarks>
 internal sealed class WatchReplay(WatchManager watches, Connections connections, Machine machine)
 {
+    /// <summary>The most bytes of events for a byte of a request: the event for an empty path is 32 bytes long.</summary>
+    public const int EventBytesPerByte = 8;
+
     private static readonly Zxid NoZxid = new(-1);
 
     /// <summary>Sends the missed events and sets the other watches, list by list in field order.</summary>
