@@ -13,14 +13,22 @@ namespace Quorate.Simulation;
 /// </param>
 internal readonly struct StepWork(Server server, int inputBytes)
 {
-    private const int TouchesEach = 16, WorkAnyway = 1024 * WorkMeter.ItemBytes;
+    private const int TouchesEach = 16, VisitsAnyway = 1024;
 
     private readonly long _work = server.Work, _holdings = server.Holdings, _sent = server.BytesSent;
+    private readonly (long Visits, long Count) _items = server.Items;
 
     /// <summary>Returns what is wrong with the step that began when this value was created, or null.</summary>
     public string? Check()
     {
-        var (work, size) = (server.Work - _work, Math.Max(_holdings, server.Holdings) + inputBytes + Math.Max(0, server.BytesSent - _sent));
-        return work <= WorkAnyway + TouchesEach * size ? null : $"touched {work} bytes, with {size} bytes of state, input and replies.";
+        // Entries, proposals and sessions have a bound of their own, so that a large tree does not hide a nested loop over them.
+        var visits = server.Items.Visits - _items.Visits;
+        var items = Math.Max(_items.Count, server.Items.Count) + inputBytes / WorkMeter.ItemBytes;
+        if (visits > VisitsAnyway + TouchesEach * items)
+            return $"made {visits} visits to {items} entries, proposals and sessions.";
+        var work = server.Work - _work;
+        var size = Math.Max(_holdings, server.Holdings) + inputBytes + Math.Max(0, server.BytesSent - _sent);
+        return work <= VisitsAnyway * WorkMeter.ItemBytes + TouchesEach * size ? null
+            : $"touched {work} bytes, with {size} bytes of state, input and replies.";
     }
 }

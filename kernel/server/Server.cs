@@ -169,6 +169,10 @@ public sealed class Server : IReplica
         (_raft.Log.Count + _forwarder.Count + Machine.Sessions.Rows + Machine.Tree.Count + (_context.Front?.ItemCount ?? 0L))
         * WorkMeter.ItemBytes + _raft.Log.BytesAfter(_raft.Log.Base) + Machine.Tree.Bytes + Machine.Tree.Acls.Bytes;
 
+    /// <summary>The visits so far to log entries, forwarded proposals and sessions, and the number of these items.</summary>
+    internal (long Visits, long Count) Items =>
+        (_raft.Log.Visits + _forwarder.Visits + Machine.Sessions.Visits, _raft.Log.Count + _forwarder.Count + Machine.Sessions.Rows);
+
     /// <summary>The memory of znodes, watches and unanswered requests, in bytes, with its free parts (docs/design.md#memory).</summary>
     internal long HeldBytes => Machine.Tree.HeldBytes + (_context.Front?.HeldBytes ?? 0);
 
