@@ -105,6 +105,7 @@ public class SuperblockTests
         Assert.Equal(RecoveryResult.Refused, next.Recover());
         Assert.Contains("Both slots of the superblock", next.Recovery.Refusal);
         Assert.Contains("rejoin as a new one", next.Recovery.Refusal);
+        Assert.Contains("quorate members replace", next.Recovery.Refusal);
         Assert.Equal(before, folder.Disk.Contents());
     }
 

@@ -6,8 +6,9 @@ internal static class RecoveryText
 {
     private const string Restore = "Restore the data folder from a copy; quorate inspect shows which parts are readable.";
 
-    private const string Rejoin = "Restore the superblock from a copy of this folder. Without a copy, the member must rejoin as a new one, "
-        + "with an empty folder.";
+    // An older copy of the superblock would bring back an old vote.
+    private const string Rejoin = "A member of an ensemble must rejoin as a new one. " + Replace
+        + " For a single server, restore a backup: quorate restore.";
 
     public const string SetAsideFolder = "the folder set-aside";
 
