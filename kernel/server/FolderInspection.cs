@@ -168,7 +168,7 @@ public sealed class FolderInspection : IRecoverySink
             Term = _superblock.Term,
             Taken = taken,
             IsConfirmed = IsOnlyMember(membership, member),
-            LacksAcknowledged = _superblock.IsOutdated || !_superblock.RepairTarget.IsNone,
+            LacksAcknowledged = _superblock.IsOutdated || !_superblock.RepairTarget.IsNone || _recovery.Damage is not null,
             Snapshot = snapshot,
             SnapshotBytes = bytes,
             Zxid = _machine.Zxid,
@@ -212,6 +212,8 @@ public sealed class FolderInspection : IRecoverySink
 
     bool IRecoverySink.NeedsHistory => _history is not null;
 
+    bool IRecoverySink.Salvages => true;
+
     void ISnapshotContent.SnapshotHeader(ReadOnlySpan<byte> header)
     {
         _isWhole = false;
@@ -239,7 +241,7 @@ public sealed class FolderInspection : IRecoverySink
 
     void IRecoverySink.Entry(in JournalEntry entry, ReadOnlySpan<byte> body)
     {
-        _hasContent = true;
+        _isWhole = _hasContent = true;
         Chain = entry.Chain;
         _reply.Clear();
         var command = CommandCodec.Read(body);

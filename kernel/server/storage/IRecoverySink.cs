@@ -20,6 +20,9 @@ internal interface IRecoverySink : ISnapshotContent
     /// <summary>Whether the oldest snapshot is delivered, with all entries after it, instead of the newest.</summary>
     bool NeedsHistory => false;
 
+    /// <summary>Whether a journal that begins with the first entry is delivered although all snapshots are lost.</summary>
+    bool Salvages => false;
+
     /// <summary>
     /// Discards everything received of the snapshot, which is damaged. An older one may follow, beginning with its header.
     /// </summary>

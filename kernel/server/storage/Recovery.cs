@@ -92,7 +92,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
     private JournalRecovery? _journal;
     private RecoveredSegment? _segment;   // the segment that is being read
     private bool _isRewritten;      // the superblock has changed
-    private bool _snapshotIsLost;   // no entries are delivered then, since they would not follow a state
+    private bool _snapshotIsLost;   // a server gets no entries then, since they would not follow a state
     private bool _isDamaged;
 
     /// <summary>The result so far.</summary>
@@ -355,15 +355,18 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
         {
             // The journal is still read, because it shows what the member may have acknowledged, and whether it is alone.
             _snapshotIsLost = true;
-            BeginJournal(_image!.State.Snapshot.Position, effects);
+            BeginJournal(IsSalvaged ? LogPosition.Start : _image!.State.Snapshot.Position, effects);
         }
     }
+
+    private bool IsSalvaged => sink.Salvages && _journal!.Segments is [{ HeaderIsValid: true, First.Value: 1 }, ..];
 
     private void BeginJournal(in LogPosition from, Effects effects)
     {
         if (!_snapshotIsLost)
             SetAside.Applied(from);
-        _journal!.Begin(from, _image!.State.Snapshot.Position, _image.State.FirstSegment, _mark, delivers: !_snapshotIsLost);
+        var delivers = !_snapshotIsLost || IsSalvaged;
+        _journal!.Begin(from, _image!.State.Snapshot.Position, _image.State.FirstSegment, _mark, delivers);
         NextSegment(effects);
     }
 
