@@ -37,6 +37,15 @@ internal static class Diagnosis
                 + "Correct /etc/hosts or set quorumListenOnAllIPs=true, and restart the server.";
     }
 
+    /// <summary>Returns a few sentences if a repair has left folders with files that are set aside.</summary>
+    public static IEnumerable<string> SetAsideProblems(IReadOnlyList<string> folders)
+    {
+        if (folders.Count > 0)
+            yield return $"A repair has set damaged files aside in {string.Join(" and ", folders)}. They prevent the next repair. "
+                + $"When the ensemble serves your data, delete {(folders.Count == 1 ? "that folder" : "both folders")}. "
+                + "If no member has the data: hosts/docs/operating.md, Files set aside.";
+    }
+
     /// <summary>Returns a size as text.</summary>
     public static string Bytes(long bytes) =>
         bytes < 1 << 20 ? string.Create(CultureInfo.InvariantCulture, $"{bytes / 1024.0:0} KiB")

@@ -42,7 +42,9 @@ internal static class DiskErrors
 
     /// <summary>Returns the text of an error for the log.</summary>
     public static string Describe(Exception problem) =>
-        IsTooLarge(problem) ? "The file would exceed the limit of the file system or of the process on file sizes." : problem.Message;
+        IsTooLarge(problem) ? "The file would exceed the limit of the file system or of the process on file sizes."
+        : IsOutOfDescriptors(problem) ? $"{problem.Message} Raise the limit (ulimit -n, LimitNOFILE)."
+        : problem.Message;
 
     /// <summary>Whether the system refused a file because of its size, which .NET reports as an invalid argument.</summary>
     private static bool IsTooLarge(Exception problem) => problem is ArgumentOutOfRangeException;

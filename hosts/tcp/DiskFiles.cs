@@ -16,7 +16,8 @@ namespace Quorate.Hosts.Tcp;
 /// space of a journal segment is reserved when it is created. So a full disk is reported before the segment is used, and its writes need no
 /// allocation. Older segments first give back what they have not used (kernel/docs/design.md#bounded-disk-use).
 /// <para>
-/// If the process has no file descriptor left, the disk has not failed: the request waits until there is one.
+/// If the process has no file descriptor left, the disk has not failed: the request waits until there is one. Before the first
+/// write it fails instead: recovery keeps its files open and no client has a descriptor to give back, so the start would never end.
 /// </para>
 /// <para>
 /// After a failed flush, or a write that the device refused, every later change of any file fails. A file system that has lost its own
@@ -39,12 +40,14 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     private readonly Dictionary<DiskFile, SafeFileHandle> _open = [];
     private SegmentPadding? _padding;   // of the newest segment
     private Exception? _failedFlush;   // the first failure that may affect other files
+    private bool _hasWritten;
 
     public DiskOutcome Write(DiskFile file, long offset, IReadOnlyList<ReadOnlyMemory<byte>> buffers)
     {
         try
         {
             RefuseAfterFailure();
+            _hasWritten = true;
             var handle = Open(file) ?? Create(file);
             if (buffers.Count == 1)
                 RandomAccess.Write(handle, buffers[0].Span, offset);
@@ -73,8 +76,11 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         }
         catch (Exception e) when (DiskErrors.IsFileError(e))
         {
+            var lacksDescriptors = DiskErrors.IsOutOfDescriptors(e);
+            if (lacksDescriptors)
+                Dispose();   // the start ends, and the runtime needs descriptors to report that
             var outcome = Report(file, "read", e);
-            if (file.Kind == DiskFileKind.Journal && e is IOException)
+            if (file.Kind == DiskFileKind.Journal && e is IOException && !lacksDescriptors)
                 HostLog.RemountFirst(log, logFolder);
             return outcome;
         }
@@ -260,7 +266,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
             {
                 return act(path);
             }
-            catch (IOException e) when (DiskErrors.IsOutOfDescriptors(e))
+            catch (IOException e) when (_hasWritten && DiskErrors.IsOutOfDescriptors(e))
             {
                 if (tries % TriesPerLine == 0)
                     HostLog.NoDescriptor(log, path, e.Message);
@@ -292,6 +298,15 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
                         found.Add((file, LengthOf(path)));
         return found;
     }
+
+    /// <summary>Returns the subfolders for files that are set aside, as far as they exist.</summary>
+    public static List<string> SetAsideFolders(string dataFolder, string logFolder) =>
+        [.. new[] { dataFolder, logFolder }.Distinct().Select(static it => Path.Combine(it, SetAsideName)).Where(Directory.Exists)];
+
+    /// <summary>Returns the journal's folder for a data folder. Files set aside must not be mixed with the member's own journal.</summary>
+    public static string LogFolderBeside(string dataFolder, string logFolder) =>
+        new DirectoryInfo(dataFolder).Name == SetAsideName && Path.Combine(logFolder, SetAsideName) is var copy && Directory.Exists(copy)
+            ? copy : logFolder;
 
     private static DiskFile? SetAsideFileOf(string name) =>
         name == ManifestName ? new(DiskFileKind.SetAsideManifest, 0) : FileOf(name)?.ToSetAside();

@@ -27,6 +27,8 @@ internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mai
 
     private bool HasEnded => _exception is not null || runner.HasEnded;
 
+    private bool LacksMemoryToStart => _exception is OutOfMemoryException && !Started.IsCompleted;
+
     /// <summary>Starts the thread. The first input is a tick, which starts the server.</summary>
     public void Start() => new Thread(Run) { IsBackground = true, Name = "quorate kernel" }.Start();
 
@@ -48,7 +50,10 @@ internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mai
         mailbox.Close();
         runner.Close(afterException: _exception is not null);
         // First, so that a start that failed is not taken for one that succeeded.
-        _ended.SetResult(_exception is null ? runner.Failure : $"the kernel failed: {_exception.Message}");
+        _ended.SetResult(_exception is null ? runner.Failure
+            : LacksMemoryToStart ? "The snapshot and the journal in the data folder do not fit into the memory of this process. "
+                + "Give the server at least the memory that it had before, then start it again."
+            : $"the kernel failed: {_exception.Message}");
         _started.TrySetResult();
     }
 
@@ -67,7 +72,8 @@ internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mai
         catch (Exception e)
         {
             _exception = e;
-            HostLog.KernelFailed(log, e);
+            if (!LacksMemoryToStart)
+                HostLog.KernelFailed(log, e);
         }
     }
 }

@@ -28,7 +28,8 @@ internal sealed class OperatorQueries(
             FreeBytes = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace),
         };
         var setup = Diagnosis.SetupProblems(status, options, list, listeners.Peers);
-        return status with { Problems = [.. setup, .. Diagnosis.Problems(status), .. files.Warnings()] };
+        var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
+        return status with { Problems = [.. setup, .. Diagnosis.Problems(status), .. setAside, .. files.Warnings()] };
     }
 
     /// <summary>Requests a transfer of leadership; 0 for the most advanced member.</summary>

@@ -10,18 +10,20 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
 {
     private const int EntryBytes = 1 + sizeof(ulong) + sizeof(long);
 
+    private readonly string _logFolder = DiskFiles.LogFolderBeside(dataFolder, logFolder);
+
     /// <summary>The files with their lengths, sorted by kind and number.</summary>
     /// <exception cref="StartRefusedException">The files cannot be listed.</exception>
     public List<(DiskFile File, long Length)> Found => Listing(DiskFiles.Found);
 
     /// <summary>Where the journal is, if it is not in the log folder; otherwise null.</summary>
-    public string? JournalElsewhere => JournalLocation.FindMismatch(Path.GetFullPath(dataFolder), Path.GetFullPath(logFolder));
+    public string? JournalElsewhere => JournalLocation.FindMismatch(Path.GetFullPath(dataFolder), Path.GetFullPath(_logFolder));
 
     /// <summary>Opens a file.</summary>
     /// <exception cref="IOException">The file cannot be opened.</exception>
     /// <exception cref="UnauthorizedAccessException">Access to the file is denied.</exception>
     public FileStream Open(DiskFile file) =>
-        new(DiskFiles.PathOf(file, dataFolder, logFolder), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        new(DiskFiles.PathOf(file, dataFolder, _logFolder), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
 
     public DiskOutcome Read(DiskFile file, long offset, Span<byte> into, out int found)
     {
@@ -39,7 +41,7 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw Unreadable(DiskFiles.PathOf(file, dataFolder, logFolder), e);
+            throw Unreadable(DiskFiles.PathOf(file, dataFolder, _logFolder), e);
         }
     }
 
@@ -71,7 +73,7 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
     {
         try
         {
-            return list(dataFolder, logFolder);
+            return list(dataFolder, _logFolder);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

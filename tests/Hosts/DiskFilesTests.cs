@@ -38,6 +38,20 @@ public sealed class DiskFilesTests : IDisposable
         Assert.Equal(0, found);
     }
 
+    [Theory]
+    [InlineData("log"), InlineData("log/set-aside")]
+    public void Files_set_aside_are_read_with_the_journal_that_was_set_aside(string named)
+    {
+        foreach (var file in (DiskFile[])[Superblock, Journal])
+        {
+            _files.Write(file, 0, ["abc"u8.ToArray()]);
+            _files.SetAside(file);
+        }
+        _files.Drop(Journal);
+        using var copy = new ReadOnlyFiles(_folder["set-aside"], _folder[named]);
+        Assert.Equal([Superblock, Journal], copy.Found.Select(static it => it.File));
+    }
+
     [Fact]
     public void Only_the_newest_segment_keeps_its_reserved_space()
     {
