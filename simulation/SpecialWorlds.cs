@@ -29,6 +29,7 @@ internal static class SpecialWorlds
         <= 380 => WithDamageAfterShrinking(Quiet(scenario)),
         <= 420 => WithDamageAfterGrowing(Quiet(scenario)),
         <= 450 => WithDamageOfFormerLeader(Quiet(scenario)),
+        <= 480 => WithSnapshotsUnderListeners(Quiet(scenario)),
         _ => null,
     };
 
@@ -293,6 +294,20 @@ internal static class SpecialWorlds
     /// <summary>Breaks connections after half of all watch events. A client then often has only some of the events of a write.</summary>
     private static Scenario WithBreaksBetweenEvents(Scenario scenario) =>
         WithClients(WithClients(scenario with { Network = new() { EventBreaks = 500_000 } }, "watchers", 4), "sleepers", 2);
+
+    /// <summary>Cuts off each member for long enough to need a snapshot, and too briefly to lose its idle clients.</summary>
+    private static Scenario WithSnapshotsUnderListeners(Scenario scenario) => scenario with
+    {
+        Storm = TimeSpan.FromSeconds(6),
+        Settings = scenario.Settings with { SnapshotEveryEntries = 3, SnapshotsKept = 1, SegmentBytes = 4096 },
+        Limits = scenario.Limits with { LogRingEntries = 16 },
+        Clients =
+        [
+            .. Crowd(9, "sleepers", TimeSpan.FromMilliseconds(20))
+                .Select(static plan => plan.Number > 3 ? plan : plan with { Workload = "watchers" }),
+        ],
+        Faults = [.. Enumerable.Range(1, 3).Select(static id => Parse($"at {1500 + id * 1500}ms cut {id} | others for 1s"))],
+    };
 
     /// <summary>Drops the entries of a leader, and not its heartbeats, for much longer than it may lead like that (S-25).</summary>
     private static Scenario WithOnlyHeartbeats(Scenario scenario) => scenario with
