@@ -43,6 +43,9 @@ internal sealed class LockHistory : IEventTarget
     /// <summary>The checker for the number of watches.</summary>
     public HerdEffect HerdEffect { get; } = new();
 
+    /// <summary>Whether the sequence counters of this world begin near their end.</summary>
+    public bool CountersMayEnd => _world.Scenario.FirstSequenceNumber != 0;
+
     /// <summary>The number of locks acquired and elections won.</summary>
     public long Acquisitions { get; private set; }
 

@@ -295,7 +295,7 @@ internal sealed class ContenderClient : IActor
             effects[i] = (_effects[i], _effects.Record(_effects[i]).ToArray());
         _effects.Clear();
         var watches = effects.Count(static pair => pair.Effect is { Kind: RecipeEffectKind.Request, Op: OpCode.GetData or OpCode.Exists });
-        _lockHistory.HerdEffect.Watched(Name, watches, _places, _contender?.RuledOut ?? 0);
+        _lockHistory.HerdEffect.Watched(Name, watches, _places, _lockHistory.CountersMayEnd ? _contender?.RuledOut ?? 0 : 0);
         foreach (var (effect, record) in effects)
             Perform(contender, effect, record);
     }
