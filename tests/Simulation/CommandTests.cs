@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Quorate.Simulation;
-using Quorate.Tests.Foreign;
 using Quorate.Tests.Hosts;
 
 namespace Quorate.Tests.Simulation;

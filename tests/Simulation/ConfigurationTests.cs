@@ -1,8 +1,6 @@
 using System.Reflection;
 using System.Runtime.Loader;
 using Quorate.Simulation;
-using Quorate.Tests.Hosts;
-using Quorate.Tests.Packages;
 
 namespace Quorate.Tests.Simulation;
 

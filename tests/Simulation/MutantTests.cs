@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Quorate.Tests.Foreign;
 
 namespace Quorate.Tests.Simulation;
 

@@ -3,8 +3,6 @@ using System.Text;
 using Quorate.Kernel;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Incidents;
-using Quorate.Tests.Fronts;
-using Quorate.Tests.Hosts;
 
 namespace Quorate.Tests.Simulations;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Quorate.Simulation;
-using Quorate.Tests.Foreign;
 
 namespace Quorate.Tests.Simulation;
 

@@ -5,8 +5,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Quorate.Tests.Foreign;
-using Quorate.Tests.Hosts;
 
 namespace Quorate.Tests.Integrations;
 

@@ -6,7 +6,6 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Messaging;
 using Quorate.Hosts.Memory;
-using Quorate.Tests.Foreign;
 
 namespace Quorate.Tests.Integrations.Clustering;
 

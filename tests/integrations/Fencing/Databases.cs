@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using Microsoft.Data.Sqlite;
 using Npgsql;
-using Quorate.Tests.Foreign;
-using Quorate.Tests.Hosts;
 
 [assembly: AssemblyFixture(typeof(Quorate.Tests.Integrations.Fencing.Databases))]
 

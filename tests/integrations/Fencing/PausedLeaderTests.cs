@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using Quorate.Tests.Foreign;
-using Quorate.Tests.Processes;
 
 namespace Quorate.Tests.Integrations.Fencing;
 

@@ -1,0 +1,188 @@
+using System.Globalization;
+using System.Text.Json;
+using Row = System.Tuple<Orleans.MembershipEntry, string>;
+
+namespace Quorate;
+
+/// <summary>The membership table of an Orleans cluster: hosts/integrations/orleans/PACKAGE.md#znodes.</summary>
+/// <remarks>
+/// Invariant: a row is inserted or updated only in a transaction that also writes the table's znode, at the version that the caller has
+/// read. The etags are versions of znodes. A heartbeat has its own znode, so it changes no etag.
+/// </remarks>
+internal sealed class MembershipTable(QuorateConnection connection, string root, string ownClusterId) : IMembershipTable
+{
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100), OperationTimeout = TimeSpan.FromMinutes(1);
+
+    private string Table => TablePath(ownClusterId);
+
+    public Task InitializeMembershipTableAsync(bool tryInitTableVersion, CancellationToken cancellationToken) =>
+        RunIdempotent((client, cancel) => client.EnsureExistsAsync(Table, cancel).AsTask(), cancellationToken);
+
+    public Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken) =>
+        Run((client, cancel) => Read(client, only: null, cancel), cancellationToken);
+
+    public Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken) =>
+        Run((client, cancel) => Read(client, key, cancel), cancellationToken);
+
+    public Task<bool> InsertRowAsync(MembershipEntry entry, TableVersion tableVersion, CancellationToken cancellationToken) => Run(
+        (client, cancel) => TryCommit(
+            Change(client, tableVersion)
+                .Create(RowPath(entry.SiloAddress), SiloRow.Encode(entry))
+                .Create(HeartbeatPath(RowPath(entry.SiloAddress)), Heartbeat(entry)),
+            cancel),
+        cancellationToken);
+
+    public Task<bool> UpdateRowAsync(MembershipEntry entry, string etag, TableVersion tableVersion, CancellationToken cancellationToken) =>
+        Run(
+            (client, cancel) => TryCommit(
+                Change(client, tableVersion).SetData(RowPath(entry.SiloAddress), SiloRow.Encode(entry), VersionOf(etag)), cancel),
+            cancellationToken);
+
+    public Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken) => RunIdempotent(
+        (client, cancel) => TryCommit(client.Transaction().SetData(HeartbeatPath(RowPath(entry.SiloAddress)), Heartbeat(entry)), cancel),
+        cancellationToken);
+
+    public Task CleanupDefunctSiloEntriesAsync(DateTimeOffset beforeDate, CancellationToken cancellationToken) => RunIdempotent(
+        async (client, cancel) =>
+        {
+            foreach (var (silo, etag) in (await Read(client, only: null, cancel)).Members)
+                if (silo.Status == SiloStatus.Dead && LastUpdate(silo) < beforeDate.UtcDateTime)
+                    await DeleteRow(client, RowPath(silo.SiloAddress), VersionOf(etag), cancel);
+        },
+        cancellationToken);
+
+    // The table's znode remains. A new znode would repeat the etags of the old table.
+    public Task DeleteMembershipTableEntriesAsync(string clusterId, CancellationToken cancellationToken) => RunIdempotent(
+        async (client, cancel) =>
+        {
+            await client.SyncAsync(cancel);
+            if (await client.ExistsAsync(TablePath(clusterId), cancel) is not null)
+                foreach (var row in await RowPaths(client, TablePath(clusterId), cancel))
+                    await DeleteRow(client, row, ZooClient.AnyVersion, cancel);
+        },
+        cancellationToken);
+
+    public Task InitializeMembershipTable(bool tryInitTableVersion) => InitializeMembershipTableAsync(tryInitTableVersion, default);
+
+    public Task<MembershipTableData> ReadAll() => ReadAllAsync(default);
+
+    public Task<MembershipTableData> ReadRow(SiloAddress key) => ReadRowAsync(key, default);
+
+    public Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) => InsertRowAsync(entry, tableVersion, default);
+
+    public Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
+        UpdateRowAsync(entry, etag, tableVersion, default);
+
+    public Task UpdateIAmAlive(MembershipEntry entry) => UpdateIAmAliveAsync(entry, default);
+
+    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => CleanupDefunctSiloEntriesAsync(beforeDate, default);
+
+    public Task DeleteMembershipTableEntries(string clusterId) => DeleteMembershipTableEntriesAsync(clusterId, default);
+
+    /// <summary>Reads the rows of a single version of the table: the version is the same before and after the reads.</summary>
+    private async Task<MembershipTableData> Read(ZooClient client, SiloAddress? only, CancellationToken cancel)
+    {
+        // The server of this client may lack a change that another silo has already announced.
+        await client.SyncAsync(cancel);
+        while (true)
+        {
+            var (number, before) = await client.GetDataAsync(Table, cancel);
+            var paths = only is null ? await RowPaths(client, Table, cancel) : [RowPath(only)];
+            var rows = await Task.WhenAll(paths.Select(path => TryReadRow(client, path, cancel)));
+            if ((await client.ExistsAsync(Table, cancel))?.Mzxid == before.Mzxid)
+                return new([.. rows.OfType<Row>()], new(number is [] ? 0 : JsonSerializer.Deserialize<int>(number), EtagOf(before)));
+        }
+    }
+
+    private static async Task<Row?> TryReadRow(ZooClient client, string path, CancellationToken cancel)
+    {
+        try
+        {
+            var row = await client.GetDataAsync(path, cancel);
+            var heartbeat = await client.GetDataAsync(HeartbeatPath(path), cancel);
+            return new(SiloRow.Decode(row.Data, JsonSerializer.Deserialize<DateTime>(heartbeat.Data)), EtagOf(row.Stat));
+        }
+        catch (NoNodeException)
+        {
+            return null;
+        }
+    }
+
+    private ZooTransaction Change(ZooClient client, TableVersion next) =>
+        client.Transaction().SetData(Table, JsonSerializer.SerializeToUtf8Bytes(next.Version), VersionOf(next.VersionEtag));
+
+    private static Task<bool> DeleteRow(ZooClient client, string path, int version, CancellationToken cancel) =>
+        TryCommit(client.Transaction().Delete(HeartbeatPath(path)).Delete(path, version), cancel);
+
+    /// <summary>Commits a transaction. Returns false if another silo has changed its znodes first.</summary>
+    private static async Task<bool> TryCommit(ZooTransaction transaction, CancellationToken cancel)
+    {
+        try
+        {
+            await transaction.CommitAsync(cancel);
+            return true;
+        }
+        catch (TransactionFailedException failed) when (failed.Problem is BadVersionException or NodeExistsException or NoNodeException)
+        {
+            return false;
+        }
+    }
+
+    private Task<bool> RunIdempotent(Func<ZooClient, CancellationToken, Task> operation, CancellationToken cancellationToken) => Run(
+        async (client, cancel) =>
+        {
+            await operation(client, cancel);
+            return true;
+        },
+        cancellationToken, isIdempotent: true);
+
+    /// <summary>
+    /// Runs an operation across lost connections and sessions. A change of a row with an unknown outcome fails, because a retry would
+    /// report a conflict with itself. Orleans then reads the table again.
+    /// </summary>
+    private async Task<T> Run<T>(
+        Func<ZooClient, CancellationToken, Task<T>> operation, CancellationToken cancellationToken, bool isIdempotent = false)
+    {
+        using var late = new CancellationTokenSource(OperationTimeout, connection.Time);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        try
+        {
+            while (true)
+                try
+                {
+                    return await operation(await connection.GetAsync(ended.Token), ended.Token);
+                }
+                catch (ZooException error) when (
+                    error.IsTransient || error is SessionExpiredException || (isIdempotent && error is UnknownOutcomeException))
+                {
+                    await Task.Delay(RetryPause, connection.Time, ended.Token);
+                }
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new TimeoutException(
+                $"Timed out after {OperationTimeout.TotalSeconds} s waiting for the membership table {Table}. "
+                + "Check that a majority of the Quorate servers can be reached.",
+                connection.Problem);
+        }
+    }
+
+    private static async Task<IEnumerable<string>> RowPaths(ZooClient client, string table, CancellationToken cancel) =>
+        (await client.GetChildrenAsync(table, cancel)).Names.Select(name => $"{table}/{name}");
+
+    private string TablePath(string clusterId) => $"{root.TrimEnd('/')}/{Uri.EscapeDataString(clusterId)}";
+
+    private string RowPath(SiloAddress silo) => $"{Table}/{silo.ToParsableString()}";
+
+    private static string HeartbeatPath(string row) => $"{row}/alive";
+
+    private static byte[] Heartbeat(MembershipEntry silo) => JsonSerializer.SerializeToUtf8Bytes(silo.IAmAliveTime);
+
+    private static DateTime LastUpdate(MembershipEntry silo) =>
+        silo.SuspectTimes!.Select(static vote => vote.Item2).Append(silo.StartTime).Append(silo.IAmAliveTime).Max();
+
+    private static string EtagOf(Stat stat) => stat.Version.ToString(CultureInfo.InvariantCulture);
+
+    // No sign is allowed, because -1 would match each version.
+    private static int VersionOf(string etag) => int.Parse(etag, NumberStyles.None, CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,115 @@
+using System.Diagnostics;
+using System.Text.Json;
+
+namespace Quorate.Tests.Processes;
+
+/// <summary>The commands of quorate that work on znodes, against a running server.</summary>
+public sealed class DataCommandTests : IAsyncLifetime
+{
+    private readonly QuorateProcess _server = new(ServerSettings.LongSessions);
+
+    public async ValueTask InitializeAsync() => await _server.Start(TestContext.Current.CancellationToken);
+
+    public async ValueTask DisposeAsync() => await _server.DisposeAsync();
+
+    [Fact(Timeout = 300_000)]
+    public async Task Znodes_of_all_kinds_are_created_read_changed_and_deleted()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Assert.Equal((0, "/app/config\n"), await Run(cancel, "create", "/app/config", "v1", "--parents"));
+        Assert.Equal((0, "/app/config has version 1.\n"), await Run(cancel, "set", "/app/config", "v2", "--version", "0"));
+        Assert.Equal((0, "v2"), await Run(cancel, "get", "/app/config"));
+        Assert.Equal((0, "/app/jobs/n-0000000000\n"), await Run(cancel, "create", "/app/jobs/n-", "--parents", "--sequential"));
+        Assert.Equal((0, "/app/old\n"), await Run(cancel, "create", "/app/old", "--ttl", "01:00:00"));
+        Assert.Equal((0, "/app/box\n"), await Run(cancel, "create", "/app/box", "--container"));
+        Assert.Equal((0, "box\nconfig\njobs\n  n-0000000000\nold\n"), await Run(cancel, "ls", "/app", "--tree"));
+        Assert.Equal((0, "Deleted 6 znodes.\n"), await Run(cancel, "delete", "/app", "--recursive"));
+        Assert.DoesNotContain("app", (await Run(cancel, "ls")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Commands_can_print_JSON()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await Run(cancel, "create", "/a", "text");
+        using var znode = JsonDocument.Parse((await Run(cancel, "get", "/a", "--json")).Output);
+        Assert.Equal("text", znode.RootElement.GetProperty("data").GetString());
+        Assert.Equal(0, znode.RootElement.GetProperty("stat").GetProperty("version").GetInt32());
+        var names = (await Run(cancel, "ls", "/", "--json")).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(static line => JsonDocument.Parse(line).RootElement.GetProperty("path").GetString());
+        Assert.Equal(["/a", "/zookeeper"], names);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task An_access_control_list_and_a_quota_are_set_and_shown()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await Run(cancel, "create", "/a");
+        Assert.Equal((0, "world:anyone:cdrwa\n"), await Run(cancel, "acl", "/a"));
+        Assert.Equal((0, "count       1 of 10\n"), await Run(cancel, "quota", "/a", "--count", "10"));
+        Assert.Equal((0, "count       1 of 10\nhard-bytes  0 of 500\n"), await Run(cancel, "quota", "/a", "--hard-bytes", "500"));
+        Assert.Equal((0, ""), await Run(cancel, "quota", "/a", "--remove"));
+        Assert.Equal((0, "world:anyone:r\n"), await Run(cancel, "acl", "/a", "world:anyone:r"));
+        Assert.Equal(1, (await Run(cancel, "set", "/a", "x")).Code);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_shell_runs_all_lines_in_one_session_and_accepts_those_of_zkCli()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var start = new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.CommandFile(), "shell", "--server", _server.Endpoint])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+        };
+        using var shell = Process.Start(start)!;
+        await shell.StandardInput.WriteAsync("create -e /mine data\nget -s /missing\nget /mine\ndeleteall /mine\nls /\nquit\n");
+        shell.StandardInput.Close();
+        Assert.Equal("/mine\ndata\nDeleted 1 znode.\nzookeeper\n", await shell.StandardOutput.ReadToEndAsync(cancel));
+        await shell.WaitForExitAsync(cancel);
+        Assert.Equal(0, shell.ExitCode);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Shells_complete_commands_and_the_paths_of_znodes()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await Run(cancel, "create", "/app/config", "--parents");
+        var path = $"quorate get --server {_server.Endpoint} /app/c";
+        foreach (var (line, completed) in ((string, string)[])[("quorate mem", "members"), (path, "/app/config")])
+            Assert.Equal(completed, (await QuorateProcess.Run(cancel, $"[suggest:{line.Length}]", line)).Output.Trim());
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_exit_code_distinguishes_a_refusal_from_a_server_that_does_not_answer()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var (code, _, errors) = await QuorateProcess.Run(cancel, "get", "/missing", "--server", _server.Endpoint);
+        Assert.Equal(1, code);
+        Assert.Contains("/missing", errors, StringComparison.Ordinal);
+        await _server.Kill();
+        Assert.Equal(2, (await QuorateProcess.Run(cancel, "get", "/a", "--server", _server.Endpoint, "--wait", "1")).Code);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_watch_prints_changes_until_it_is_ended()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "requires signals");
+        await Run(cancel, "create", "/a");
+        using var watch = new CommandProcess("watch", "/", "--recursive", "--data", "--server", _server.Endpoint);
+        for (var i = 0; !watch.Output.Contains("changed   /a", StringComparison.Ordinal); i++)   // until the watch is set
+            await Run(cancel, "set", "/a", $"new {i}");
+        while (!watch.Output.Contains("new ", StringComparison.Ordinal))
+            await Task.Delay(20, cancel);
+        watch.Signal(Signals.Terminate);
+        Assert.Equal(128 + Signals.Terminate, await watch.Exit(cancel));
+    }
+
+    private async Task<(int Code, string Output)> Run(CancellationToken cancel, params string[] arguments)
+    {
+        var (code, output, errors) = await QuorateProcess.Run(cancel, [.. arguments, "--server", _server.Endpoint]);
+        TestContext.Current.TestOutputHelper?.WriteLine(errors);
+        return (code, output);
+    }
+}

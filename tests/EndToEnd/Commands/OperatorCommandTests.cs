@@ -1,0 +1,188 @@
+using System.Globalization;
+using System.Text.Json;
+
+namespace Quorate.Tests.Processes;
+
+/// <summary>
+/// The commands quorate status, members, leader and top, on the machine of a member. Reconfig is disabled, and there is no super user.
+/// </summary>
+public sealed class OperatorCommandTests
+{
+    private const int Timeout = 60_000;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact(Timeout = 640_000)]
+    public async Task A_lost_disk_is_replaced_while_a_client_keeps_writing()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
+        await trio.Start(cancel);
+        await IsHealthy(trio, trio.Members[0]);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var writer = new ConstantWriter(trio.Members[1]);
+        var writing = writer.Write(stop.Token);
+
+        var lost = trio.Members[2];
+        await lost.Kill();
+        lost.Wipe();
+        File.WriteAllText(Path.Combine(lost.Data, "myid"), "3");
+        await trio.Until(
+            async () => await Run(trio.Members[0], "status") is (1, var advice)
+                && advice.Contains("quorate members replace 3", StringComparison.Ordinal),
+            "status advises to replace the member", cancel);
+        using (var replacing = new CommandProcess("members", "replace", "3", "--dir", trio.Members[0].Data))
+        {
+            await trio.Until(() => replacing.Output.Contains("Waiting for the new server 3", StringComparison.Ordinal), "it waits", cancel);
+            await writer.Continues(trio);
+            lost.Launch();
+            Assert.Equal(0, await replacing.Exit(cancel));
+            Assert.Contains("Member 3 takes part again.", replacing.Output, StringComparison.Ordinal);
+        }
+        await IsHealthy(trio, trio.Members[0]);
+        await writer.Continues(trio);
+
+        await trio.Members[0].Kill();      // now the new disk is needed for a majority
+        await writer.Continues(trio);
+        await stop.CancelAsync();
+        await writing;
+    }
+
+    [Fact(Timeout = 640_000)]
+    public async Task An_operator_can_transfer_leadership_and_remove_and_add_members()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
+        await trio.Start(cancel);
+        foreach (var (through, to) in ((int, int)[])[(0, 3), (1, 2), (0, 1)])
+        {
+            await IsHealthy(trio, trio.Members[through]);
+            Assert.Equal(0, (await Run(trio.Members[through], "leader", "move", $"{to}")).Code);
+            await trio.Leader(cancel, trio.Members[to - 1]);
+        }
+        Assert.Equal(1, (await Run(trio.Members[0], "leader", "move", "9")).Code);
+
+        var third = (await List(trio.Members[0]))[2].GetProperty("address").GetString();
+        Assert.Equal(0, (await Run(trio.Members[0], "members", "remove", "3")).Code);
+        await trio.Until(async () => (await List(trio.Members[1])).Length == 2, "member 2 knows of the removal", cancel);
+        Assert.Equal(0, (await Run(trio.Members[1], "members", "add", $"server.3={third};{trio.Members[2].Port}")).Code);
+        await IsHealthy(trio, trio.Members[2]);
+        Assert.Equal(1, (await Run(trio.Members[0], "members", "replace", "3")).Code);     // it has its data
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task An_operator_may_do_everything_with_znodes_without_a_password()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server =
+            new QuorateProcess(new Dictionary<string, string>(ServerSettings.LongSessions) { ["quorate.closed"] = "true" });
+        await server.Start(cancel);
+        Assert.Equal(0, (await Run(server, "create", "/mine", "--acl", "digest:nobody:x:cdrwa")).Code);
+        Assert.Equal((0, "new"), ((await Run(server, "set", "/mine", "new")).Code, (await Run(server, "get", "/mine")).Output));
+        Assert.Equal(1, (await QuorateProcess.Run(cancel, "get", "/mine", "--server", server.Endpoint)).Code);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_log_level_changes_while_the_server_runs()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(ServerSettings.LongSessions);
+        await server.Start(cancel);
+        Assert.Equal(0, (await Run(server, "log-level", "error")).Code);
+        await (await ZooClient.ConnectAsync(server.Endpoint, cancel)).DisposeAsync();
+        var quiet = server.Output.Length;
+        using (var client = await RawClient.Connect(server.Port, 4000, cancel))
+            await client.Create("no path", [], 0, cancel);
+        Assert.Equal(quiet, server.Output.Length);
+        Assert.Equal(0, (await Run(server, "log-level", "debug")).Code);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", server.Data, "--to", server.Folder + "/backup")).Code);
+        Assert.True(await server.Prints("Creating a backup for an operator.", TimeSpan.FromSeconds(60), cancel), server.Output);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_busiest_clients_and_znodes_are_shown()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(ServerSettings.LongSessions);
+        await server.Start(cancel);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var writer = new ConstantWriter(server);
+        var writing = writer.Write(stop.Token);
+        using var sample = JsonDocument.Parse(await TopWithWriter("--json"));
+        Assert.True(sample.RootElement.GetProperty("writes").GetProperty("count").GetInt64() > 0);
+        Assert.Equal(ConstantWriter.Path, sample.RootElement.GetProperty("paths")[0].GetProperty("name").GetString());
+        await TopWithWriter();
+        await stop.CancelAsync();
+        await writing;
+
+        // A sample covers one second, and a single flush can take longer.
+        async Task<string> TopWithWriter(params string[] options)
+        {
+            for (var samples = 1; ; samples++)
+            {
+                var (code, output) = await Run(server, ["top", .. options]);
+                Assert.Equal(0, code);
+                if (output.Contains(ConstantWriter.Path, StringComparison.Ordinal))
+                    return output;
+                Assert.True(samples < 10, output);
+            }
+        }
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_folder_without_a_server_is_named()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        var (code, _, errors) = await QuorateProcess.Run(cancel, "status", folder.Path);
+        Assert.Equal(2, code);
+        Assert.StartsWith($"quorate: No server runs on {folder.Path}. ", errors, StringComparison.Ordinal);
+    }
+
+    private static async Task<(int Code, string Output)> Run(ServerProcess member, params string[] arguments)
+    {
+        var (code, output, errors) = await QuorateProcess.Run(Cancel, [.. arguments, "--dir", member.Data]);
+        TestContext.Current.TestOutputHelper?.WriteLine($"{string.Join(' ', arguments)}: {code}\n{output}{errors}");
+        return (code, output);
+    }
+
+    /// <summary>Waits until quorate status reports no problem. A member can serve before all its links are up.</summary>
+    private static Task IsHealthy(Trio trio, ServerProcess member) =>
+        trio.Until(async () => (await Run(member, "status")).Code == 0, "status reports no problem", Cancel);
+
+    private static async Task<JsonElement[]> List(ServerProcess member) =>
+        [.. (await Run(member, "members", "list", "--json")).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(static line => JsonDocument.Parse(line).RootElement)];
+
+    /// <summary>Writes without a pause in one session.</summary>
+    private sealed class ConstantWriter(ServerProcess member)
+    {
+        public const string Path = "/written";
+
+        private int _acknowledged;
+
+        /// <summary>What was wrong with the last write; empty if every write was acknowledged.</summary>
+        public string Fault { get; private set; } = "";
+
+        public async Task Write(CancellationToken stop)
+        {
+            using var client = await RawClient.Connect(member.Port, Timeout, Cancel);
+            await client.Create(Path, [], 0, Cancel);
+            while (!stop.IsCancellationRequested && Fault.Length == 0)
+            {
+                var error = (await client.Set(Path, [], Cancel)).Error;
+                if (error != 0)
+                    Fault = error.ToString(CultureInfo.InvariantCulture);
+                Interlocked.Increment(ref _acknowledged);
+            }
+        }
+
+        /// <summary>Waits for further writes.</summary>
+        public async Task Continues(Trio trio)
+        {
+            var before = Volatile.Read(ref _acknowledged);
+            await trio.Until(() => Fault.Length > 0 || Volatile.Read(ref _acknowledged) > before + 10, "a client writes", Cancel);
+            Assert.Equal("", Fault);
+        }
+    }
+}

@@ -1,0 +1,174 @@
+using System.Diagnostics;
+using System.Globalization;
+
+namespace Quorate.Tests.Foreign;
+
+/// <summary>
+/// kazoo and the Java client with SASL: users with passwords (DIGEST-MD5) and with Kerberos (GSSAPI). The real ZooKeeper shows whether the
+/// scripts are right.
+/// </summary>
+public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRealm>, IDisposable
+{
+    private const string Principal = KerberosRealm.Client + "@" + KerberosRealm.Name;
+
+    private readonly TempFolder _folder = new();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Kazoo_with_a_password(bool isZooKeeper)
+    {
+        Tools.NeedSaslForKazoo();
+        await using var server = await Start(isZooKeeper, Passwords());
+        await Script.RunToVerdict(Kazoo(server, "DIGEST-MD5", "bob"), Cancel);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Kazoo_with_Kerberos(bool isZooKeeper)
+    {
+        Tools.NeedSaslForKazoo();
+        Tools.NeedKerberos();
+        await using var server = await Start(isZooKeeper, Keys());
+        await Script.RunToVerdict(Kazoo(server, "GSSAPI", Principal), Cancel);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_Java_client_with_a_password(bool isZooKeeper)
+    {
+        Tools.NeedCurator();
+        await using var server = await Start(isZooKeeper, Passwords());
+        const string Login = "org.apache.zookeeper.server.auth.DigestLoginModule required username=\"bob\"";
+        await Script.RunToVerdict(Java(server, "bob", $"{Login} password=\"bob's secret\""), Cancel);
+        await Script.RunToVerdict(Java(server, "nobody", $"{Login} password=\"wrong\""), Cancel);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_Java_client_with_Kerberos(bool isZooKeeper)
+    {
+        Tools.NeedCurator();
+        Tools.NeedKerberos();
+        await using var server = await Start(isZooKeeper, Keys());
+        await Script.RunToVerdict(Java(server, Principal, Kerberos(realm.ClientKeys, KerberosRealm.Client)), Cancel);
+    }
+
+    [Fact]
+    public async Task Passwords_and_Kerberos_at_the_same_time_with_short_names()
+    {
+        Tools.NeedSaslForKazoo();
+        Tools.NeedKerberos();
+        await using var server = await Start(
+            false, Passwords() + Keys(), ("kerberos.removeRealmFromPrincipal", "true"), ("kerberos.removeHostFromPrincipal", "true"));
+        await Script.RunToVerdict(Kazoo(server, "DIGEST-MD5", "bob"), Cancel);
+        await Script.RunToVerdict(Kazoo(server, "GSSAPI", KerberosRealm.Client), Cancel);
+    }
+
+    [Fact]
+    public async Task Kazoo_gets_an_error_from_a_server_without_SASL()
+    {
+        Tools.NeedSaslForKazoo();
+        await using var server = new QuorateProcess(ServerSettings.LongSessions);
+        await server.Start(Cancel);
+        await Script.RunToVerdict(Kazoo(server, "DIGEST-MD5", "nobody"), Cancel);
+    }
+
+    [Fact]
+    public async Task A_ticket_for_a_service_that_the_server_has_no_key_for()
+    {
+        Tools.NeedSaslForKazoo();
+        Tools.NeedKerberos();
+        await using var server = await Start(false, Kerberos(realm.ClientKeys, KerberosRealm.Client) + ";\n");
+        await Script.RunToVerdict(Kazoo(server, "GSSAPI", "nobody"), Cancel);
+        Assert.True(await server.Prints("its Kerberos ticket is not accepted", TimeSpan.FromSeconds(60), Cancel), server.Output);
+    }
+
+    /// <summary>kazoo's tests start ZooKeeper with the command java. Here this command starts Quorate with the same files.</summary>
+    [Fact]
+    public async Task The_tests_of_kazoo_itself()
+    {
+        Tools.NeedSaslForKazoo();
+        Tools.NeedKazooTests();
+        Tools.NeedKerberos();
+        var java = _folder.Write("java", $"#!/bin/sh\nexec \"{Tools.PythonWithKazoo}\" -B \"{Script.PathOf("java.py")}\" \"$@\"\n");
+        if (!OperatingSystem.IsWindows())
+            File.SetUnixFileMode(java, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        string[] arguments = ["-B", "-m", "pytest", "-p", "no:cacheprovider", "--pyargs", "kazoo.tests.test_sasl"];
+        var command = new ProcessStartInfo(Tools.PythonWithKazoo!, arguments) { WorkingDirectory = _folder.Path };
+        foreach (var (name, value) in (ReadOnlySpan<(string, string)>)
+        [
+            ("PATH", _folder.Path + Path.PathSeparator + Environment.GetEnvironmentVariable("PATH")),
+            ("QUORATE", $"{Tools.Dotnet} {QuorateProcess.CommandFile()}"),
+            ("KRB5_CONFIG", realm.ClientConfig),
+            ("KRB5_TEST_ENV", realm.Folder),
+            ("KRB5CCNAME", "FILE:" + _folder["tickets"]),
+            ("ZOOKEEPER_VERSION", "3.9.5"),
+            ("ZOOKEEPER_CLASSPATH", "none"),
+            ("ZOOKEEPER_CLUSTER_SIZE", "1"),
+            ("ZOOKEEPER_PORT_OFFSET", ServerProcess.FreePort().ToString(CultureInfo.InvariantCulture)),
+        ])
+            command.Environment[name] = value;
+        var (exit, output) = await Script.Run(command, Cancel);
+        Assert.True(exit == 0 && output.Contains("6 passed", StringComparison.Ordinal), output);
+    }
+
+    private static string Passwords() =>
+        "org.apache.zookeeper.server.auth.DigestLoginModule required user_bob=\"bob's secret\" user_al=\"x\";\n";
+
+    private string Keys() => Kerberos(realm.ServerKeys, "zookeeper/localhost") + ";\n";
+
+    private static string Kerberos(string keys, string principal) =>
+        "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true useTicketCache=false "
+        + $"keyTab=\"{keys}\" principal=\"{principal}@{KerberosRealm.Name}\"";
+
+    private async Task<ServerProcess> Start(bool isZooKeeper, string modules, params (string Key, string Value)[] others)
+    {
+        var settings = new Dictionary<string, string>(ServerSettings.LongSessions)
+        {
+            ["authProvider.1"] = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+            ["java.security.auth.login.config"] = _folder.Write("server.jaas", $"Server {{\n{modules}}};\n"),
+        };
+        foreach (var (key, value) in others)
+            settings[key] = value;
+        if (isZooKeeper)
+        {
+            Tools.NeedZooKeeper();
+            settings["java.security.krb5.conf"] = realm.ClientConfig;
+        }
+        ServerProcess server = isZooKeeper ? new ZooKeeperProcess(settings) : new QuorateProcess(settings);
+        server.Variables["KRB5_CONFIG"] = realm.ClientConfig;
+        await server.Start(Cancel);
+        return server;
+    }
+
+    private ProcessStartInfo Kazoo(ServerProcess server, string mechanism, string identity)
+    {
+        string[] arguments = ["-B", Script.PathOf("sasl.py"), $"localhost:{server.Port}", mechanism, identity];
+        var command = new ProcessStartInfo(Tools.PythonWithKazoo!, arguments);
+        command.Environment["KRB5_CONFIG"] = realm.ClientConfig;
+        command.Environment["KRB5_CLIENT_KTNAME"] = realm.ClientKeys;
+        command.Environment["KRB5CCNAME"] = "FILE:" + _folder["tickets"];
+        return command;
+    }
+
+    private ProcessStartInfo Java(ServerProcess server, string identity, string login) => new(Tools.Java!,
+    [
+        "-XX:TieredStopAtLevel=1",
+        $"-Djava.security.auth.login.config={_folder.Write("client.jaas", $"Client {{ {login}; }};")}",
+        $"-Djava.security.krb5.conf={realm.ClientConfig}",
+        "-Dzookeeper.server.principal=zookeeper/localhost",
+        "-cp",
+        string.Join(':', $"{Tools.JarFolder}/zookeeper.jar", $"{Tools.JarFolder}/slf4j-nop.jar"),
+        Script.PathOf("SaslClient.java"),
+        $"localhost:{server.Port}",
+        identity,
+    ]);
+}

@@ -1,0 +1,106 @@
+namespace Quorate.Tests.Processes;
+
+/// <summary>A member's files are damaged while it is down, or it cannot read them.</summary>
+public sealed class DamagedFolderTests
+{
+    [Fact(Timeout = 300_000)]
+    public async Task The_files_are_set_aside_can_be_restored_and_are_deleted_after_the_repair()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
+        await trio.Start(cancel);
+        var damaged = trio.Others(await trio.Leader(cancel))[0];
+        using (var client = await RawClient.Connect(damaged.Port, 60_000, cancel))
+            foreach (var name in (string[])["/before", "/rotten", "/after", "/last"])
+                Assert.Equal(0, (await client.Create(name, new byte[5000], 0, cancel)).Error);
+        foreach (var member in trio.Members)
+            await member.Kill();
+        var journal = Directory.GetFiles(damaged.Data, "journal-*").Max()!;
+        var bytes = await File.ReadAllBytesAsync(journal, cancel);
+        bytes[bytes.AsSpan().IndexOf("/rotten"u8)] ^= 1;
+        await File.WriteAllBytesAsync(journal, bytes, cancel);
+
+        damaged.Launch();
+        await trio.Logs("A copy of the damaged files is in the folder set-aside", [damaged], cancel);
+        var copy = Path.Combine(damaged.Data, "set-aside");
+        var (code, report, _) = await QuorateProcess.Run(cancel, "inspect", copy);
+        Assert.Equal(3, code);
+        Assert.Contains("/after", report, StringComparison.Ordinal);
+        var backup = await QuorateProcess.Run(cancel, "snapshot", copy, "--to", folder["backup"]);
+        Assert.Equal(0, backup.Code);
+        Assert.Contains("had lost entries", backup.Output, StringComparison.Ordinal);
+        var restore = await QuorateProcess.Run(cancel, "restore", folder["backup"], "--to", folder["new"], "--unconfirmed", "--no-wait");
+        Assert.Equal(0, restore.Code);
+        Assert.Contains("/before", (await QuorateProcess.Run(cancel, "inspect", folder["new"], "--tree")).Output, StringComparison.Ordinal);
+
+        foreach (var member in trio.Others(damaged))
+            member.Launch();
+        await trio.Until(() => !Directory.Exists(copy), "the copy is deleted", cancel);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Status_names_the_copy_and_its_whole_journal_is_restored_without_a_snapshot()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
+        await trio.Start(cancel);
+        var damaged = trio.Others(await trio.Leader(cancel))[0];
+        using (var client = await RawClient.Connect(damaged.Port, 60_000, cancel))
+            Assert.Equal(0, (await client.Create("/rescued", new byte[5000], 0, cancel)).Error);
+        Assert.Equal(0, await damaged.Terminate(cancel));
+        foreach (var member in trio.Others(damaged))
+            await member.Kill();
+        var snapshot = Assert.Single(Directory.GetFiles(damaged.Data, "snapshot-*"));
+        var bytes = await File.ReadAllBytesAsync(snapshot, cancel);
+        bytes[bytes.Length / 2] ^= 1;
+        await File.WriteAllBytesAsync(snapshot, bytes, cancel);
+
+        damaged.Launch();
+        var copy = Path.Combine(damaged.Data, "set-aside");
+        await trio.Until(
+            async () => (await QuorateProcess.Run(cancel, "status", "--dir", damaged.Data)).Output.Contains(copy, StringComparison.Ordinal),
+            "status names the copy", cancel);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", copy, "--to", folder["backup"])).Code);
+        var restore = await QuorateProcess.Run(cancel, "restore", folder["backup"], "--to", folder["new"], "--unconfirmed", "--no-wait");
+        Assert.Equal(0, restore.Code);
+        var tree = await QuorateProcess.Run(cancel, "inspect", folder["new"], "--tree");
+        Assert.Contains("/rescued", tree.Output, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_start_without_enough_descriptors_ends_and_names_the_remedy()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "there are no descriptors");
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new LimitedProcess(new Dictionary<string, string>(), descriptors: 300);
+        await server.Start(cancel);
+        await server.Kill();
+        for (var number = 100; number < 400; number++)
+            await File.WriteAllBytesAsync(Path.Combine(server.Data, $"journal-{number:x16}"), [], cancel);
+        var files = Directory.GetFiles(server.Data, "journal-*");
+        server.Launch();
+        Assert.Equal(1, await server.Ended(cancel));
+        Assert.Contains("ulimit -n", server.Output, StringComparison.Ordinal);
+        Assert.Equal(files, Directory.GetFiles(server.Data, "journal-*"));
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_start_without_enough_memory_ends_and_names_the_remedy()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(new Dictionary<string, string>());
+        await server.Start(cancel);
+        using (var client = await RawClient.Connect(server.Port, 60_000, cancel))
+            for (var i = 0; i < 40; i++)
+                Assert.Equal(0, (await client.Create($"/n{i}", new byte[1_000_000], 0, cancel)).Error);
+        Assert.Equal(0, await server.Terminate(cancel));
+        server.Variables["DOTNET_GCHeapHardLimit"] = "2000000";   // 32 MiB, in hexadecimal
+        server.Launch();
+        Assert.Equal(1, await server.Ended(cancel));
+        Assert.Contains("Give the server at least the memory", server.Output, StringComparison.Ordinal);
+        server.Variables.Clear();
+        await server.Start(cancel);
+    }
+}

@@ -1,0 +1,119 @@
+using System.Diagnostics;
+using System.Globalization;
+
+namespace Quorate.Tests.Processes;
+
+/// <summary>A server stops when its disk is full, and says so. Once there is space again, all acknowledged writes are there.</summary>
+public sealed class DiskFullTests
+{
+    private const int Timeout = 60_000;
+    private const int Failed = 2;
+    private const int Refused = 1;
+
+    private static readonly Dictionary<string, string> Settings = new(ServerSettings.LongSessions)
+    {
+        ["preAllocSize"] = "4096",
+    };
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_limit_on_the_size_of_files_stops_the_server_with_a_reason()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "prlimit sets the limit");
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(Settings);
+        await server.Start(cancel);
+        var writer = new Writer("/w", Timeout, new Random(1));
+        await writer.Open(server.Port, cancel);
+        var writing = writer.WriteUntilBroken(cancel);
+        await Writer.Progress([writer], [writing], 1, cancel);
+        await Run("prlimit", "--pid", server.Id.ToString(CultureInfo.InvariantCulture), "--fsize=8192");
+        await writing;
+        Assert.Equal(Failed, await server.Ended(cancel));
+        Assert.Contains("could not be written: ", server.Output, StringComparison.Ordinal);
+        Assert.Contains("Free some space", server.Output, StringComparison.Ordinal);
+
+        await server.Start(cancel);
+        await writer.Verify(server.Port, cancel);
+        Assert.True(writer.Acknowledged > 0);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_full_device_stops_the_server_with_a_reason_and_prevents_a_start_until_there_is_space()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(Settings);
+        Assert.SkipUnless(OperatingSystem.IsLinux() && await Mounts("-t", "tmpfs", "-o", "size=10m", "none", server.Data),
+            "may not mount a small device");
+        try
+        {
+            await server.Start(cancel);
+            var writer = new Writer("/w", Timeout, new Random(1));
+            await writer.Open(server.Port, cancel);
+            var writing = writer.WriteUntilBroken(cancel);
+            await Writer.Progress([writer], [writing], 1, cancel);
+            await Fill(server.Port, cancel);
+            await writing;
+            Assert.Equal(Failed, await server.Ended(cancel));
+            Assert.Contains("the disk was full", server.Output, StringComparison.Ordinal);
+            Assert.Contains("Free some space", server.Output, StringComparison.Ordinal);
+
+            Assert.True(await Mounts("-o", "remount,size=64m", server.Data));
+            await server.Start(cancel);
+            await writer.Verify(server.Port, cancel);
+            Assert.True(writer.Acknowledged > 0);
+        }
+        finally
+        {
+            await server.Kill();
+            await Run("umount", server.Data);
+        }
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Without_space_for_a_journal_no_server_starts()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(Settings);
+        Assert.SkipUnless(
+            OperatingSystem.IsLinux() && await Mounts("-t", "tmpfs", "-o", "size=1m", "none", server.Data), "may not mount a small device");
+        try
+        {
+            server.Launch();
+            // The first write that fails determines whether the server ends before or after it serves clients.
+            Assert.InRange(await server.Ended(cancel), Refused, Failed);
+            Assert.Contains("Free some space", server.Output, StringComparison.Ordinal);
+            Assert.True(await Mounts("-o", "remount,size=64m", server.Data));
+            await server.Start(cancel);
+        }
+        finally
+        {
+            await server.Kill();
+            await Run("umount", server.Data);
+        }
+    }
+
+    /// <summary>Writes until the server closes the connection.</summary>
+    private static async Task Fill(int port, CancellationToken cancel)
+    {
+        using var client = await RawClient.Connect(port, Timeout, cancel);
+        try
+        {
+            await client.Create("/big", [], 0, cancel);
+            while (true)
+                await client.Set("/big", new byte[100_000], cancel);
+        }
+        catch (IOException)
+        {
+            // The device is full.
+        }
+    }
+
+    private static async Task<bool> Mounts(params string[] arguments) => await Run("mount", arguments) == 0;
+
+    private static async Task<int> Run(string tool, params string[] arguments)
+    {
+        using var process = Process.Start(new ProcessStartInfo(tool, arguments) { RedirectStandardError = true })!;
+        await process.WaitForExitAsync(CancellationToken.None);
+        return process.ExitCode;
+    }
+}

@@ -1,0 +1,62 @@
+using System.Net;
+
+namespace Quorate.Tests.Processes;
+
+/// <summary>What the HTTP port hides, since it has no sign-in.</summary>
+public sealed class HttpPrivacyTests
+{
+    private readonly int _port = ServerProcess.FreePort();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Commands_list_only_paths_that_every_client_may_read()
+    {
+        await using var server = await Start();
+        await using var client = await ZooClient.ConnectAsync(server.Endpoint, Cancel);
+        AclRule[] restricted = [new(Permissions.All, "ip", "127.0.0.1")];
+        await client.CreateAsync("/folder", acl: restricted, cancellationToken: Cancel);
+        foreach (var (path, acl) in ((string, AclRule[]?)[])[("/public", null), ("/secret", restricted), ("/folder/secret", null)])
+        {
+            await client.CreateAsync(path, kind: ZnodeKind.Ephemeral, acl: acl, cancellationToken: Cancel);
+            await client.WatchExistsAsync(path, Cancel);
+        }
+        await client.WatchExistsAsync("/folder/missing/secret", Cancel);
+        foreach (var command in (string[])["dump", "watches", "watches_by_path"])
+        {
+            var (_, text) = await Get("localhost", $"/commands/{command}");
+            Assert.Contains("/public", text, StringComparison.Ordinal);
+            Assert.DoesNotContain("secret", text, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task An_open_port_shows_only_metrics_and_health_under_the_name_of_another_site()
+    {
+        await using var server = await Start();
+        foreach (var name in (string[])["192.0.2.1", "host1", "Quorate.example.com"])
+            Assert.Equal(HttpStatusCode.OK, (await Get(name, "/commands/dump")).Status);
+        Assert.Equal(HttpStatusCode.Forbidden, (await Get("attacker.example.com", "/commands/dump")).Status);
+        Assert.Equal(HttpStatusCode.Forbidden, (await Get("attacker.example.com", "/")).Status);
+        Assert.Equal(HttpStatusCode.OK, (await Get("attacker.example.com", "/metrics")).Status);
+    }
+
+    private async Task<QuorateProcess> Start()
+    {
+        var server = new QuorateProcess(new Dictionary<string, string>
+        {
+            ["admin.serverPort"] = $"{_port}",
+            ["admin.serverAddress"] = "0.0.0.0",
+            ["quorate.httpHostNames"] = "other.example.com, quorate.example.com",
+        });
+        await server.Start(Cancel);
+        return server;
+    }
+
+    private async Task<(HttpStatusCode Status, string Text)> Get(string name, string path)
+    {
+        using var http = new HttpClient { DefaultRequestHeaders = { Host = name } };
+        using var response = await http.GetAsync(new Uri($"http://127.0.0.1:{_port}{path}"), Cancel);
+        return (response.StatusCode, await response.Content.ReadAsStringAsync(Cancel));
+    }
+}

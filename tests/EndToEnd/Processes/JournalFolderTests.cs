@@ -1,0 +1,89 @@
+namespace Quorate.Tests.Processes;
+
+/// <summary>A server with a missing or wrong dataLogDir does not start without its journal.</summary>
+public sealed class JournalFolderTests
+{
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact(Timeout = 300_000)]
+    public async Task Without_its_journal_a_server_does_not_start_and_a_moved_journal_is_found()
+    {
+        using var folder = new TempFolder();
+        var (logs, moved, empty) = (folder["logs"], folder["moved"], folder["empty"]);
+        await using var server = new QuorateProcess(new Dictionary<string, string>(ServerSettings.LongSessions) { ["dataLogDir"] = logs });
+        await Write(server, "/before");
+        Assert.Equal(0, await server.Terminate(TestContext.Current.CancellationToken));   // leaves a snapshot without later writes
+        await Write(server, "/late");
+        await server.Kill();
+
+        await IsRefused(server, server.Data, $"is in {logs}, not in {server.Data}");
+        await IsRefused(server, empty, $"is in {logs}, not in {empty}");
+        Directory.Move(logs, moved);
+        await IsRefused(server, logs, $"is no longer in {logs}");   // an empty folder, as if the device were not mounted
+
+        Copy(moved, logs);
+        server.Configure("dataLogDir", moved);
+        await server.Start(Cancel);
+        await Holds(server, "/before", "/late");
+        await server.Kill();
+        await IsRefused(server, logs, $"is in {moved}, not in {logs}");
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_journal_in_the_data_folder_can_be_moved_with_it_and_out_of_it()
+    {
+        using var folder = new TempFolder();
+        var logs = folder["logs"];
+        await using var server = new QuorateProcess(ServerSettings.LongSessions);
+        await Write(server, "/a");
+        await server.Kill();
+        server.Configure("dataLogDir", server.Data);
+        await server.Start(TestContext.Current.CancellationToken);
+        await Holds(server, "/a");
+        await server.Kill();
+
+        await IsRefused(server, logs, $"is in {server.Data}, not in {logs}");
+        var data = folder["data"];
+        Directory.Move(server.Data, data);
+        server.Configure("dataDir", data);
+        server.Configure("dataLogDir", data);
+        await Write(server, "/b");
+        await server.Kill();
+
+        foreach (var name in Directory.GetFiles(data).Select(static file => Path.GetFileName(file)))
+            if (name.StartsWith("journal-", StringComparison.Ordinal) || name is "tailmark" or "quorate.journal-id")
+                File.Move(Path.Combine(data, name), Path.Combine(logs, name), overwrite: true);
+        server.Configure("dataLogDir", logs);
+        await server.Start(Cancel);
+        await Holds(server, "/a", "/b");
+    }
+
+    private static async Task Write(QuorateProcess server, string path)
+    {
+        await server.Start(Cancel);
+        using var client = await RawClient.Connect(server, 60_000, Cancel);
+        Assert.Equal(0, (await client.Create(path, "x"u8.ToArray(), 0, Cancel)).Error);
+    }
+
+    private static async Task Holds(QuorateProcess server, params string[] paths)
+    {
+        using var client = await RawClient.Connect(server, 60_000, Cancel);
+        foreach (var path in paths)
+            Assert.Equal(0, (await client.Exists(path, Cancel)).Error);
+    }
+
+    private static async Task IsRefused(QuorateProcess server, string dataLogDir, string why)
+    {
+        server.Configure("dataLogDir", dataLogDir);
+        server.Launch();
+        Assert.Equal(1, await server.Ended(Cancel));
+        Assert.True(await server.Prints(why, TimeSpan.FromSeconds(10), Cancel), server.Output);
+    }
+
+    private static void Copy(string from, string to)
+    {
+        Directory.CreateDirectory(to);
+        foreach (var file in Directory.GetFiles(from))
+            File.Copy(file, Path.Combine(to, Path.GetFileName(file)), overwrite: true);
+    }
+}

@@ -1,0 +1,91 @@
+using System.Net;
+using System.Text.Json;
+using Quorate.Tests.Foreign;
+
+namespace Quorate.Tests.Processes;
+
+/// <summary>The files of hosts/deploy with a real Prometheus.</summary>
+public sealed class MonitoringTests
+{
+    private static readonly string Folder = Path.Combine(DotnetCommand.Root, "hosts", "deploy");
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Alert_rules_pass_their_tests()
+    {
+        Tools.NeedPrometheus();
+        var (code, output) =
+            await PrometheusProcess.PromTool("", Cancel, "test", "rules", Path.Combine(Folder, "prometheus-alerts.test.yml"));
+        Assert.True(code == 0, output);
+    }
+
+    [Fact]
+    public async Task The_dashboard_shows_data_and_a_dead_member_raises_an_alert()
+    {
+        Tools.NeedPrometheus();
+        await using var trio = Trio.OfQuorate(("admin.enableServer", "true"));
+        var ports = new Dictionary<ServerProcess, int>();
+        foreach (var member in trio.Members)
+            member.Configure("admin.serverPort", $"{ports[member] = ServerProcess.FreePort()}");
+        await trio.Start(Cancel);
+
+        // The alert shall not wait for a minute.
+        var rules = (await File.ReadAllTextAsync(Path.Combine(Folder, "prometheus-alerts.yml"), Cancel))
+            .Replace("for: 1m", "for: 1s", StringComparison.Ordinal);
+        using var prometheus = new PrometheusProcess("quorate", ports.Values.Select(static port => $"127.0.0.1:{port}"), rules);
+        var missing = await DashboardQueries();
+        Assert.True(missing.Count > 20);
+        await trio.Until(
+            async () =>
+            {
+                foreach (var query in missing.ToArray())
+                    if ((await prometheus.Query(query, Cancel)).Count > 0)
+                        missing.Remove(query);
+                return missing.Count == 0;
+            },
+            "each query of the dashboard finds something", Cancel);
+        // A member that answers too slowly on a busy machine counts as down until the next query.
+        await trio.Until(
+            async () => (await prometheus.Query("ALERTS{alertstate=\"firing\"}", Cancel)).Count == 0,
+            "no alert fires while all members run", Cancel);
+        await trio.Until(async () => (await prometheus.Query("leader_uptime", Cancel)).Count == 1, "a single member leads", Cancel);
+        await trio.Until(async () => (await prometheus.Query("quorum_size == 3", Cancel)).Count == 3, "all members report", Cancel);
+
+        var leader = await trio.Leader(Cancel);
+        await leader.Kill();
+        await trio.Until(
+            async () => (await prometheus.Query("ALERTS{alertname=\"QuorateMemberDown\", alertstate=\"firing\"}", Cancel))
+                .Any(alert => alert["instance"] == $"127.0.0.1:{ports[leader]}"),
+            "the alert fires", Cancel);
+        await trio.Until(
+            async () => (await prometheus.Query("increase(election_time_count[1m]) > 0", Cancel)).Count > 0, "an election shows", Cancel);
+
+        var others = trio.Others(leader);
+        await others[0].Kill();
+        using var client = new HttpClient();
+        var ready = new Uri($"http://127.0.0.1:{ports[others[1]]}/readyz");
+        await trio.Until(
+            async () =>
+            {
+                using var answer = await client.GetAsync(ready, Cancel);
+                return answer.StatusCode == HttpStatusCode.ServiceUnavailable
+                    && (await answer.Content.ReadAsStringAsync(Cancel)).StartsWith("A majority is missing: ", StringComparison.Ordinal);
+            },
+            "the last member says what is missing", Cancel);
+    }
+
+    /// <summary>Returns all queries, with values instead of Grafana's variables.</summary>
+    private static async Task<List<string>> DashboardQueries()
+    {
+        using var dashboard = JsonDocument.Parse(await File.ReadAllTextAsync(Path.Combine(Folder, "grafana-dashboard.json"), Cancel));
+        return
+        [
+            .. from panel in dashboard.RootElement.GetProperty("panels").EnumerateArray()
+               where panel.TryGetProperty("targets", out _)
+               from target in panel.GetProperty("targets").EnumerateArray()
+               select target.GetProperty("expr").GetString()!.Replace("$job", "quorate", StringComparison.Ordinal)
+                   .Replace("$__rate_interval", "10s", StringComparison.Ordinal),
+        ];
+    }
+}

@@ -1,0 +1,47 @@
+using System.Net;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts;
+
+/// <summary>The status names the mistakes that keep three servers from becoming an ensemble.</summary>
+public sealed class DiagnosisTests : IDisposable
+{
+    private readonly TempFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact(Timeout = 120_000)]
+    public async Task A_single_server_that_got_server_lines_says_that_it_still_serves_alone()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using (var single = await RunningServer.Start(_folder.Path, cancel))
+            Assert.DoesNotContain((await single.Server.Operators!.Status()).Problems, ServesAlone);
+        await using var member = await RunningServer.Start(_folder.Path, cancel, _ => FirstOfThree("127.0.0.1"));
+        Assert.Contains((await member.Server.Operators!.Status()).Problems, ServesAlone);
+
+        static bool ServesAlone(string problem) => problem.StartsWith("This server serves alone", StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("host1", "127.0.1.1", true)]
+    [InlineData("host1", "10.0.0.1", false)]
+    [InlineData("localhost", "127.0.0.1", false)]
+    [InlineData("127.0.0.1", "127.0.0.1", false)]
+    public void A_host_name_with_a_loopback_address_is_a_problem(string host, string address, bool isProblem)
+    {
+        var waiting = new ServerStatus { Id = 1, DataDir = _folder.Path, Members = [] };
+        Assert.Equal(isProblem, Diagnosis.SetupProblems(waiting, FirstOfThree(host), list: null, IPEndPoint.Parse(address)).Any());
+    }
+
+    private ServerOptions FirstOfThree(string host)
+    {
+        var lines = Enumerable.Range(1, 3).Select(id => $"server.{id}={host}:{ServerProcess.FreePort()}:3888");
+        _folder.Write("myid", "1");
+        return new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"""
+            dataDir={_folder.Path}
+            clientPort={ServerProcess.FreePort()}
+            quorate.peerInsecure=true
+            {string.Join('\n', lines)}
+            """)).Build();
+    }
+}

@@ -1,0 +1,224 @@
+using System.Buffers.Binary;
+using Quorate.Hosts.Memory;
+using Quorate.Kernel;
+using Quorate.Kernel.Wire;
+using Quorate.Tests.Servers;
+
+namespace Quorate.Tests.Bounds;
+
+/// <summary>The limits of each connection and of all connections together.</summary>
+public class ConnectionBoundTests
+{
+    private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
+
+    [Fact]
+    public void FrameBytes_closes_the_connection_for_a_longer_frame()
+    {
+        var limits = Base with { FrameBytes = 2000 };
+        using var ensemble = MemoryEnsemble.Start(new() { Limits = limits, Time = new ManualTime(DateTimeOffset.UnixEpoch) });
+        foreach (var excess in new[] { 0, 1 })
+        {
+            var connection = ensemble.Connect();
+            connection.Send(Framed(RequestFrames.Connect()));
+            Assert.True(connection.TryReceive(out _));
+            var frame = RequestFrames.Create(1, $"/big{excess}", "");
+            frame = RequestFrames.Create(1, $"/big{excess}", new string('d', 2000 + excess - frame.Length));
+            Assert.Equal(2000 + excess, frame.Length);
+            connection.Send(Framed(frame));
+            Assert.Equal(excess == 0, connection.TryReceive(out _));
+            Assert.Equal(excess == 1, connection.IsClosed);
+        }
+    }
+
+    [Fact]
+    public void Connections_refuses_further_connections_until_one_closes()
+    {
+        var world = World.Serving(limits: Base with { Connections = 2 });
+        var (first, second, third) = (world.Client(), world.Client(), world.Open());
+        third.ExpectHangUp();
+        Assert.False(first.IsHungUp || second.IsHungUp);
+        world.Close(first);
+        world.Client().Create("/a").SendAll().Expect("create /a");
+    }
+
+    [Fact]
+    public void RequestsPerConnection_holds_the_connection_until_half_are_answered()
+    {
+        var world = World.Serving(limits: Base with { RequestsPerConnection = 4 });
+        var (client, other) = (world.Client(), world.Client());
+        world.SlowDisk = true;
+        for (var i = 1; i <= 6; i++)
+        {
+            client.Create($"/a{i}").SendAll();
+            Assert.Equal(i >= 4, client.IsHeld);
+        }
+        Assert.Equal(2, client.Unread);
+        other.Get("/").Ping().SendAll().Expect("pong", "get ");   // other clients are still served
+        world.SlowDisk = false;
+        world.Settle();
+        client.Expect("create /a1", "create /a2", "create /a3", "create /a4", "create /a5", "create /a6");
+        Assert.False(client.IsHeld);
+    }
+
+    [Fact]
+    public void RequestBytesPerConnection_holds_the_connection_until_half_are_answered()
+    {
+        var world = World.Serving(limits: Base with { FrameBytes = 4096, RequestBytesPerConnection = 10_000 });
+        var client = world.Client();
+        world.SlowDisk = true;
+        for (var i = 1; i <= 4; i++)
+        {
+            client.Create($"/a{i}", new string('d', 3500)).SendAll();
+            Assert.Equal(i >= 3, client.IsHeld);
+        }
+        world.SlowDisk = false;
+        world.Settle();
+        Assert.False(client.IsHeld);
+        client.Expect("create /a1", "create /a2", "create /a3", "create /a4");
+    }
+
+    [Fact]
+    public void Requests_that_the_host_had_read_before_the_hold_are_accepted()
+    {
+        var world = World.Serving(limits: Base with { RequestsPerConnection = 4 });
+        var client = world.Client();
+        for (var i = 1; i <= 100; i++)
+            client.Create($"/a{i}").Get($"/a{i}");
+        client.SendAll();
+        Assert.Equal(200, client.Take().Length);
+        Assert.False(client.IsHeld);
+        Assert.True(world.Holds > 0);
+    }
+
+    [Fact]
+    public void RequestsOutstanding_holds_active_connections_until_half_are_answered()
+    {
+        var world = World.Serving(limits: Base with { RequestsPerConnection = 6, RequestsOutstanding = 6 });
+        var (quiet, a, b, c) = (world.Client(), world.Client(), world.Client(), world.Client());
+        world.SlowDisk = true;
+        a.Create("/a1").Create("/a2").Create("/a3").SendAll();
+        b.Create("/b1").Create("/b2").SendAll();
+        Assert.False(a.IsHeld || b.IsHeld);
+        c.Create("/c1").SendAll();
+        Assert.True(c.IsHeld);
+        b.Create("/b3").SendAll();
+        Assert.True(b.IsHeld);
+        Assert.False(a.IsHeld || quiet.IsHeld);
+        c.Create("/c2").SendAll();
+        Assert.Equal(1, c.Unread);
+        world.SlowDisk = false;
+        world.Settle();
+        Assert.False(b.IsHeld || c.IsHeld);
+        c.Expect("create /c1", "create /c2");
+    }
+
+    [Fact]
+    public void RequestsOutstanding_releases_connections_when_a_busy_one_closes()
+    {
+        var world = World.Serving(limits: Base with { RequestsPerConnection = 6, RequestsOutstanding = 6 });
+        var (leaving, remaining) = (world.Client(), world.Client());
+        world.SlowDisk = true;
+        leaving.Create("/a1").Create("/a2").Create("/a3").Create("/a4").Create("/a5").SendAll();
+        remaining.Create("/b1").SendAll();
+        Assert.True(remaining.IsHeld);
+        world.Close(leaving);
+        Assert.False(remaining.IsHeld);
+    }
+
+    [Fact]
+    public void AnswerBytesPerBatch_defers_reads_to_the_next_batch_or_until_the_client_reads()
+    {
+        var world = World.Serving(limits: Base with { AnswerBytesPerBatch = 3000 });
+        var (greedy, other) = (world.Client(), world.Client());
+        other.Create("/big", new string('d', 1000)).SendAll().Expect("create /big");
+        for (var i = 0; i < 50; i++)
+            greedy.Get("/big");
+        world.Deliver(InputKind.ClientStalled, greedy.Id.Value, []);
+        greedy.SendAll();
+        Assert.Equal(0, greedy.Count);
+        var before = 0;
+        world.Replied = to => before += to == other.Id ? greedy.Count * 1000 : 0;
+        world.Batch(() =>
+        {
+            world.Deliver(InputKind.ClientDrained, greedy.Id.Value, []);
+            other.Get("/big").SendAll();
+        });
+        Assert.Equal(2_000, before);   // the replies in the read window; later batches had the others
+        Assert.Equal(50, greedy.Take().Length);
+    }
+
+    [Fact]
+    public void ReadWindowMax_delays_writes_behind_more_reads()
+    {
+        var world = World.Serving(limits: Base with { ReadWindowMax = 2 });
+        var client = world.Client();
+        world.SlowDisk = true;
+        client.Create("/a").Get("/a").Get("/a").Set("/a", "1").Get("/a").Set("/a", "2").SendAll();
+        world.Finish();
+        client.Expect("create /a", "get ", "get ", "set v1", "get 1");
+        world.Finish();
+        client.Expect("set v2");
+    }
+
+    [Fact]
+    public void WatchesPerConnection_closes_the_connection_and_keeps_its_session()
+    {
+        var world = World.Serving(limits: Base with { WatchesPerConnection = 3 });
+        var client = world.Client();
+        client.Exists("/a", watch: true).Exists("/b", watch: true).AddWatch("/c", 0).Exists("/a", watch: true).SendAll();
+        client.Expect("exists NoNode", "exists NoNode", "add", "exists NoNode");
+        client.Exists("/d", watch: true).SendAll().ExpectHangUp();
+        client = client.Reattach();
+        client.Exists("/d", watch: true).SendAll().Expect("granted", "exists NoNode");
+        client.Create("/e").Create("/f").Create("/g").SendAll().Take();
+        client.SetWatches(client.LastZxid, "/e", "/f", "/g").SendAll().ExpectHangUp();
+        Assert.Equal(1, world.Server.SessionCount);
+    }
+
+    /// <summary>A client that uses most of the memory for watches does not prevent others from setting watches.</summary>
+    [Fact]
+    public void WatchBytes_closes_the_connection_whose_watches_use_the_most_memory()
+    {
+        var world = World.Serving(limits: Base with { FrameBytes = 1024, WatchBytes = 4200 });
+        var (greedy, other) = (world.Client(), world.Client());
+        for (var i = 0; i < 5; i++)
+            greedy.Exists($"/{i}{new string('x', 800)}", watch: true).SendAll().Expect("exists NoNode");
+        for (var i = 0; i < 10; i++)
+            other.Exists($"/{i}", watch: true).SendAll().Expect("exists NoNode");
+        greedy.ExpectHangUp();
+        other.Create("/9").SendAll().Expect("! NodeCreated /9", "create /9");
+        greedy = greedy.Reattach();
+        greedy.Exists("/d", watch: true).SendAll().Expect("granted", "exists NoNode");
+    }
+
+    [Fact]
+    public void IdentityBytes_makes_further_auth_packets_fail()
+    {
+        var world = World.Serving(limits: Base with { IdentityBytes = 500 });
+        var client = world.Client();
+        for (var i = 0; i < 20 && !client.IsGone; i++)
+            client.Auth("digest", $"user{i}:password").SendAll();
+        client.ExpectHangUp();
+        var received = client.Take();
+        Assert.Equal("auth AuthFailed", received[^1]);
+        Assert.InRange(received.Length, 5, 15);
+        Assert.Equal(1, world.Server.SessionCount);
+    }
+
+    [Fact]
+    public void IdentityBytes_includes_identities_that_the_host_has_verified()
+    {
+        var world = World.Serving(limits: Base with { FrameBytes = 1024, IdentityBytes = 500, LogRingBytes = 4096 });
+        world.Open(verifiedIdentities: w => Identities.Write(w, "x509"u8, new byte[600])).ExpectHangUp();
+        var client = world.Open(verifiedIdentities: w => Identities.Write(w, "x509"u8, new byte[400])).Connect();
+        client.Create("/a", new string('d', 900)).SendAll().Expect("create /a");
+    }
+
+    private static byte[] Framed(byte[] frame)
+    {
+        var framed = new byte[4 + frame.Length];
+        BinaryPrimitives.WriteInt32BigEndian(framed, frame.Length);
+        frame.CopyTo(framed, 4);
+        return framed;
+    }
+}

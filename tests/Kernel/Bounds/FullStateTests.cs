@@ -1,0 +1,105 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Wire;
+using Quorate.Tests.Servers;
+
+namespace Quorate.Tests.Bounds;
+
+/// <summary>A server at a limit of the replicated state refuses growth and nothing else, also after a restart.</summary>
+public class FullStateTests
+{
+    private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
+
+    /// <summary>A limit, requests that reach it, a request that would exceed it, and its answer.</summary>
+    private sealed record Case(Limits Limits, Action<WorldClient> Fill, Func<World, WorldClient, WorldClient> Grow, string Refusal);
+
+    private static readonly Dictionary<string, Case> Cases = new()
+    {
+        ["znodes"] = new(
+            Base with { Znodes = 16 },
+            static client => Creates(client, 20, ""),
+            static (_, client) => client.Create("/more"),
+            "create QuotaExceeded"),
+        ["bytes of data"] = new(
+            Base with { DataBytes = 2000 },
+            static client => Creates(client, 20, new string('d', 100)),
+            static (_, client) => client.Create("/more", new string('d', 200)),
+            "create QuotaExceeded"),
+        ["bytes of data, by setData"] = new(
+            Base with { DataBytes = 2000 },
+            static client => Creates(client, 20, new string('d', 100)),
+            static (_, client) => client.Set("/kept", new string('d', 200)),
+            "set QuotaExceeded"),
+        ["entries of an ACL"] = new(
+            Base with { AclEntries = 10 }, static _ => { }, static (_, client) => SetAcl(client, "/kept", 10), "setACL InvalidAcl"),
+        ["bytes of an ACL"] = new(
+            Base with { BytesPerAcl = 2000 },
+            static _ => { },
+            static (_, client) => client.Request("setACL", OpCode.SetAcl, static w =>
+            {
+                RequestFrames.Text(w, "/kept");
+                RequestFrames.Acl(w, (31, "digest", "user:" + new string('x', 2000)));
+                w.Int(-1);
+            }),
+            "setACL InvalidAcl"),
+        ["bytes of ACLs"] = new(
+            Base with { AclBytes = 500 },
+            static client => SetAcl(client, "/gone", 15),
+            static (_, client) => SetAcl(client, "/kept", 14),
+            "setACL QuotaExceeded"),
+        ["levels of a path"] = new(
+            Base with { PathDepth = 8 },
+            static client =>
+            {
+                for (var levels = 1; levels <= 8; levels++)
+                    client.Create(string.Concat(Enumerable.Repeat("/l", levels)));
+            },
+            static (_, client) => client.Create(string.Concat(Enumerable.Repeat("/l", 9))),
+            "create QuotaExceeded"),
+        ["ephemerals of a session"] = new(
+            Base with { EphemeralsPerSession = 2 },
+            static client => client.Ephemeral("/e1").Ephemeral("/e2"),
+            static (_, client) => client.Ephemeral("/e3"),
+            "create QuotaExceeded"),
+        ["operations of a multi"] = new(
+            Base with { MultiOperations = 3 },
+            static _ => { },
+            static (_, client) => client.Multi([.. Enumerable.Range(1, 4).Select(static i => MultiOperations.Create($"/{i}"))]),
+            "multi MarshallingError"),
+        ["sessions"] = new(
+            Base with { Sessions = 1 },
+            static _ => { },
+            static (world, _) => world.Open().Handshake(0, new byte[16], 8000),
+            "refused"),
+    };
+
+    public static TheoryData<string> Names => new(Cases.Keys);
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void At_a_limit_growth_is_refused_and_reads_deletes_and_heartbeats_continue(string name)
+    {
+        var limit = Cases[name];
+        var world = World.Serving(limits: limit.Limits);
+        var client = world.Client();
+        client.Create("/kept", "data").Create("/gone").SendAll().Expect("create /kept", "create /gone");
+        limit.Fill(client);
+        client.SendAll().Take();
+        limit.Grow(world, client).SendAll().Expect(limit.Refusal);
+        client.Get("/kept").Ping().SendAll().Expect("pong", "get data");
+
+        world.KillAndRestart();
+        client = client.Reattach().Expect("granted");
+        limit.Grow(world, client).SendAll().Expect(limit.Refusal);
+        client.Get("/kept").Ping().Delete("/gone").SendAll().Expect("pong", "get data", "delete");
+        world.CheckInvariants();
+    }
+
+    private static void Creates(WorldClient client, int count, string data)
+    {
+        for (var i = 0; i < count; i++)
+            client.Create($"/{i}", data);
+    }
+
+    private static WorldClient SetAcl(WorldClient client, string path, int users) =>
+        client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl(path, users));
+}

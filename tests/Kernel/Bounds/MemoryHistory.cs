@@ -1,0 +1,218 @@
+using CsCheck;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
+using Quorate.Kernel.Storage;
+using Quorate.Kernel.Trees;
+using Quorate.Kernel.Wire;
+using Quorate.Tests.Servers;
+
+namespace Quorate.Tests.Bounds;
+
+/// <summary>What clients do in a phase of a <see cref="MemoryHistory"/>. Each goes on until a limit stops it.</summary>
+internal enum PhaseKind
+{
+    Data,
+    Names,
+    EphemeralNames,
+    /// <summary>Znodes with one child each.</summary>
+    Parents,
+    Acls,
+    /// <summary>Deletes the znodes that are not kept.</summary>
+    Thin,
+    /// <summary>Sets the data of the znodes that are not kept.</summary>
+    Resize,
+    /// <summary>Sets watches, and closes the connection of those that are not kept.</summary>
+    Watches,
+    /// <summary>Sends requests on many connections, and reads no reply.</summary>
+    UnreadRequests,
+    CloseInSnapshot,
+    FailingMultiInSnapshot,
+    Restart,
+}
+
+/// <summary>A phase, the size of its values in bytes, and the distance between those that it keeps.</summary>
+internal readonly record struct Phase(PhaseKind Kind, int Bytes = 0, int KeptEach = int.MaxValue)
+{
+    /// <summary>Numbers just above the sizes of blocks, where rounding wastes the most.</summary>
+    private static readonly Gen<int> AnyMagnitude =
+        Gen.Select(Gen.Int[0, 15], Gen.Int[0, 8], (top, eighths) => ((8 + eighths) << top) / 8 + 1);
+
+    public static readonly Gen<Phase> Any = Gen.Select(
+        Gen.Enum<PhaseKind>(), AnyMagnitude, AnyMagnitude, (kind, bytes, keptEach) => new Phase(kind, bytes, keptEach));
+
+    public override string ToString() => $"{Kind}({Bytes}, {KeptEach})";
+}
+
+/// <summary>
+/// Phases of requests on a real server with the default limits of a small process. After each, the memory that the server holds must be
+/// within what these limits allow (kernel/docs/design.md#memory).
+/// </summary>
+internal sealed class MemoryHistory
+{
+    private const int Frame = 128 << 10;
+
+    private static readonly Limits Limits = MemoryBasedLimits.Apply(new() { FrameBytes = Frame }, available: 64 << 20);
+
+    /// <summary>The largest write: what is in flight, the overflow, the record that reaches each of them, and a chunk.</summary>
+    private static readonly long SnapshotBytes = Limits.SnapshotBytesInFlight + TreeCursor.OverflowBytes + 3 * Frame;
+
+    /// <summary>The bound of the memory that the server does not count. Buffers that grow by doubling count twice.</summary>
+    private static readonly long Buffers = 2 * SnapshotBytes
+        + 4 * Limits.LogRingBytes       // the recent log, its headers, and the records for the journal
+        + 2 * FileScan.ReadBytes        // the window of recovery
+        + 2 * 40 * Limits.Znodes        // the changes and the freed blobs of one entry
+        + (1 << 20);                    // the undo log, and all small tables
+
+    private readonly World _world = World.Serving(new() { SnapshotsKept = 1, SegmentBytes = 64 << 10 }, Limits);
+    private readonly List<string> _paths = [];
+    private WorldClient _client, _keeper;
+    private int _names, _largestWrite;
+
+    public MemoryHistory()
+    {
+        (_client, _keeper) = (Connect(), Connect());
+        _world.DiskRequested = request => _largestWrite = Math.Max(_largestWrite, request.Bytes.Length);
+    }
+
+    /// <summary>The largest memory of the tree so far, as a share of its bound.</summary>
+    public double TreeShare { get; private set; }
+
+    /// <summary>The largest memory of watches and requests so far, as a share of its bound.</summary>
+    public double ClientShare { get; private set; }
+
+    /// <summary>The largest memory that the server did not count so far, as a share of its bound.</summary>
+    public double BufferShare { get; private set; }
+
+    public static long TreeBound(Limits limits) =>
+        (limits.DataBytes + limits.FrameBytes) * 6 / 5 + 256L * limits.Znodes + 6 * limits.AclBytes + (2 << 20);
+
+    public static long WatchBound(Limits limits) => 3 * limits.WatchBytes + (2 << 20);
+
+    public MemoryHistory Run(params Phase[] phases)
+    {
+        foreach (var phase in phases)
+        {
+            Perform(phase);
+            Measure();
+        }
+        _world.CheckInvariants();
+        return this;
+    }
+
+    private void Measure()
+    {
+        // The size of all objects that can be reached from the server does not depend on the server's own count.
+        using var image = new ImageBuffer(capacity: 0);
+        StateWriter.Write(_world.Server, _world, image, Instant.Never);
+        var (counted, tree) = (_world.Server.HeldBytes, _world.Server.Machine.Tree.HeldBytes);
+        TreeShare = Math.Max(TreeShare, (double)tree / TreeBound(Limits));
+        ClientShare = Math.Max(ClientShare, (double)(counted - tree) / (WatchBound(Limits) + Limits.RequestBufferBytes));
+        BufferShare = Math.Max(BufferShare, (double)(image.Length - counted) / Buffers);
+        Assert.True(TreeShare <= 1 && ClientShare <= 1 && BufferShare <= 1, $"{image.Length} bytes, {counted} counted, {tree} in the tree");
+        Assert.InRange(_largestWrite, 0, SnapshotBytes);
+    }
+
+    private void Perform(Phase phase)
+    {
+        var text = new string('x', phase.Bytes);
+        var fitting = (int)Math.Min(Limits.Znodes, Limits.DataBytes / (phase.Bytes + 1) + 1);
+        switch (phase.Kind)
+        {
+            case PhaseKind.Data:
+                Repeat(fitting, _ => _client.Create(NewPath(""), text));
+                break;
+            case PhaseKind.Names or PhaseKind.EphemeralNames:
+                Repeat(fitting, _ => _client.Create(NewPath(text), flags: phase.Kind == PhaseKind.Names ? 0 : 1));
+                break;
+            case PhaseKind.Parents:
+                Repeat(fitting, i => _client.Create(i % 8 == 0 ? NewPath("") : Note(_paths[^1] + "/c"), text));
+                break;
+            case PhaseKind.Acls:
+                var entries = Math.Min(phase.Bytes / 16 + 1, Limits.AclEntries - 1);
+                Repeat((int)Limits.AclBytes / (16 * entries), _ => _client.Send(RequestFrames.Create(1, NewPath(""), acl: Acl(entries))));
+                break;
+            case PhaseKind.Thin:
+                Repeat(_paths.Count, i => i % phase.KeptEach == 0 ? _client : _client.Delete(_paths[^(i + 1)]));
+                break;
+            case PhaseKind.Resize:
+                Repeat(Math.Min(_paths.Count, 2 * fitting), i => i % phase.KeptEach == 0 ? _client : _client.Set(_paths[i], text));
+                break;
+            case PhaseKind.Watches:
+                var watcher = Connect();
+                _keeper = _keeper.IsGone ? Connect() : _keeper;
+                for (var i = 0; i < Limits.WatchBytes / (phase.Bytes + 56); i++)
+                    (i % phase.KeptEach == 0 ? _keeper : watcher).Exists($"/{_names++:x}{text}", watch: true).SendAll();
+                Measure();
+                _world.Close(watcher);
+                break;
+            case PhaseKind.UnreadRequests:
+                SendWithoutReading(text);
+                break;
+            case PhaseKind.CloseInSnapshot:
+                InSnapshot(_client.CloseSession());
+                _client = Connect();
+                break;
+            case PhaseKind.FailingMultiInSnapshot:
+                var sets = _paths.Where(static path => path.Length < 32).TakeLast(2000).Select(path => MultiOperations.Set(path, ""));
+                InSnapshot(_client.Multi([.. sets, MultiOperations.Check("/missing")]));
+                break;
+            case PhaseKind.Restart:
+                _world.KillAndRestart();
+                (_client, _keeper) = (Connect(), Connect());
+                break;
+        }
+        _paths.RemoveAll(path => _world.Server.Machine.Tree.Find(System.Text.Encoding.UTF8.GetBytes(path)) < 0);
+    }
+
+    private void SendWithoutReading(string text)
+    {
+        var clients = Enumerable.Range(0, 40).Select(_ => Connect()).ToList();
+        foreach (var client in clients)
+        {
+            _world.Deliver(InputKind.ClientStalled, client.Id.Value, default);
+            for (var i = 0; i < Math.Min(Limits.RequestsPerConnection, Limits.RequestBytesPerConnection / (text.Length + 1)); i++)
+                client.Exists("/" + text);
+            client.SendAll();
+        }
+        Measure();
+        clients.ForEach(_world.Close);
+    }
+
+    private void InSnapshot(WorldClient sender)
+    {
+        _world.SlowDisk = true;
+        _world.Execute(OperatorRequest.Snapshot);
+        sender.SendAll();
+        _world.SlowDisk = false;
+        _world.Finish();
+        Measure();
+        _world.Wait(0.2);
+        Assert.False(_world.Server.Machine.Tree.IsInSnapshot);
+    }
+
+    private void Repeat(int count, Func<int, WorldClient> request)
+    {
+        _client = _client.IsGone ? Connect() : _client;
+        for (var i = 0; i < count; i++)
+            if (request(i) is var client && (i % 32 == 31 || i == count - 1))
+                client.SendAll();
+    }
+
+    private Action<JuteWriter> Acl(int entries) => writer => RequestFrames.Acl(
+        writer, [(31, "world", "anyone"), .. Enumerable.Range(0, entries).Select(i => (_names * 32, "ip", $"::{i:x}"))]);
+
+    private string NewPath(string name) => Note($"/{_names++:x}{name}");
+
+    private string Note(string path)
+    {
+        _paths.Add(path);
+        return path;
+    }
+
+    private WorldClient Connect()
+    {
+        var client = _world.Client(timeout: 40_000);
+        client.IgnoresReplies = true;
+        return client;
+    }
+}

@@ -1,0 +1,194 @@
+using Quorate.Kernel;
+using Quorate.Tests.Servers;
+
+namespace Quorate.Tests.Bounds;
+
+/// <summary>
+/// The limits of the replicated state. At each limit, a write gets the error that the protocol defines, and deletions free space again.
+/// </summary>
+public class StateBoundTests
+{
+    private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
+
+    [Fact]
+    public void Sessions_refuses_new_sessions_until_one_ends()
+    {
+        var world = World.Serving(limits: Base with { Sessions = 2 });
+        var (first, _) = (world.Client(), world.Client());
+        var third = world.Open().Handshake(0, new byte[16], 8000).SendAll();
+        third.Expect("refused");
+        third.ExpectHangUp();
+        first.CloseSession().SendAll().Expect("close");
+        world.Open().Handshake(0, new byte[16], 8000).SendAll().Expect("granted");
+    }
+
+    [Fact]
+    public void EphemeralsPerSession_refuses_further_creates_of_that_session()
+    {
+        var world = World.Serving(limits: Base with { EphemeralsPerSession = 2 });
+        var (client, other) = (world.Client(), world.Client());
+        client.Ephemeral("/1").Ephemeral("/2").Ephemeral("/3").Create("/persistent").Delete("/1").Ephemeral("/3").SendAll();
+        client.Expect("create /1", "create /2", "create QuotaExceeded", "create /persistent", "delete", "create /3");
+        other.Ephemeral("/4").SendAll().Expect("create /4");
+    }
+
+    [Fact]
+    public void Znodes_refuses_further_creates_also_in_a_multi()
+    {
+        var world = World.Serving(limits: Base with { Znodes = 16 });
+        var client = world.Client();
+        for (var i = 0; i < 12; i++)
+            client.Create($"/{i}");
+        client.SendAll().Take();
+        Assert.Equal(16, world.Server.ZnodeCount);
+        client.Create("/more").Set("/1", "longer").Delete("/2").SendAll().Expect("create QuotaExceeded", "set v1", "delete");
+        client.Multi(MultiOperations.Create("/x"), MultiOperations.Create("/y")).SendAll().Take();
+        Assert.Equal(15, world.Server.ZnodeCount);
+        client.Create("/x").SendAll().Expect("create /x");
+    }
+
+    [Fact]
+    public void BlobBytes_refuses_writes_that_need_more_memory()
+    {
+        var world = World.Serving(limits: Base with { DataBytes = 1000 });
+        var client = world.Client();
+        client.Create("/a", new string('d', 500)).Create("/b", new string('d', 500)).SendAll();
+        client.Set("/a", new string('e', 990)).Set("/a", new string('e', 499)).SendAll();
+        client.Expect("create /a", "create QuotaExceeded", "set QuotaExceeded", "set v1");
+        client.Delete("/a").Create("/b", new string('d', 500)).SendAll().Expect("delete", "create /b");
+    }
+
+    [Fact]
+    public void MultiOperations_makes_a_longer_multi_malformed()
+    {
+        var world = World.Serving(limits: Base with { MultiOperations = 3 });
+        var client = world.Client();
+        var creates = Enumerable.Range(1, 7).Select(i => MultiOperations.Create($"/{i}")).ToArray();
+        client.Multi(creates[..3]).Multi(creates[3..]).SendAll();
+        client.Expect("multi", "multi MarshallingError");
+        client.Exists("/3").Exists("/4").SendAll().Expect("exists v0", "exists NoNode");
+    }
+
+    [Fact]
+    public void PathLevels_refuses_deeper_creates()
+    {
+        var world = World.Serving(limits: Base with { PathDepth = 9 });
+        var client = world.Client();
+        for (var levels = 1; levels <= 9; levels++)
+            client.Create(string.Concat(Enumerable.Repeat("/l", levels))).SendAll().Take();
+        client.Create("/l/l/l/l/l/l/l/l/l/l").Create("/l/l/l/l/l/l/l/l/m").SendAll();
+        client.Expect("create QuotaExceeded", "create /l/l/l/l/l/l/l/l/m");
+    }
+
+    [Fact]
+    public void AclEntries_refuses_longer_lists()
+    {
+        var world = World.Serving(limits: Base with { AclEntries = 10 });
+        var client = world.Client();
+        client.Create("/a").SendAll().Take();
+        client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/a", users: 10)).SendAll().Expect("setACL InvalidAcl");
+        client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/a", users: 9)).SendAll().Expect("setACL");
+    }
+
+    [Fact]
+    public void BytesPerAcl_refuses_larger_lists()
+    {
+        const string shortId = "u:1", longId = "u:12345678901234567890";
+        var world = World.Serving(limits: Base with { BytesPerAcl = 64 });
+        var client = world.Client();
+        client.Create("/a").SendAll().Take();
+        foreach (var (user, answer) in new[] { (longId, "setACL InvalidAcl"), (shortId, "setACL") })
+        {
+            client.Request("setACL", OpCode.SetAcl, w =>
+            {
+                RequestFrames.Text(w, "/a");
+                RequestFrames.Acl(w, (31, "digest", user), (30, "digest", user));
+                w.Int(-1);
+            }).SendAll().Expect(answer);
+        }
+    }
+
+    [Fact]
+    public void AclBytes_refuses_new_lists_and_accepts_known_ones()
+    {
+        var world = World.Serving(limits: Base with { AclBytes = 500 });
+        var client = world.Client();
+        client.Create("/a").Create("/b").SendAll().Take();
+        client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/a", users: 15)).SendAll().Expect("setACL");
+        client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/b", users: 14)).SendAll().Expect("setACL QuotaExceeded");
+        client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/b", users: 15)).Create("/c").SendAll()
+            .Expect("setACL", "create /c");
+        client.Delete("/a").Delete("/b").Create("/d").SendAll().Take();
+        client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/c", users: 14)).SendAll().Expect("setACL");
+    }
+
+    /// <summary>A multi whose operations all need the same long ACL once stopped all members for half a minute.</summary>
+    [Fact]
+    public void A_request_reads_a_long_list_once()
+    {
+        var world = World.Serving(limits: Base);
+        var client = world.Client();
+        client.Create("/a").SendAll().Take();
+        client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/a", users: 900)).SendAll().Take();
+        var before = world.Server.Machine.Access.EntriesRead;
+        client.Multi([.. Enumerable.Repeat(MultiOperations.Check("/a"), 2500)]).SendAll().Expect("multi");
+        Assert.InRange(world.Server.Machine.Access.EntriesRead - before, 1, 2000);
+    }
+
+    /// <summary>Each client has other identities, so each long ACL is checked for each of them. Its length does not matter.</summary>
+    [Fact]
+    public void The_check_of_a_long_list_compares_a_few_entries()
+    {
+        var world = World.Serving(limits: Base);
+        var writer = world.Client();
+        string[] paths = [.. Enumerable.Range(0, 100).Select(static i => $"/{i}")];
+        for (var i = 0; i < paths.Length; i++)
+            writer.Create(paths[i])
+                .Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl(paths[i], users: 800 + i, anyone: 31)).SendAll().Take();
+        WorldClient[] watchers =
+            [.. Enumerable.Range(0, 20).Select(i => world.Client().Auth("digest", $"user{i}:x").AddWatch("/", 1).SendAll())];
+        foreach (var watcher in watchers)
+            watcher.Take();
+
+        var before = world.Server.Machine.Access.EntriesRead;
+        writer.Multi([.. Enumerable.Repeat(MultiOperations.Set(paths[0], ""), 2000)]).SendAll().Expect("multi");
+        Assert.InRange(world.Server.Machine.Access.EntriesRead - before, 1, 100);   // once for each client
+        Assert.All(watchers, static watcher => Assert.Equal(2000, watcher.Take().Length));
+
+        before = world.Server.Machine.Access.EntriesRead;
+        writer.Multi([.. paths.Select(static path => MultiOperations.Set(path, ""))]).SendAll().Expect("multi");
+        Assert.InRange(world.Server.Machine.Access.EntriesRead - before, 2000, 10_000);
+        Assert.All(watchers, static watcher => Assert.Equal(100, watcher.Take().Length));
+    }
+
+    [Fact]
+    public void A_transaction_causes_a_bounded_number_of_notifications()
+    {
+        var world = World.Serving(limits: Base);
+        var writer = world.Client();
+        writer.Create("/a").SendAll().Take();
+        WorldClient[] watchers = [.. Enumerable.Range(0, 105).Select(_ => world.Client().AddWatch("/", 1).SendAll())];
+        foreach (var watcher in watchers)
+            watcher.IgnoresReplies = true;
+        writer.Multi([.. Enumerable.Repeat(MultiOperations.Set("/a", ""), 10_000)]).SendAll().Expect("multi");
+        Assert.InRange(watchers.Count(static watcher => watcher.IsHungUp), 1, 105);
+        Assert.Equal(106, world.Server.SessionCount);   // they resume their sessions
+    }
+
+    /// <summary>
+    /// A client that watches all changes of a transaction gets all notifications in one reply, so the effects need little memory.
+    /// </summary>
+    [Fact]
+    public void Notifications_of_one_transaction_are_one_reply_for_each_watcher()
+    {
+        var world = World.Serving(limits: Base);
+        var writer = world.Client();
+        writer.Create("/a").SendAll().Take();
+        WorldClient[] watchers = [.. Enumerable.Range(0, 5).Select(_ => world.Client().AddWatch("/", 1).SendAll())];
+        var replies = 0;
+        world.Replied = to => replies += to == writer.Id ? 0 : 1;
+        writer.Multi([.. Enumerable.Repeat(MultiOperations.Set("/a", ""), 100)]).SendAll().Expect("multi");
+        Assert.Equal(watchers.Length, replies);
+        Assert.All(watchers, static watcher => Assert.Equal(101, watcher.Take().Length));
+    }
+}

@@ -1,0 +1,57 @@
+using System.Text.RegularExpressions;
+
+namespace Quorate.Tests.Documents;
+
+/// <summary>Comments and documents refer only to files and headings that exist.</summary>
+public sealed partial class ReferenceTests
+{
+    [Fact]
+    public void Links_in_documents_lead_to_a_file_and_to_a_heading_in_it()
+    {
+        var broken = new List<string>();
+        foreach (var document in MarkdownFile.All)
+            foreach (var link in document.Links)
+            {
+                var (path, anchor) = Split(link);
+                var target = path.Length == 0 ? document.Path : Path.GetFullPath(path, Path.GetDirectoryName(document.Path)!);
+                if (!Exists(target, anchor))
+                    broken.Add($"{document.Name}: {link}");
+            }
+        Assert.True(broken.Count == 0, string.Join('\n', broken));
+    }
+
+    /// <summary>
+    /// Comments can name a document relative to the root of the repository, to a top-level folder, or to their own folder.
+    /// </summary>
+    [Fact]
+    public void Comments_cite_documents_and_headings_that_exist()
+    {
+        var broken = new List<string>();
+        var count = 0;
+        foreach (var source in MarkdownFile.Files("*.cs"))
+        {
+            var name = Path.GetRelativePath(DotnetCommand.Root, source);
+            var top = Path.Combine(DotnetCommand.Root, name.Split(Path.DirectorySeparatorChar)[0]);
+            foreach (Match citation in CitationPattern().Matches(File.ReadAllText(source)))
+            {
+                count++;
+                var (path, anchor) = Split(citation.Groups[1].Value);
+                string[] folders = [DotnetCommand.Root, top, Path.GetDirectoryName(source)!];
+                if (!folders.Any(folder => Exists(Path.GetFullPath(path, folder), anchor)))
+                    broken.Add($"{name}: {citation.Groups[1].Value}");
+            }
+        }
+        Assert.True(broken.Count == 0, string.Join('\n', broken));
+        Assert.True(count > 100, $"only {count} citations were found");
+    }
+
+    private static (string Path, string? Anchor) Split(string link) =>
+        link.IndexOf('#', StringComparison.Ordinal) is var at and >= 0 ? (link[..at], link[(at + 1)..]) : (link, null);
+
+    private static bool Exists(string path, string? anchor) => anchor is null
+        ? File.Exists(path) || Directory.Exists(path)
+        : MarkdownFile.Find(path)?.Anchors.Contains(anchor) == true;
+
+    [GeneratedRegex(@"^\s*//.*?\b([\w./-]+\.md#[\w-]+|[\w-]+/[\w./-]+\.md\b)", RegexOptions.Multiline)]
+    private static partial Regex CitationPattern();
+}

@@ -1,0 +1,37 @@
+using System.Formats.Tar;
+
+namespace Quorate.Tests.Packages;
+
+/// <summary>The release before this one, built from its commit. Members of both must work together.</summary>
+internal static class PreviousRelease
+{
+    /// <summary>The newest format version that the previous release supports.</summary>
+    public const uint Format = 3;
+
+    /// <summary>
+    /// The commit of the previous release. Each release replaces it with its own. There is none yet, so a commit of the main branch with
+    /// the previous format version takes its place.
+    /// </summary>
+    private const string Commit = "d4e5adfc22c7fb865cd2b551c050346c3df3e5cb";
+
+    /// <summary>Builds the command quorate, unless an earlier run has done that, and returns its path.</summary>
+    public static async Task<string> Build(CancellationToken cancel)
+    {
+        var folder = Path.Combine(DotnetCommand.Root, "artifacts", "previous", Commit);
+        var command = Path.Combine(folder, "quorate.dll");
+        if (File.Exists(command))
+            return command;
+        Assert.SkipUnless(
+            (await Git("cat-file", "-e", Commit)).Code == 0,
+            $"This copy of the repository has no commit {Commit}, the previous release. Fetch the whole history: git fetch --unshallow");
+        using var sources = new TempFolder();
+        var (code, output) = await Git("archive", "--output", sources["sources.tar"], Commit);
+        Assert.True(code == 0, output);
+        await TarFile.ExtractToDirectoryAsync(sources["sources.tar"], sources.Path, overwriteFiles: false, cancel);
+        await DotnetCommand.Run(sources.Path, cancel, "publish", "hosts/quorate", "-v", "q", "-p:RunAnalyzers=false", "-o", folder);
+        return command;
+
+        Task<(int Code, string Output)> Git(params string[] arguments) =>
+            Script.Run(DotnetCommand.Of(DotnetCommand.Root, "git", arguments), cancel, TimeSpan.FromMinutes(1));
+    }
+}

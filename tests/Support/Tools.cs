@@ -1,0 +1,156 @@
+using System.Diagnostics;
+
+namespace Quorate.Tests;
+
+/// <summary>Foreign programs that tests need. A test without its programs is skipped, or fails if CI=true.</summary>
+internal static class Tools
+{
+    public const string JarFolder = "/usr/share/java";
+
+    /// <summary>The GOPATH of Debian's packages.</summary>
+    public const string GoFolder = "/usr/share/gocode";
+
+    /// <summary>The first Python interpreter that has kazoo. Debian's package works only with Debian's Python.</summary>
+    public static string? PythonWithKazoo { get; } = Candidates("python3", "/usr/bin/python3").FirstOrDefault(HasKazoo);
+
+    public static string? Java { get; } = Candidates("java").FirstOrDefault();
+
+    public static string? JavaCompiler { get; } = Candidates("javac").FirstOrDefault();
+
+    public static string? Keytool { get; } = Candidates("keytool").FirstOrDefault();
+
+    public static string? OpenSsl { get; } = Candidates("openssl").FirstOrDefault();
+
+    public static string? CCompiler { get; } = Candidates("gcc").FirstOrDefault();
+
+    public static string? Chromium { get; } = Candidates("chromium").FirstOrDefault();
+
+    public static string? Go { get; } = Candidates("go").FirstOrDefault();
+
+    /// <summary>The programs of a Kerberos server: they create its database, add principals, and serve it.</summary>
+    public static string? Kdb5Util { get; } = Candidates("kdb5_util", "/usr/sbin/kdb5_util").FirstOrDefault();
+
+    public static string? KadminLocal { get; } = Candidates("kadmin.local", "/usr/sbin/kadmin.local").FirstOrDefault();
+
+    public static string? Krb5Kdc { get; } = Candidates("krb5kdc", "/usr/sbin/krb5kdc").FirstOrDefault();
+
+    public static string? ZkCli { get; } = Candidates("/usr/share/zookeeper/bin/zkCli.sh").FirstOrDefault();
+
+    public static string? CliMt { get; } = Candidates("/usr/lib/zookeeper/bin/cli_mt").FirstOrDefault();
+
+    /// <summary>The runtime of these tests, which also runs the server.</summary>
+    public static string Dotnet { get; } = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH")
+        ?? Candidates("dotnet").FirstOrDefault()
+        ?? throw new InvalidOperationException("no dotnet on the PATH");
+
+    public static string? Prometheus { get; } = Candidates("prometheus").FirstOrDefault();
+
+    public static string? PromTool { get; } = Candidates("promtool").FirstOrDefault();
+
+    /// <summary>The programs of a PostgreSQL server. Debian keeps them out of the PATH.</summary>
+    public static string? PostgreSqlFolder { get; } = Directory.Exists("/usr/lib/postgresql")
+        ? Path.GetDirectoryName(Directory.EnumerateFiles("/usr/lib/postgresql", "initdb", SearchOption.AllDirectories).FirstOrDefault())
+        : null;
+
+    private static bool HasZooKeeper => Java is not null && File.Exists($"{JarFolder}/zookeeper.jar");
+
+    private static bool HasNetty => File.Exists($"{JarFolder}/netty-codec.jar") && File.Exists($"{JarFolder}/netty-resolver.jar");
+
+    private static bool HasCurator => File.Exists($"{JarFolder}/curator-recipes.jar");
+
+    private static bool HasGoClient => Directory.Exists($"{GoFolder}/src/github.com/samuel/go-zookeeper/zk");
+
+    private static bool HasCHeaders => File.Exists("/usr/include/zookeeper/zookeeper.h");
+
+    public static void NeedKazoo() => Need(PythonWithKazoo is not null, "python3-kazoo");
+
+    /// <summary>Skips the test if kazoo cannot use SASL.</summary>
+    public static void NeedSaslForKazoo() => Need(
+        PythonWithKazoo is not null && CanImport(PythonWithKazoo, "puresasl, kerberos"),
+        "python3-kazoo, python3-pure-sasl and python3-kerberos");
+
+    public static void NeedKazooTests() => Need(
+        PythonWithKazoo is not null && CanImport(PythonWithKazoo, "pytest") && Candidates("kinit").Any(), "python3-pytest and krb5-user");
+
+    public static void NeedKerberos() => Need(
+        Kdb5Util is not null && KadminLocal is not null && Krb5Kdc is not null, "krb5-kdc and krb5-admin-server");
+
+    public static void NeedZooKeeper() => Need(HasZooKeeper, "zookeeper");
+
+    public static void NeedPrometheus() => Need(Prometheus is not null && PromTool is not null, "prometheus");
+
+    public static void NeedPostgreSql() => Need(PostgreSqlFolder is not null, "postgresql");
+
+    public static void NeedOpenSsl() => Need(OpenSsl is not null, "openssl");
+
+    public static void NeedChromium() => Need(Chromium is not null, "chromium");
+
+    public static void NeedGit() => Need(Candidates("git").Any(), "git");
+
+    /// <summary>Skips the test without a shell, or without script, which gives the shell a terminal.</summary>
+    public static void NeedShell(string shell) =>
+        Need(OperatingSystem.IsLinux() && Candidates(shell).Any() && Candidates("script").Any(), $"{shell} and bsdutils (script)");
+
+    public static void NeedRumur() => Need(Candidates("rumur").Any() && CCompiler is not null, "rumur and gcc");
+
+    public static void NeedJava() => Need(Java is not null && JavaCompiler is not null, "a JDK");
+
+    public static void NeedKeytool() => Need(Keytool is not null, "a JRE (keytool)");
+
+    public static void NeedNetty() => Need(HasZooKeeper && HasNetty, "zookeeper and libnetty-java");
+
+    public static void NeedZkCli() => Need(HasZooKeeper && ZkCli is not null, "zookeeper (zkCli.sh)");
+
+    public static void NeedCliMt() => Need(CliMt is not null, "zookeeper-bin (cli_mt)");
+
+    public static void NeedCClient() => Need(CCompiler is not null && HasCHeaders, "gcc and libzookeeper-mt-dev");
+
+    public static void NeedGoClient() => Need(Go is not null && HasGoClient, "golang-go and golang-github-samuel-go-zookeeper-dev");
+
+    public static void NeedCurator() => Need(HasZooKeeper && HasCurator && JavaCompiler is not null, "libcurator-recipes-java and a JDK");
+
+    public static void NeedCuratorDiscovery()
+    {
+        NeedCurator();
+        Need(File.Exists($"{JarFolder}/curator-x-discovery.jar"), "libcurator-discovery-java");
+    }
+
+    public static void NeedSecureJava() =>
+        Need(HasZooKeeper && JavaCompiler is not null && File.Exists($"{JarFolder}/netty-all.jar"), "zookeeper, libnetty-java and a JDK");
+
+    /// <summary>Skips the test if the tools for failing block devices are missing.</summary>
+    public static void NeedBlockDevices()
+    {
+        Need(Candidates("nbdkit").Any(), "nbdkit");
+        Need(Candidates("nbdfuse").Any(), "libnbd-bin (nbdfuse)");
+        Need(Candidates("mkfs.ext4", "/usr/sbin/mkfs.ext4", "/sbin/mkfs.ext4").Any(), "e2fsprogs");
+        Need(Candidates("xfs_io", "/usr/sbin/xfs_io").Any(), "xfsprogs");
+    }
+
+    private static void Need(bool present, string package)
+    {
+        if (Environment.GetEnvironmentVariable("CI") == "true")
+            Assert.True(present, $"not installed, but required with CI=true: {package}");
+        Assert.SkipUnless(present, $"not installed: {package}");
+    }
+
+    private static IEnumerable<string> Candidates(params string[] names) =>
+        from name in names
+        from folder in Path.IsPathRooted(name) ? [""] : (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
+        let file = Path.Combine(folder, name)
+        where File.Exists(file)
+        select file;
+
+    private static bool HasKazoo(string python) => CanImport(python, "kazoo");
+
+    private static bool CanImport(string python, string modules)
+    {
+        var probe = new ProcessStartInfo(python, ["-c", $"import {modules}"])
+        {
+            RedirectStandardError = true,
+            RedirectStandardOutput = true,
+        };
+        using var process = Process.Start(probe)!;
+        return process.WaitForExit(TimeSpan.FromSeconds(60)) && process.ExitCode == 0;
+    }
+}

@@ -1,0 +1,30 @@
+using System.Diagnostics;
+using System.Net;
+
+namespace Quorate.Tests;
+
+/// <summary>The real Apache ZooKeeper from the Debian package, or from ZOOKEEPER_CLASSPATH. It can run in a network namespace.</summary>
+internal sealed class ZooKeeperProcess(IReadOnlyDictionary<string, string> settings, IPAddress? address = null, string? space = null)
+    : ServerProcess(settings, address)
+{
+    protected override ProcessStartInfo Command
+    {
+        get
+        {
+            string[] java = [Tools.Java!, "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
+            var command = space is null ? new ProcessStartInfo(java[0], java[1..]) : new("ip", ["netns", "exec", space, .. java]);
+            // The keys of containers and of Java are system properties without a prefix, so a zoo.cfg cannot set them.
+            foreach (var (key, value) in settings)
+                if (key.StartsWith("znode.container.", StringComparison.Ordinal) || key.StartsWith("java.", StringComparison.Ordinal))
+                    command.ArgumentList.Add($"-D{key}={value}");
+            command.ArgumentList.Add("-cp");
+            // The jars of Netty are optional, because only a secure port needs them. The AdminServer needs servlet-api.
+            string[] jars = ["zookeeper", "netty-codec", "netty-resolver", "slf4j-simple", "servlet-api"];
+            command.ArgumentList.Add(Environment.GetEnvironmentVariable("ZOOKEEPER_CLASSPATH")
+                ?? string.Join(':', jars.Select(static jar => $"{Tools.JarFolder}/{jar}.jar")));
+            command.ArgumentList.Add("org.apache.zookeeper.server.quorum.QuorumPeerMain");
+            command.ArgumentList.Add(Config);
+            return command;
+        }
+    }
+}
