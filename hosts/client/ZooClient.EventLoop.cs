@@ -5,7 +5,7 @@ namespace Quorate;
 /// </summary>
 public sealed partial class ZooClient
 {
-    private static readonly TimeSpan LateTimerLeast = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LateTimerMin = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ReadingTime = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan ClockCheckInterval = TimeSpan.FromSeconds(1);
 
@@ -154,7 +154,7 @@ public sealed partial class ZooClient
     private bool ReadsFirst()
     {
         var now = Now;
-        var isLate = _armedFor != Instant.Never && _readsUntil == Instant.Origin && now - _armedFor >= LateTimerLeast;
+        var isLate = _armedFor != Instant.Never && _readsUntil == Instant.Origin && now - _armedFor >= LateTimerMin;
         _armedFor = Instant.Never;
         _readsUntil = isLate ? now + ReadingTime : Instant.Origin;
         return isLate;

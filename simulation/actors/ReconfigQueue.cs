@@ -12,7 +12,7 @@ namespace Quorate.Simulation.Actors;
 /// </remarks>
 internal sealed class ReconfigQueue(World world)
 {
-    private const int VotersLeast = 3;
+    private const int VotersMin = 3;
 
     private readonly Queue<(MemberChange Change, ServerId[] Ids)> _requested = new();
     private readonly Queue<(MemberChange Change, ServerId[] Ids)> _required = new();
@@ -87,7 +87,7 @@ internal sealed class ReconfigQueue(World world)
 
     private bool MayEmptyDisk(ServerId id)
     {
-        if (world.Leader?.Server?.Membership is not { IsJoint: false } membership || membership.Voters.Count < VotersLeast)
+        if (world.Leader?.Server?.Membership is not { IsJoint: false } membership || membership.Voters.Count < VotersMin)
             return false;
         foreach (var voter in membership.Voters)
             if (world.Members[world.NodeOf(voter.Id)] is not { IsUp: true, Server.Membership: var own } || !own.Equals(membership))

@@ -50,7 +50,7 @@ internal sealed class SimClient : ClientActor
 
     private bool HasSteps => !IsFinishing && _progress.Step < _workload.Steps;
 
-    private bool MayStep => HasSteps && Unanswered < _workload.OutstandingMost;
+    private bool MayStep => HasSteps && Unanswered < _workload.OutstandingMax;
 
     public override void Start() => Begin();
 

@@ -34,10 +34,10 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Out
         text.Append(CultureInfo.InvariantCulture, $"\n{what}, for Chaos.Replay(text, world):\n{words}");
         if (verdict.Text != _violation.Text)
             text.Append(CultureInfo.InvariantCulture, $"# {verdict.Checker} at {verdict.At}: {verdict.Text}\n");
-        var (story, diagram) = Record(scenario, verdict);
-        var page = Draw(scenario, story, diagram, out var why);
+        var (summary, diagram) = Record(scenario, verdict);
+        var page = Draw(scenario, summary, diagram, out var why);
         text.Append(CultureInfo.InvariantCulture, $"\n{(page is null ? $"The run could not be drawn: {why}" : $"Drawn in {page}")}");
-        var told = Story.Print(story.Events);
+        var told = FailureSummary.Print(summary.Events);
         var (heading, details) = runs == 0 ? ("", "") : (", reduced to the faults that matter", "With all faults: ");
         return new(_violation.Checker, seed, $"{verdict.Checker} with seed {seed}{heading}:\n{told}\n\n{details}{text}", words, page)
         {
@@ -80,20 +80,20 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Out
     }
 
     /// <summary>Runs the scenario again, for its story and the diagram of its messages.</summary>
-    private (Story Story, string Diagram) Record(Scenario scenario, Violation verdict)
+    private (FailureSummary Summary, string Diagram) Record(Scenario scenario, Violation verdict)
     {
-        Story story = null!;
-        var (diagram, _) = SpaceTimeDiagram.Draw(scenario, verdict, $"{Chaos.SeedVariable}={outcome.Scenario.Seed}, {name}", recording =>
+        FailureSummary summary = null!;
+        var (diagram, _) = SpaceTimeDiagram.Draw(scenario, verdict, $"{Chaos.SeedVariable}={outcome.Scenario.Seed}, {name}", diagramData =>
         {
-            var run = new ChaosRun(world, scenario, verdict.Checker, recording);
+            var run = new ChaosRun(world, scenario, verdict.Checker, diagramData);
             var again = run.Run();
-            story = new(new(run, recording), again.Violation ?? verdict);
+            summary = new(new(run, diagramData), again.Violation ?? verdict);
             return again;
         });
-        return (story, diagram);
+        return (summary, diagram);
     }
 
-    private string? Draw(Scenario scenario, Story story, string diagram, out string why)
+    private string? Draw(Scenario scenario, FailureSummary summary, string diagram, out string why)
     {
         why = "";
         var letters = name.Select(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' ? letter : '-');
@@ -104,7 +104,7 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Out
             var messages = Path.ChangeExtension(file, "messages.html");
             Directory.CreateDirectory(Path.GetDirectoryName(file)!);
             File.WriteAllText(messages, diagram);
-            File.WriteAllText(file, StoryPage.Of(story, name, outcome.Scenario.Seed, scenario, Path.GetFileName(messages)));
+            File.WriteAllText(file, FailureSummaryPage.Of(summary, name, outcome.Scenario.Seed, scenario, Path.GetFileName(messages)));
             return file;
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException)

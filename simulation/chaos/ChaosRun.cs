@@ -20,7 +20,7 @@ internal sealed class ChaosRun : IEventTarget
 
     private readonly Func<ChaosWorld, Task> _description;
     private readonly Scenario? _given;
-    private readonly Recording? _recording;
+    private readonly DiagramData? _diagramData;
     private readonly string? _verdict;
     private readonly RunQueue _queue;
     private readonly SortedDictionary<string, ChaosComputer> _computers = new(StringComparer.Ordinal);
@@ -60,9 +60,9 @@ internal sealed class ChaosRun : IEventTarget
     /// <param name="test">Describes the world.</param>
     /// <param name="given">The scenario. Computers that it does not name stay off.</param>
     /// <param name="verdict">The name of the known violation. The run ends as soon as it occurs.</param>
-    /// <param name="recording">Records what the diagram shows.</param>
-    public ChaosRun(Func<ChaosWorld, Task> test, Scenario given, string? verdict = null, Recording? recording = null)
-        : this(test, given.Seed) => (_given, _verdict, _recording) = (given, verdict, recording);
+    /// <param name="diagramData">Records what the diagram shows.</param>
+    public ChaosRun(Func<ChaosWorld, Task> test, Scenario given, string? verdict = null, DiagramData? diagramData = null)
+        : this(test, given.Seed) => (_given, _verdict, _diagramData) = (given, verdict, diagramData);
 
     public ulong Seed { get; }
 
@@ -106,7 +106,7 @@ internal sealed class ChaosRun : IEventTarget
             var scenario = _given ?? NewScenario();
             if (scenario.Check() is { } problem)
                 throw new ArgumentException(problem);
-            _world = new(scenario with { Faults = [] }, recording: _recording, newProgram: NewProgram);
+            _world = new(scenario with { Faults = [] }, diagramData: _diagramData, newProgram: NewProgram);
             return _world.RunCourse(() =>
             {
                 if (ReadsCode)
@@ -208,7 +208,7 @@ internal sealed class ChaosRun : IEventTarget
         _world.Checkers.Write(act.ToString());
         if (!_computers.TryGetValue(act.Who, out var named) || named.Simulated is not { } computer)
             return;
-        _recording?.AddNote(computer.Node, act.ToString());
+        _diagramData?.AddNote(computer.Node, act.ToString());
         computer.Mark(act.Token.Value, System.Text.Encoding.UTF8.GetBytes(act.What));
     }
 

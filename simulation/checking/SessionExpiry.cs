@@ -30,7 +30,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     /// How long a leader must stay to detect dead sessions, as a percentage of the session timeout. Changes of the leader every 0.8
     /// timeouts must be enough, and some leaders then stay a little less, since elections vary in length.
     /// </summary>
-    private const int LeadershipLeast = 75;
+    private const int LeadershipMin = 75;
 
     private const long Million = 1_000_000;
 
@@ -70,7 +70,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     {
         Inspect(rules.Now());
         foreach (var watched in _open)
-            if (100 * holdTime.Ticks < LeadershipLeast * watched.Timeout.Ticks)
+            if (100 * holdTime.Ticks < LeadershipMin * watched.Timeout.Ticks)
                 watched.CountsFrom = rules.Now();
     }
 

@@ -21,8 +21,8 @@ namespace Quorate.Simulation.Checking;
 /// </remarks>
 /// <param name="prefix">The prefix of the subtrees, as in /isle1, /isle2.</param>
 /// <param name="readsAreLinearizable">Whether all reads are linearizable, as if each followed a sync.</param>
-/// <param name="stepsMost">The number of steps after which the search of a subtree gives up.</param>
-internal sealed class WingGong(string prefix = "/isle", bool readsAreLinearizable = false, int stepsMost = 1_000_000) : HistoryChecker
+/// <param name="stepsMax">The number of steps after which the search of a subtree gives up.</param>
+internal sealed class WingGong(string prefix = "/isle", bool readsAreLinearizable = false, int stepsMax = 1_000_000) : HistoryChecker
 {
     private readonly SortedDictionary<string, Island> _islands = new(StringComparer.Ordinal);
     private readonly Dictionary<Operation, (string Island, int Call, Operation? Behind)> _calls = [];
@@ -78,7 +78,7 @@ internal sealed class WingGong(string prefix = "/isle", bool readsAreLinearizabl
 
     private void Check(string name, Island island)
     {
-        var search = new LinearizationSearch<IslandModel, Operation>(island.Tries, stepsMost);
+        var search = new LinearizationSearch<IslandModel, Operation>(island.Tries, stepsMax);
         var verdict = search.Run(IslandModel.Empty);
         Count = (Count.Judged + (verdict is null ? 0 : 1), Count.Undecided + (verdict is null ? 1 : 0));
         if (verdict == false)

@@ -28,7 +28,7 @@ internal sealed record RecordedMessage(int From, int To, TrueTime Sent, byte[] F
 /// Records the messages in a direction of a link: those that wait and those in transit. Links only report that the next message has left,
 /// arrived or was lost. This class finds out which message it is.
 /// </summary>
-internal sealed class Route(Recording recording, int from, int to, ulong connection = 0)
+internal sealed class Route(DiagramData diagramData, int from, int to, ulong connection = 0)
 {
     private readonly Queue<RecordedMessage> _waiting = new();
     private readonly List<RecordedMessage> _inFlight = [];
@@ -36,9 +36,9 @@ internal sealed class Route(Recording recording, int from, int to, ulong connect
     /// <summary>Records a new message, which waits until <see cref="Left"/>.</summary>
     public void Sent(ReadOnlySpan<byte> frames, string? word = null)
     {
-        var flight = new RecordedMessage(from, to, recording.Now, frames.ToArray(), word, connection);
+        var flight = new RecordedMessage(from, to, diagramData.Now, frames.ToArray(), word, connection);
         _waiting.Enqueue(flight);
-        recording.Add(flight);
+        diagramData.Add(flight);
     }
 
     /// <summary>Marks the oldest waiting message as in transit. If none waits, the network has duplicated the last one.</summary>
@@ -47,7 +47,7 @@ internal sealed class Route(Recording recording, int from, int to, ulong connect
         if (!_waiting.TryDequeue(out var flight))
         {
             flight = _inFlight[^1] with { IsCopy = true };
-            recording.Add(flight);
+            diagramData.Add(flight);
         }
         flight.Arrives = arrives;
         _inFlight.Add(flight);
@@ -64,7 +64,7 @@ internal sealed class Route(Recording recording, int from, int to, ulong connect
     /// <param name="failure">Why the message was not accepted, or null if it was.</param>
     public void Arrived(string? failure)
     {
-        var place = _inFlight.FindIndex(flight => flight.Arrives == recording.Now);
+        var place = _inFlight.FindIndex(flight => flight.Arrives == diagramData.Now);
         if (place < 0)
             return;
         if (failure is not null)
@@ -88,5 +88,5 @@ internal sealed class Route(Recording recording, int from, int to, ulong connect
         _inFlight.Clear();
     }
 
-    private void Lose(RecordedMessage flight, string how) => (flight.LostAt, flight.Loss) = (recording.Now, how);
+    private void Lose(RecordedMessage flight, string how) => (flight.LostAt, flight.Loss) = (diagramData.Now, how);
 }

@@ -7,31 +7,31 @@ using Quorate.Simulation.Times;
 namespace Quorate.Simulation.Drawing;
 
 /// <summary>Writes a recorded run as JSON for the script of the page. A lane is the node of a computer.</summary>
-internal sealed class RunJson(Recording recording, Outcome outcome, string command) : PageJson
+internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string command) : PageJson
 {
     private const int OperationsMax = 12_000;
 
-    private readonly World _world = recording.World;
+    private readonly World _world = diagramData.World;
 
     protected override void WriteContent(Utf8JsonWriter json)
     {
         WriteHead(json);
         Rows(json, "lanes", _world.Computers, WriteLane);
-        Rows(json, "phases", recording.Phases, static (json, phase) => Numbers(json, Micros(phase.At), (int)phase.Phase));
-        Rows(json, "stands", recording.RoleChanges, static (json, stand) => Numbers(
+        Rows(json, "phases", diagramData.Phases, static (json, phase) => Numbers(json, Micros(phase.At), (int)phase.Phase));
+        Rows(json, "stands", diagramData.RoleChanges, static (json, stand) => Numbers(
             json, stand.Node, Micros(stand.At), !stand.IsUp ? -2 : stand.Role is { } role ? (int)role : -1, stand.Term.Value,
             stand.Leader.Value));
-        Rows(json, "blows", recording.Faults, WriteFault);
-        Rows(json, "sayings", recording.Notes, (json, note) =>
+        Rows(json, "blows", diagramData.Faults, WriteFault);
+        Rows(json, "sayings", diagramData.Notes, (json, note) =>
             Numbers(json, note.Node, Micros(note.At), (int)note.Level, Word(note.Text)));
         WriteMessages(json);
-        Rows(json, "works", recording.DiskRequests, (json, work) => Numbers(
+        Rows(json, "works", diagramData.DiskRequests, (json, work) => Numbers(
             json, work.Node, Micros(work.Begun), Micros(work.Ended), work.Kind == EffectKind.DiskFlush ? 1 : 0,
             (int?)work.Outcome ?? -1, Word(DiskText(work.Kind, work.Place))));
-        Rows(json, "commits", recording.Commits, (json, mark) => Numbers(
+        Rows(json, "commits", diagramData.Commits, (json, mark) => Numbers(
             json, mark.Node, Micros(mark.At), (long)mark.First.Value, (long)mark.Last.Value,
             Word(string.Join('\n', mark.Texts.Select(Clip)))));
-        Rows(json, "tenures", recording.Locks, (json, held) => Numbers(
+        Rows(json, "tenures", diagramData.Locks, (json, held) => Numbers(
             json, held.Node, Micros(held.Begun), Micros(held.Ended),
             Micros(held.Ended == TrueTime.Never ? held.Lock.Fence() : held.Fence),
             Word(held.Lock.Queue), Word(held.Lock.Token.ToString())));
@@ -45,9 +45,9 @@ internal sealed class RunJson(Recording recording, Outcome outcome, string comma
         json.WriteString("command", command);
         json.WriteString("digest", outcome.Digest);
         json.WriteString("scenario", ScenarioText.Print(scenario));
-        json.WriteNumber("end", Micros(recording.Now));
-        json.WriteNumber("from", Micros(recording.Window.From));
-        json.WriteNumber("to", Micros(recording.Window.To));
+        json.WriteNumber("end", Micros(diagramData.Now));
+        json.WriteNumber("from", Micros(diagramData.Window.From));
+        json.WriteNumber("to", Micros(diagramData.Window.To));
         if (outcome.Violation is not { } violation)
             return;
         json.WriteStartObject("violation");
@@ -81,7 +81,7 @@ internal sealed class RunJson(Recording recording, Outcome outcome, string comma
     private void WriteMessages(Utf8JsonWriter json)
     {
         var clients = new ClientText();
-        Rows(json, "flights", recording.Messages, (json, flight) =>
+        Rows(json, "flights", diagramData.Messages, (json, flight) =>
         {
             var (layer, text) = flight.Connection == 0
                 ? PeerText.Of(flight.Frames)
@@ -95,7 +95,7 @@ internal sealed class RunJson(Recording recording, Outcome outcome, string comma
     private void WriteHistory(Utf8JsonWriter json)
     {
         var history = _world.HistoryCheckers.History;
-        var (from, to) = recording.Window;
+        var (from, to) = diagramData.Window;
         var operations = history.Operations.Where(operation => operation.Called <= to && operation.Returned >= from);
         Rows(json, "operations", outcome.Violation is null ? operations.Take(OperationsMax) : operations.TakeLast(OperationsMax),
             (json, operation) => Numbers(

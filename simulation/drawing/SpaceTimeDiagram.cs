@@ -9,7 +9,7 @@ namespace Quorate.Simulation.Drawing;
 /// The page contains its own explanations.
 /// </summary>
 /// <remarks>
-/// The scenario runs again with a <see cref="Recording"/>. If there was a violation, the diagram shows the messages before it. Otherwise it
+/// The scenario runs again with a <see cref="DiagramData"/>. After a violation, the diagram shows the messages before it. Otherwise it
 /// begins at the first fault or at a given time.
 /// </remarks>
 internal static class SpaceTimeDiagram
@@ -24,15 +24,15 @@ internal static class SpaceTimeDiagram
     /// <param name="from">The time from which on to draw messages, or null to choose it automatically.</param>
     /// <returns>The page and the result of the run, which is the same as without the diagram.</returns>
     public static (string Page, Outcome Outcome) Draw(Scenario scenario, Violation? violation, string command, TimeSpan? from = null)
-        => Draw(scenario, violation, command, recording => new World(scenario, recording: recording).Run(), from);
+        => Draw(scenario, violation, command, diagramData => new World(scenario, diagramData: diagramData).Run(), from);
 
     /// <summary>Draws a scenario that the given function runs.</summary>
     internal static (string Page, Outcome Outcome) Draw(
-        Scenario scenario, Violation? violation, string command, Func<Recording, Outcome> run, TimeSpan? from = null)
+        Scenario scenario, Violation? violation, string command, Func<DiagramData, Outcome> run, TimeSpan? from = null)
     {
-        var recording = new Recording(Begin(scenario, violation, from), isNewest: violation is not null && from is null);
-        var outcome = run(recording);
-        return (Page(new RunJson(recording, outcome, command)), outcome);
+        var diagramData = new DiagramData(Begin(scenario, violation, from), isNewest: violation is not null && from is null);
+        var outcome = run(diagramData);
+        return (Page(new RunJson(diagramData, outcome, command)), outcome);
     }
 
     /// <summary>Returns a page that draws a run.</summary>

@@ -88,7 +88,7 @@ internal sealed class Nemesis : IEventTarget
         _world.Checkers.Write(FaultText.Print(fault));
         _countsBefore[number] = CountOf(fault.Kind);
         var lasting = new ActiveFault(fault, targets, Directions(fault, targets), []);
-        _world.Recording?.FaultBegan(number, fault, targets, lasting.Directions);
+        _world.DiagramData?.FaultBegan(number, fault, targets, lasting.Directions);
         foreach (var node in targets)
             Apply(lasting, node);
         if (fault.Kind == FaultKind.Reconfig)
@@ -182,7 +182,7 @@ internal sealed class Nemesis : IEventTarget
         if (_active[number] is not { } lasting)
             return;
         _active[number] = null;
-        _world.Recording?.FaultEnded(number);
+        _world.DiagramData?.FaultEnded(number);
         for (var i = 0; i < lasting.Targets.Count; i++)
             Undo(lasting, i);
         foreach (var (from, to) in lasting.Directions)

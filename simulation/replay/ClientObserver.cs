@@ -8,7 +8,7 @@ using Request = Quorate.Simulation.Histories.Request;
 namespace Quorate.Simulation.Incidents;
 
 /// <summary>The part of <see cref="MemberObserver"/> that finds what the clients asked, and how long they waited.</summary>
-internal sealed class ClientObserver(MemberObserver events, MemberStory story) : IAdminListing
+internal sealed class ClientObserver(MemberObserver events, MemberTimeline story) : IAdminListing
 {
     private readonly Dictionary<ulong, Client> _clients = [];
 

@@ -19,7 +19,7 @@ internal sealed class Incident
     private readonly List<IncidentLine> _lines = [];
 
     /// <summary>Combines the stories of the members.</summary>
-    public Incident(IReadOnlyList<MemberStory> members)
+    public Incident(IReadOnlyList<MemberTimeline> members)
     {
         Members = members;
         Begin = members.Min(static member => member.Begin);
@@ -34,7 +34,7 @@ internal sealed class Incident
     }
 
     /// <summary>The members, sorted by id.</summary>
-    public IReadOnlyList<MemberStory> Members { get; }
+    public IReadOnlyList<MemberTimeline> Members { get; }
 
     /// <summary>The time of the first input.</summary>
     public long Begin { get; }
@@ -68,7 +68,7 @@ internal sealed class Incident
             .Select(static requests => requests.Key),
     ];
 
-    private void Tell(MemberStory member)
+    private void Tell(MemberTimeline member)
     {
         foreach (var span in member.Spans)
             _lines.Add(new(span.From, LineKind.Fault, member.Id, $"Member {member.Id} {span.Text}."));
@@ -102,7 +102,7 @@ internal sealed class Incident
         }
     }
 
-    private static IEnumerable<WaitPeriod> WaitsOf(MemberStory member)
+    private static IEnumerable<WaitPeriod> WaitsOf(MemberTimeline member)
     {
         WaitPeriod? period = null;
         var sessions = new HashSet<SessionId>();
@@ -159,7 +159,7 @@ internal sealed class Incident
             yield return $"member {own.Id} knew no leader for {IncidentText.Duration(leaderless)}";
     }
 
-    private static Role? RoleAt(MemberStory member, long at) => member.Roles.FindLast(role => role.At <= at)?.Role;
+    private static Role? RoleAt(MemberTimeline member, long at) => member.Roles.FindLast(role => role.At <= at)?.Role;
 }
 
 /// <summary>A period in which requests of clients waited long, one after the other or at the same time.</summary>

@@ -128,7 +128,7 @@ internal sealed class IncidentJson : PageJson
     }
 
     private void RowsOfMembers<T>(
-        Utf8JsonWriter json, string name, Func<MemberStory, IEnumerable<T>> items, Action<Utf8JsonWriter, int, T> write) =>
+        Utf8JsonWriter json, string name, Func<MemberTimeline, IEnumerable<T>> items, Action<Utf8JsonWriter, int, T> write) =>
         Rows(json, name, _incident.Members.SelectMany((member, lane) => items(member).Select(item => (Lane: lane, Item: item))),
             (json, entry) => write(json, entry.Lane, entry.Item));
 

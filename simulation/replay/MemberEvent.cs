@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Incidents;
 
-/// <summary>The kinds of events that a <see cref="MemberStory"/> is made of. Their names are in redacted copies.</summary>
+/// <summary>The kinds of events that a <see cref="MemberTimeline"/> is made of. Their names are in redacted copies.</summary>
 /// <remarks>
 /// An event consists of numbers, and these leave the member's machine. So a number is a time, a size, a counter, an id that the ensemble
 /// has assigned, or a value of an enumeration. It is never bytes of a client, and never a checksum or a digest: those give away short data.

@@ -7,7 +7,7 @@ namespace Quorate.Simulation.Incidents;
 /// <summary>The observer of a replayed server. It turns inputs, effects and the trace into events.</summary>
 internal sealed class MemberObserver : ITrace, IPorts
 {
-    private readonly MemberStory _story;
+    private readonly MemberTimeline _story;
     private readonly RedactedWriter? _copy;
     private readonly ClientObserver _clients;
     private Server _server = null!;
@@ -18,7 +18,7 @@ internal sealed class MemberObserver : ITrace, IPorts
     /// <summary>Creates an observer.</summary>
     /// <param name="story">Receives the events with their descriptions.</param>
     /// <param name="copy">Receives their numbers only; null for no copy.</param>
-    public MemberObserver(MemberStory story, RedactedWriter? copy = null) => (_story, _copy, _clients) = (story, copy, new(this, story));
+    public MemberObserver(MemberTimeline story, RedactedWriter? copy = null) => (_story, _copy, _clients) = (story, copy, new(this, story));
 
     /// <summary>Passes on an event. <see cref="MemberEvent"/> says what its numbers may be.</summary>
     public void Add(MemberEvent kind, ReadOnlySpan<long> numbers, EventWords words = default)

@@ -13,9 +13,9 @@ internal static class RedactedReader
 
     /// <summary>Adds all events of a copy to a story.</summary>
     /// <exception cref="InvalidDataException">The file is damaged or incomplete, or has another format.</exception>
-    public static void Tell(string path, MemberStory story) => Read(path, story);
+    public static void Tell(string path, MemberTimeline story) => Read(path, story);
 
-    private static ServerId Read(string path, MemberStory? story)
+    private static ServerId Read(string path, MemberTimeline? story)
     {
         using var text = new StreamReader(new GZipStream(File.OpenRead(path), CompressionMode.Decompress));
         try
@@ -32,7 +32,7 @@ internal static class RedactedReader
         }
     }
 
-    private static void ReadEvents(StreamReader text, MemberStory story)
+    private static void ReadEvents(StreamReader text, MemberTimeline story)
     {
         while (text.ReadLine()?.Split(' ') is [var kind, .. var numbers])
             story.Add(

@@ -110,7 +110,7 @@ internal static class Knobs
         Knob<Scenario>.Of("batch", s => s.BatchTime, (s, v) => s with { BatchTime = v }),
         Knob<Scenario>.Of("input", s => s.InputTime, (s, v) => s with { InputTime = v }),
         Knob<Scenario>.Of("inputs", s => s.BatchInputs, (s, v) => s with { BatchInputs = v }),
-        Knob<Scenario>.Of("vainStarts", s => s.FailedStartsMost, (s, v) => s with { FailedStartsMost = v }),
+        Knob<Scenario>.Of("vainStarts", s => s.FailedStartsMax, (s, v) => s with { FailedStartsMax = v }),
     ];
 
     public static readonly Knob<NetworkPlan>[] Network =

@@ -68,7 +68,7 @@ internal sealed record Scenario
     public int BatchInputs { get; init; } = 256;
 
     /// <summary>The number of consecutive failed starts after which a member is given up.</summary>
-    public int FailedStartsMost { get; init; } = 3;
+    public int FailedStartsMax { get; init; } = 3;
 
     /// <summary>The properties of the network.</summary>
     public NetworkPlan Network { get; init; } = new();

@@ -247,7 +247,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public void Request(in Effect request, ReadOnlySpan<byte> bytes)
     {
         World.Digest.Add(Node, (int)request.Kind, request.Ticket.Value, request.Place.Offset, bytes);
-        World.Recording?.Asked(Node, request);
+        World.DiagramData?.Asked(Node, request);
         World.DiskFirst?.Asked(Id, request, bytes);
         World.LastCopy?.Asked(this, request);
         Disk.Take(request, bytes);
@@ -255,7 +255,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
 
     void IDiskOwner.DiskDone(DiskTicket ticket, DiskOutcome outcome, PooledBytes found)
     {
-        World.Recording?.Done(Node, ticket, outcome);
+        World.DiagramData?.Done(Node, ticket, outcome);
         World.DiskFirst?.Done(Id, ticket, outcome);
         Post(new((int)InputKind.DiskDone, ticket.Value, outcome, found));
         Wake();
@@ -401,7 +401,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             Disk.Kill();
         if (failed && Failure!.Contains("files of an earlier repair", StringComparison.Ordinal))
             Disk.RemoveSetAside();   // the operator follows the advice
-        if (failed && ++_failedStarts > World.Scenario.FailedStartsMost)
+        if (failed && ++_failedStarts > World.Scenario.FailedStartsMax)
         {
             IsGivenUp = true;
             return;

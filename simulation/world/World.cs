@@ -37,15 +37,15 @@ internal sealed class World : IEventTarget
 
     /// <param name="scenario">The scenario to run.</param>
     /// <param name="checkers">The checkers, or null for all.</param>
-    /// <param name="recording">Records what the diagram shows.</param>
+    /// <param name="diagramData">Records what the diagram shows.</param>
     /// <param name="newProgram">Creates the computer of a client that runs user code.</param>
     /// <param name="features">Counts what a campaign learns from.</param>
     public World(
-        Scenario scenario, IReadOnlyList<Checker>? checkers = null, Recording? recording = null,
+        Scenario scenario, IReadOnlyList<Checker>? checkers = null, DiagramData? diagramData = null,
         Func<World, ClientPlan, int, DriftingClock, ClientComputer>? newProgram = null, Features? features = null)
     {
-        (Scenario, Recording, Features) = (scenario, recording, features);
-        recording?.Begin(this);
+        (Scenario, DiagramData, Features) = (scenario, diagramData, features);
+        diagramData?.Begin(this);
         Checkers = new(Events);
         HistoryCheckers = new(
             new(() => Now, scenario.Settings.LinearizableReads, scenario.Drift, ExpirySlackOf(scenario))
@@ -76,7 +76,7 @@ internal sealed class World : IEventTarget
             : newProgram!(this, plan, _members.Length + i, NewClock($"clock {_members.Length + i}")))];
         Computers = [.. _members, .. _actors];
         ActiveCheckers = checkers ?? StandardCheckers();
-        Checkers.Add(recording is null ? ActiveCheckers : [.. ActiveCheckers, recording]);
+        Checkers.Add(diagramData is null ? ActiveCheckers : [.. ActiveCheckers, diagramData]);
         _nemesis = new(this);
     }
 
@@ -92,8 +92,8 @@ internal sealed class World : IEventTarget
 
     public BytePool Pool { get; } = new();
 
-    /// <summary>The recording for the diagram, or null.</summary>
-    public Recording? Recording { get; }
+    /// <summary>The data for the diagram, or null.</summary>
+    public DiagramData? DiagramData { get; }
 
     /// <summary>The features for a learning campaign, or null.</summary>
     public Features? Features { get; }

@@ -44,9 +44,9 @@ public class DrawingTests
             Faults = [],
             Storm = TimeSpan.FromSeconds(2),
         };
-        var recording = new Recording(TrueTime.Start, isNewest: false);
-        var outcome = new World(scenario, recording: recording).Run();
-        var flights = recording.Messages.ToList();
+        var diagramData = new DiagramData(TrueTime.Start, isNewest: false);
+        var outcome = new World(scenario, diagramData: diagramData).Run();
+        var flights = diagramData.Messages.ToList();
         Assert.Equal(outcome.Faults[FaultClass.Loss], flights.Count(static flight => flight.Loss == "lost in the network"));
         Assert.Equal(outcome.Faults[FaultClass.Duplicate], flights.Count(static flight => flight.IsCopy));
         Assert.All(flights, static flight => Assert.True(flight.Arrives > flight.Sent || flight.LostAt >= flight.Sent));
@@ -68,14 +68,15 @@ public class DrawingTests
             Targets = [FaultTarget.Leader],
             Receivers = [FaultTarget.Others],
         };
-        var recording = new Recording(TrueTime.Start + TimeSpan.FromSeconds(2.9), isNewest: false);
-        new World(new() { Storm = TimeSpan.FromSeconds(5), WarmUp = TimeSpan.FromSeconds(2), Faults = [cut] }, recording: recording).Run();
+        var diagramData = new DiagramData(TrueTime.Start + TimeSpan.FromSeconds(2.9), isNewest: false);
+        new World(new() { Storm = TimeSpan.FromSeconds(5), WarmUp = TimeSpan.FromSeconds(2), Faults = [cut] }, diagramData: diagramData)
+            .Run();
         var (from, to) = (TrueTime.Start + cut.At, TrueTime.Start + cut.At + cut.Duration);
-        var sentInside = recording.Messages.Where(flight =>
-            flight.Sent > from && flight.Sent < to && flight.From == recording.Faults[0].Targets[0]).ToList();
+        var sentInside = diagramData.Messages.Where(flight =>
+            flight.Sent > from && flight.Sent < to && flight.From == diagramData.Faults[0].Targets[0]).ToList();
         Assert.NotEmpty(sentInside);
         Assert.All(sentInside, flight => Assert.True(flight.Loss is not null || flight.Arrives > to));
-        Assert.Equal((from, to), (recording.Faults[0].Begun, recording.Faults[0].Ended));
+        Assert.Equal((from, to), (diagramData.Faults[0].Begun, diagramData.Faults[0].Ended));
     }
 
     [Fact]

@@ -72,10 +72,10 @@ public class StopScenarios
             if (batch[0].Kind != InputKind.ClientFrame)
                 continue;
             frames += batch[0].Length;
-            client.Hold(HoldReasons.Kernel, true);
-            client.Hold(HoldReasons.UnreadReplies, true);
-            client.Hold(HoldReasons.Kernel, false);
-            client.Hold(HoldReasons.UnreadReplies, false);
+            client.Hold(PauseReasons.Kernel, true);
+            client.Hold(PauseReasons.UnreadReplies, true);
+            client.Hold(PauseReasons.Kernel, false);
+            client.Hold(PauseReasons.UnreadReplies, false);
         }
         client.HangUp();
         await running;

@@ -6,7 +6,7 @@ using Quorate.Simulation.Shrinking;
 namespace Quorate.Cli;
 
 /// <summary>Runs the scenarios of a shrinker on several threads, up to a number of runs, a time limit, or an interrupt.</summary>
-internal sealed class ParallelTrials(int jobs, int runsMost, TimeSpan timeMost, CancellationToken cancellation) : ITrials
+internal sealed class ParallelTrials(int jobs, int runsMax, TimeSpan timeMax, CancellationToken cancellation) : ITrials
 {
     private readonly Lock _gate = new();
     private readonly Stopwatch _clock = Stopwatch.StartNew();
@@ -14,7 +14,7 @@ internal sealed class ParallelTrials(int jobs, int runsMost, TimeSpan timeMost, 
 
     public int Runs => Volatile.Read(ref _runs);
 
-    public bool IsOver => Runs >= runsMost || _clock.Elapsed >= timeMost || cancellation.IsCancellationRequested;
+    public bool IsOver => Runs >= runsMax || _clock.Elapsed >= timeMax || cancellation.IsCancellationRequested;
 
     public (int Place, Violation Violation)? First(IReadOnlyList<Scenario> candidates, Func<Scenario, Violation?> run)
     {

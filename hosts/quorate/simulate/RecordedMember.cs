@@ -26,7 +26,7 @@ internal sealed class RecordedMember(ServerId id, List<string> files, string? re
     /// <param name="copy">Receives the events of a recording too.</param>
     /// <param name="receiving">Is called before the server receives an input of a recording.</param>
     /// <exception cref="InvalidDataException">No file can be replayed.</exception>
-    public string Tell(MemberStory story, RedactedWriter? copy = null, Action<Server>? receiving = null)
+    public string Tell(MemberTimeline story, RedactedWriter? copy = null, Action<Server>? receiving = null)
     {
         var clock = Stopwatch.StartNew();
         if (redactedCopy is null)

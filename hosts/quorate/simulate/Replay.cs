@@ -54,16 +54,16 @@ internal sealed class Replay(IReadOnlyList<string> paths, ReplayOptions options)
             .Select(note => new IncidentLine(note.At, LineKind.Note, member.Id, $"Member {member.Id}: {note.Text}"))))
         .OrderBy(static line => line.At);
 
-    private MemberStory Tell(RecordedMember member, IncidentView? view)
+    private MemberTimeline Tell(RecordedMember member, IncidentView? view)
     {
-        var story = new MemberStory(member.Id, view);
+        var story = new MemberTimeline(member.Id, view);
         var summary = member.Tell(story, receiving: server => Receiving(story, server));
         if (view is null)
             Console.WriteLine(summary);
         return story;
     }
 
-    private void Receiving(MemberStory story, Server server)
+    private void Receiving(MemberTimeline story, Server server)
     {
         _stopAt ??= options.Until is { } time ? IncidentText.Parse(time, story.Begin) : long.MaxValue;
         if (story.Now >= _stopAt)
@@ -71,7 +71,7 @@ internal sealed class Replay(IReadOnlyList<string> paths, ReplayOptions options)
     }
 
     /// <summary>Waits for a debugger, and stops. Step out of this method to see how the server handles the next input.</summary>
-    private void Stop(MemberStory story, Server server)
+    private void Stop(MemberTimeline story, Server server)
     {
         if (!RuntimeFeature.IsDynamicCodeCompiled)
             throw new StartRefusedException(

@@ -7,7 +7,7 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>Reasons for which reading from a connection is paused.</summary>
 [Flags]
-internal enum HoldReasons : byte
+internal enum PauseReasons : byte
 {
     None = 0,
     /// <summary>The kernel has paused its requests.</summary>
@@ -49,7 +49,7 @@ internal sealed class ClientSocket
     private FrameSplitter _splitter;
     private int _receiveBytes = ReceiveBytesMin;
     private RequestBudget.Share? _largeRequest;
-    private HoldReasons _held;
+    private PauseReasons _held;
     private int _queuedBytes;
     private TaskCompletionSource? _release;
     private bool _begun;
@@ -114,7 +114,7 @@ internal sealed class ClientSocket
     }
 
     /// <summary>Pauses or resumes reading. A connection that is being closed is not paused, since the loop must reach its end.</summary>
-    public void Hold(HoldReasons reason, bool hold)
+    public void Hold(PauseReasons reason, bool hold)
     {
         TaskCompletionSource? release;
         hold &= !Output.IsOver;
@@ -131,7 +131,7 @@ internal sealed class ClientSocket
         {
             _queuedBytes -= bytes;
             if (_queuedBytes <= QueuedBytesMax / 2)
-                release = Change(HoldReasons.QueuedRequests, false);
+                release = Change(PauseReasons.QueuedRequests, false);
         }
         release?.SetResult();
     }
@@ -144,7 +144,7 @@ internal sealed class ClientSocket
     {
         _stops |= stops;
         _hungUp = true;
-        Hold(HoldReasons.All, false);
+        Hold(PauseReasons.All, false);
         Output.Flush();
         if (!Output.End())
             _ = EvictLater();
@@ -154,7 +154,7 @@ internal sealed class ClientSocket
     public void Abort()
     {
         _hungUp = true;
-        Hold(HoldReasons.All, false);
+        Hold(PauseReasons.All, false);
         _transport.Dispose();
     }
 
@@ -259,15 +259,15 @@ internal sealed class ClientSocket
         {
             _queuedBytes += bytes;
             if (_queuedBytes > QueuedBytesMax && !_hungUp)
-                Change(HoldReasons.QueuedRequests, true);
+                Change(PauseReasons.QueuedRequests, true);
         }
     }
 
     /// <summary>Call under the lock. Returns a task source to complete outside of it.</summary>
-    private TaskCompletionSource? Change(HoldReasons reason, bool hold)
+    private TaskCompletionSource? Change(PauseReasons reason, bool hold)
     {
         _held = hold ? _held | reason : _held & ~reason;
-        if (_held != HoldReasons.None)
+        if (_held != PauseReasons.None)
         {
             _release ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
             return null;

@@ -18,7 +18,7 @@ internal sealed class QueueBudget(long max)
         if (queue.IsHeldForAll || _bytes <= max)
             return;
         queue.IsHeldForAll = true;
-        client.Hold(HoldReasons.AllQueuedRequests, true);
+        client.Hold(PauseReasons.AllQueuedRequests, true);
     }
 
     /// <summary>Removes the first input from the queue of a connection. It was processed.</summary>
@@ -31,7 +31,7 @@ internal sealed class QueueBudget(long max)
         if (queue.IsHeldForAll && queue.Waiting.Count == 0)
         {
             queue.IsHeldForAll = false;
-            client.Hold(HoldReasons.AllQueuedRequests, false);
+            client.Hold(PauseReasons.AllQueuedRequests, false);
         }
         return input;
     }

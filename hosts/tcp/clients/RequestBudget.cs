@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The limit for the memory of large requests that are not complete yet. Thread-safe.</summary>
 internal sealed class RequestBudget(long max)
 {
-    private readonly WaitingConnections<Share> _waiting = new();
+    private readonly EvictionQueue<Share> _waiting = new();
     private long _taken;
 
     /// <summary>

@@ -212,7 +212,7 @@ internal sealed class BatchRunner : IBatchRunner
         // If the connection has failed, its read loop must continue to the end. The client stays stalled, so that the kernel creates no
         // replies for it.
         var isOver = client.HungUp || client.Output.IsOver;
-        client.Hold(isOver ? HoldReasons.All : HoldReasons.UnreadReplies, false);
+        client.Hold(isOver ? PauseReasons.All : PauseReasons.UnreadReplies, false);
         if (client.Queue.IsStalled && !isOver)
         {
             client.Queue.IsStalled = false;
@@ -265,7 +265,7 @@ internal sealed class BatchRunner : IBatchRunner
         if (client.Output.Congested)
         {
             // Its inputs stay queued until it has read its replies. Pausing it prevents further ones.
-            client.Hold(HoldReasons.UnreadReplies, true);
+            client.Hold(PauseReasons.UnreadReplies, true);
             return false;
         }
         return !queue.IsHeld && !queue.AwaitsSasl && (queue.HasReply || queue.HasEnd || !queue.HasDeliveredFirst);

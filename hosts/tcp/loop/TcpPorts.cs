@@ -46,7 +46,7 @@ internal readonly struct TcpPorts(
         recorded?.Throttle(connection, hold);
         if (clients.Find(connection) is not { } client)
             return;
-        client.Hold(HoldReasons.Kernel, hold);
+        client.Hold(PauseReasons.Kernel, hold);
         client.Queue.IsHeld = hold;
         if (!hold)
             unflushed.Add(client);

@@ -45,7 +45,7 @@ internal sealed class PeerLinks : IDisposable
             AcceptsRemote: options.Insecure || options.Secret is not null || options.Tls is not null,
             limits, mailbox, frameBytesMax, options.UnsentBytesMax,
             silence > SilenceMin ? silence : SilenceMin,
-            log, new LogRateLimiter(RepeatedLineInterval));
+            log, new RepeatedMessageFilter(RepeatedLineInterval));
     }
 
     /// <summary>The secrets and certificates that are read again when their files change.</summary>

@@ -25,7 +25,7 @@ internal sealed record PeerServices(
     long UnsentBytesMax,
     TimeSpan SilenceTimeout,
     ILogger Log,
-    LogRateLimiter LogLimiter)
+    RepeatedMessageFilter LogLimiter)
 {
     private const int LinuxTcp = 6;
     private const int LinuxUserTimeout = 18;

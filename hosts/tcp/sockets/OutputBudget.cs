@@ -13,7 +13,7 @@ internal sealed class OutputBudget(long congestion, long each, long all)
     public long Congestion { get; } = congestion;
 
     /// <summary>The outputs that wait for their clients to read.</summary>
-    public WaitingConnections<SocketOutput> Waiting { get; } = new();
+    public EvictionQueue<SocketOutput> Waiting { get; } = new();
 
     /// <summary>The unsent bytes of all clients.</summary>
     public long UnsentBytes => Interlocked.Read(ref _unsentBytes);

@@ -7,8 +7,8 @@ namespace Quorate.Kernel.Clients;
 /// further requests of that length. For setWatches2 it uses shorter frames instead, because watches can be split over several frames.
 /// </remarks>
 /// <param name="most">The longest record to send, in bytes, unless servers accept less.</param>
-/// <param name="rearmingMost">The longest setWatches2 frame, in bytes, unless servers accept less.</param>
-internal sealed class RequestSizeLimit(int most, int rearmingMost)
+/// <param name="rearmingMax">The longest setWatches2 frame, in bytes, unless servers accept less.</param>
+internal sealed class RequestSizeLimit(int most, int rearmingMax)
 {
     /// <summary>The length of records that every server accepts.</summary>
     private const int AlwaysAccepted = 1000;
@@ -21,7 +21,7 @@ internal sealed class RequestSizeLimit(int most, int rearmingMost)
     public int RecordBytesMax { get; private set; } = most;
 
     /// <summary>The longest setWatches2 frame, in bytes.</summary>
-    public int SetWatchesBytesMax { get; private set; } = rearmingMost;
+    public int SetWatchesBytesMax { get; private set; } = rearmingMax;
 
     /// <summary>Records that a request of this length was answered.</summary>
     public void Answered(int length)

@@ -27,8 +27,8 @@ internal sealed class Reconfiguration
     /// <summary>Checks a request.</summary>
     /// <param name="now">The membership in force.</param>
     /// <param name="request">The decoded request.</param>
-    /// <param name="votersLeast">The smallest allowed number of voters.</param>
-    public ErrorCode Read(Membership now, in ReconfigRequest request, int votersLeast)
+    /// <param name="votersMin">The smallest allowed number of voters.</param>
+    public ErrorCode Read(Membership now, in ReconfigRequest request, int votersMin)
     {
         if (request.Members.IsEmpty)
         {
@@ -40,7 +40,7 @@ internal sealed class Reconfiguration
         var joining = Encoding.UTF8.GetString(request.Members.IsEmpty ? request.Joining : request.Members);
         if (Join(joining, now) is var wrong and not ErrorCode.Ok)
             return wrong;
-        return HaveDistinctAddresses() && Voters >= votersLeast && IsWithinBounds(now) ? ErrorCode.Ok : ErrorCode.BadArguments;
+        return HaveDistinctAddresses() && Voters >= votersMin && IsWithinBounds(now) ? ErrorCode.Ok : ErrorCode.BadArguments;
     }
 
     /// <summary>Returns the membership, once the birth ids of all members are known.</summary>

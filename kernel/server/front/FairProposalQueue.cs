@@ -9,8 +9,8 @@ namespace Quorate.Kernel.Fronts;
 /// stops leading, the forwarding members send their proposals to the next leader.
 /// </remarks>
 /// <param name="self">This member, which stands for its own clients; they wait in <see cref="WaitingConnections"/>.</param>
-/// <param name="bytesMost">The size of a member's queue, in bytes, from which on no more of its proposals are accepted.</param>
-internal sealed class FairProposalQueue(ServerId self, long bytesMost)
+/// <param name="bytesMax">The size of a member's queue, in bytes, from which on no more of its proposals are accepted.</param>
+internal sealed class FairProposalQueue(ServerId self, long bytesMax)
 {
     private sealed class MemberQueue
     {
@@ -36,7 +36,7 @@ internal sealed class FairProposalQueue(ServerId self, long bytesMost)
         var waiting = _forwarded[from.Value] ??= new();
         if (waiting.Tickets.Contains(ticket))
             return true;
-        if (waiting.Size >= bytesMost)
+        if (waiting.Size >= bytesMax)
             return false;
         if (waiting.Commands.Count == 0)
             _roundRobin.Enqueue(from);

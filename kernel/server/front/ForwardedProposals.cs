@@ -17,7 +17,7 @@ namespace Quorate.Kernel.Fronts;
 /// </remarks>
 internal sealed class ForwardedProposals(Limits limits)
 {
-    private const int UnloggedLeast = 16, RingShare = 16;
+    private const int UnloggedMin = 16, RingShare = 16;
 
     private struct Proposal
     {
@@ -42,7 +42,7 @@ internal sealed class ForwardedProposals(Limits limits)
     /// The maximum number of proposals that are not in the log yet. It is small compared with the log; otherwise proposals would wait
     /// longer here than there.
     /// </summary>
-    private readonly int _unloggedMost = Math.Max(UnloggedLeast, limits.LogRingEntries / RingShare);
+    private readonly int _unloggedMax = Math.Max(UnloggedMin, limits.LogRingEntries / RingShare);
     private int _sent;   // the number of oldest proposals sent to the current leader
     private int _logged; // the number of oldest proposals that are in the log, or done
     private int _unlogged;
@@ -50,7 +50,7 @@ internal sealed class ForwardedProposals(Limits limits)
     private ulong _missedThrough;
 
     /// <summary>Whether another proposal can be queued.</summary>
-    public bool HasRoom => _bytes < limits.UncommittedBytes && _unlogged < _unloggedMost && _unloggedBytes < limits.InflightBytes;
+    public bool HasRoom => _bytes < limits.UncommittedBytes && _unlogged < _unloggedMax && _unloggedBytes < limits.InflightBytes;
 
     /// <summary>Whether there are proposals to send.</summary>
     public bool HasUnsent => _sent < _proposals.Count;
@@ -173,7 +173,7 @@ internal sealed class ForwardedProposals(Limits limits)
     }
 
     /// <summary>Appends unsent proposals, each prefixed with its length (4 bytes, little-endian), until the frame is full.</summary>
-    public void Write(Arena to, int bytesMost)
+    public void Write(Arena to, int bytesMax)
     {
         var start = to.Length;
         for (; _sent < _proposals.Count; _sent++)
@@ -181,7 +181,7 @@ internal sealed class ForwardedProposals(Limits limits)
             ref readonly var kept = ref _proposals[_sent];
             if (!kept.IsUnderWay)
                 continue;
-            if (to.Length > start && to.Length - start + sizeof(int) + kept.Command.Length > bytesMost)
+            if (to.Length > start && to.Length - start + sizeof(int) + kept.Command.Length > bytesMax)
                 return;
             BinaryPrimitives.WriteInt32LittleEndian(to[to.Reserve(sizeof(int))], kept.Command.Length);
             to.Append(kept.Command);

@@ -198,7 +198,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
             return;
         hardState.Finish(HardStateChange.Snapshot);
         context.SnapshotFiles.KeepOnly(hardState.State, effects);
-        var pinnedMost = PinnedSnapshots * Math.Max(_settings.SnapshotEveryBytes, _lastSnapshotBytes);
-        context.Journal.DropBelow(hardState.State.OldestSnapshotIndex.Next, neededFrom, pinnedMost, effects);
+        var pinnedMax = PinnedSnapshots * Math.Max(_settings.SnapshotEveryBytes, _lastSnapshotBytes);
+        context.Journal.DropBelow(hardState.State.OldestSnapshotIndex.Next, neededFrom, pinnedMax, effects);
     }
 }

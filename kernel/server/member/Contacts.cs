@@ -96,7 +96,7 @@ internal sealed class Contacts(ServerContext context, PendingReconfig reconfig)
     {
         var reader = new JuteReader(record);
         var wanted = new Reconfiguration();
-        if (wanted.Read(_raft.Membership, ReconfigRequest.Read(ref reader), votersLeast: 0) != ErrorCode.Ok)
+        if (wanted.Read(_raft.Membership, ReconfigRequest.Read(ref reader), votersMin: 0) != ErrorCode.Ok)
             return;
         foreach (var (member, isObserver) in wanted.Servers)
             AddMember(contacts, member, isObserver);

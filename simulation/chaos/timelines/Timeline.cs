@@ -9,7 +9,7 @@ namespace Quorate.Simulation.Timelines;
 /// <param name="At">The time of the event.</param>
 /// <param name="Lane">The computer or resource at which it happened.</param>
 /// <param name="Text">A sentence without the time.</param>
-internal sealed record StoryEvent(TrueTime At, string Lane, string Text);
+internal sealed record TimelineEvent(TrueTime At, string Lane, string Text);
 
 /// <summary>The leases, actions and faults of a finished run, and a sentence for each of them.</summary>
 internal sealed class Timeline
@@ -20,9 +20,9 @@ internal sealed class Timeline
     private readonly World _world;
     private readonly List<long> _tokens;
 
-    public Timeline(ChaosRun run, Recording recording)
+    public Timeline(ChaosRun run, DiagramData diagramData)
     {
-        (_world, Faults, Resources) = (recording.World, recording.Faults, [.. run.Resources]);
+        (_world, Faults, Resources) = (diagramData.World, diagramData.Faults, [.. run.Resources]);
         Leases = [.. _world.Computers.OfType<ProgramComputer>().SelectMany(static at => at.Leases).OrderBy(static lease => lease.Begun)];
         Acts = [.. Resources.SelectMany(static resource => resource.History).OrderBy(static act => act.Sent)];
         _tokens = [.. Leases.Select(static lease => lease.Token).Union(Acts.Select(static act => act.Token)).Order()];
@@ -37,7 +37,7 @@ internal sealed class Timeline
     public IReadOnlyList<FaultSpan> Faults { get; }
 
     /// <summary>All events in the order of time.</summary>
-    public IEnumerable<StoryEvent> Events =>
+    public IEnumerable<TimelineEvent> Events =>
         Faults.Select(Describe).Concat(Leases.SelectMany(Describe)).Concat(Acts.SelectMany(Describe)).OrderBy(static told => told.At);
 
     public static string Seconds(TimeSpan span) => string.Create(CultureInfo.InvariantCulture, $"{span.TotalSeconds:0.000} s");
@@ -51,7 +51,7 @@ internal sealed class Timeline
     public IEnumerable<string> LanesOf(FaultSpan fault) => fault.Targets.Union(fault.Directions.Select(static link => link.To))
         .Select(node => _world.Computers[node]).OfType<ProgramComputer>().Select(static computer => computer.Name).DefaultIfEmpty(Ensemble);
 
-    public IEnumerable<StoryEvent> Describe(ProgramLease lease)
+    public IEnumerable<TimelineEvent> Describe(ProgramLease lease)
     {
         var (who, what) = (lease.Who, $"the {lease.Kind} {lease.Path}");
         yield return new(lease.Begun, who, $"{who} took {what} with {NameOf(lease.Token)}");
@@ -67,7 +67,7 @@ internal sealed class Timeline
             });
     }
 
-    public IEnumerable<StoryEvent> Describe(TimedAct act)
+    public IEnumerable<TimelineEvent> Describe(TimedAct act)
     {
         var (what, token) = (act.What.Length == 0 ? "an action" : $"\"{act.What}\"", NameOf(act.Token));
         var late = act.MayAct ? "" : ", after its lease had ended";
@@ -79,7 +79,7 @@ internal sealed class Timeline
                 act.Arrived, act.Resource, $"{act.Resource} {(act.IsAccepted ? "accepted" : "refused")} {what} of {act.Who} with {token}");
     }
 
-    public StoryEvent Describe(FaultSpan fault)
+    public TimelineEvent Describe(FaultSpan fault)
     {
         var (who, was) = (Names(fault.Targets), fault.Targets.Count == 1 ? "was" : "were");
         var others = Names([.. fault.Directions.Select(static link => link.To).Except(fault.Targets)]);

@@ -34,13 +34,13 @@ internal sealed class LinearizationSearch<TModel, TOperation>
     }
 
     private readonly List<Candidate<TOperation>> _candidates;
-    private readonly int _stepsMost;
+    private readonly int _stepsMax;
     private readonly Entry _head = new() { Position = -1 };
     private readonly HashSet<(UInt128 Taken, ulong State)> _visited = [];
 
-    public LinearizationSearch(List<Candidate<TOperation>> tries, int stepsMost)
+    public LinearizationSearch(List<Candidate<TOperation>> tries, int stepsMax)
     {
-        (_candidates, _stepsMost) = (tries, stepsMost);
+        (_candidates, _stepsMax) = (tries, stepsMax);
         var events = new List<(long At, bool IsCall, Entry Entry)>();
         for (var i = 0; i < tries.Count; i++)
         {
@@ -85,7 +85,7 @@ internal sealed class LinearizationSearch<TModel, TOperation>
                 entry = undone.Entry.Next;
                 continue;
             }
-            if (++steps > _stepsMost)
+            if (++steps > _stepsMax)
                 return null;
             var tried = _candidates[entry.Position].Operation;
             if (state.TryStep(tried, out var next)

@@ -94,7 +94,7 @@ internal sealed class LockHistory : IEventTarget
     {
         foreach (var held in Exclusion.Holds.Where(held => held.Owner == who).ToList())
         {
-            _world.Recording?.Ended(held);
+            _world.DiagramData?.Ended(held);
             Exclusion.Ended(held);
         }
     }
@@ -105,7 +105,7 @@ internal sealed class LockHistory : IEventTarget
         Acquisitions++;
         Log(held.Owner, $"{held}: acquired");
         _world.Features?.LockChanged(ClientOf(held), Ending.None, _world.Now);
-        _world.Recording?.LockAcquired(NodeOf(held.Owner), held);
+        _world.DiagramData?.LockAcquired(NodeOf(held.Owner), held);
         Exclusion.Acquired(held);
     }
 
@@ -115,7 +115,7 @@ internal sealed class LockHistory : IEventTarget
         Fenced += reason == Ending.Fenced ? 1 : 0;
         Log(held.Owner, $"{held}: ended, {reason}");
         _world.Features?.LockChanged(ClientOf(held), reason, _world.Now);
-        _world.Recording?.Ended(held);
+        _world.DiagramData?.Ended(held);
         Exclusion.Ended(held);
     }
 
@@ -150,7 +150,7 @@ internal sealed class LockHistory : IEventTarget
     private void Log(string who, string text)
     {
         _world.Checkers.Write(text);
-        _world.Recording?.AddNote(NodeOf(who), text);
+        _world.DiagramData?.AddNote(NodeOf(who), text);
     }
 
     /// <summary>Returns the node of the client with a name.</summary>

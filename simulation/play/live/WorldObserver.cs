@@ -21,7 +21,7 @@ internal sealed class WorldObserver
 
     public WorldObserver(Scenario scenario)
     {
-        World = new(scenario, recording: new(from: TrueTime.Never, isNewest: false) { MessageSent = Keep });
+        World = new(scenario, diagramData: new(from: TrueTime.Never, isNewest: false) { MessageSent = Keep });
         _ledgers = [.. World.LockHistory.Resources.Select(resource => new Ledger(World, resource))];
     }
 

@@ -9,7 +9,7 @@ namespace Quorate.Simulation.Shrinking;
 internal sealed class ViolationMatcher(Violation violation)
 {
     /// <summary>The minimum percentage of words that both texts must have in common.</summary>
-    private const int CommonLeast = 60;
+    private const int CommonMin = 60;
 
     private readonly SortedSet<string> _words = Words(violation);
 
@@ -19,7 +19,7 @@ internal sealed class ViolationMatcher(Violation violation)
             return false;
         var words = Words(other);
         var common = words.Count(_words.Contains);
-        return common * 100 >= CommonLeast * (words.Count + _words.Count - common);
+        return common * 100 >= CommonMin * (words.Count + _words.Count - common);
     }
 
     private static SortedSet<string> Words(Violation violation)

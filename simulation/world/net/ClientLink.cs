@@ -24,7 +24,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// </summary>
     private const int StallBytes = 2 << 10;
 
-    private static readonly TimeSpan DetectionDelayLeast = TimeSpan.FromMilliseconds(300), DetectionDelayMost = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan DetectionDelayMin = TimeSpan.FromMilliseconds(300), DetectionDelayMax = TimeSpan.FromSeconds(20);
 
     private enum Segment { Dial, Accept, Data, Close, Reset }
 
@@ -36,7 +36,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private readonly Queue<(Segment Kind, PooledBytes Bytes)>[] _stalled = [new(), new()];
     private readonly Route?[] _routes =
     [
-        world.Recording?.NewRoute(member.Node, client.Node, id.Value), world.Recording?.NewRoute(client.Node, member.Node, id.Value),
+        world.DiagramData?.NewRoute(member.Node, client.Node, id.Value), world.DiagramData?.NewRoute(client.Node, member.Node, id.Value),
     ];
     private readonly bool[] _hasSent = new bool[2];
     private FrameSplitter _splitter = new(member.Limits.FrameBytes);
@@ -169,7 +169,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         for (var side = 0; side < 2; side++)
             if (_open[side] && network.Between(Node(side), Node(1 - side), default, new(2)).Ticks == 0)
                 world.Events.Add(
-                    world.Now + network.Between(Node(side), Node(1 - side), DetectionDelayLeast, DetectionDelayMost),
+                    world.Now + network.Between(Node(side), Node(1 - side), DetectionDelayMin, DetectionDelayMax),
                     this, DetectionTimeout + side);
     }
 

@@ -14,8 +14,8 @@ namespace Quorate.Simulation.Net;
 /// </remarks>
 internal sealed class PeerLink : IEventTarget, ILink
 {
-    private static readonly TimeSpan DetectionDelayLeast = TimeSpan.FromMilliseconds(200), DetectionDelayMost = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan LeastBackoff = TimeSpan.FromMilliseconds(5), MostBackoff = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan DetectionDelayMin = TimeSpan.FromMilliseconds(200), DetectionDelayMax = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan BackoffMin = TimeSpan.FromMilliseconds(5), BackoffMax = TimeSpan.FromMilliseconds(300);
 
     private enum EventKind { Dial, Up0, Up1, Frame0, Frame1, Down0, Down1, DetectionTimeout, EndNoticed }
 
@@ -35,7 +35,7 @@ internal sealed class PeerLink : IEventTarget, ILink
     public PeerLink(World world, Network network, int a, int b)
     {
         (_world, _network, _nodes) = (world, network, [a, b]);
-        _routes = [world.Recording?.NewRoute(b, a), world.Recording?.NewRoute(a, b)];
+        _routes = [world.DiagramData?.NewRoute(b, a), world.DiagramData?.NewRoute(a, b)];
     }
 
     /// <summary>Returns the number of bytes sent to a member that are in transit or not yet processed.</summary>
@@ -85,7 +85,7 @@ internal sealed class PeerLink : IEventTarget, ILink
     public void Began()
     {
         if (_open)
-            _world.Events.Add(_world.Now + _network.Between(_nodes[0], _nodes[1], LeastBackoff, MostBackoff),
+            _world.Events.Add(_world.Now + _network.Between(_nodes[0], _nodes[1], BackoffMin, BackoffMax),
                 this, (int)EventKind.EndNoticed, _epoch);
         else
             Redial();
@@ -181,7 +181,7 @@ internal sealed class PeerLink : IEventTarget, ILink
         if (_dialing || _open)
             return;
         _dialing = true;
-        _world.Events.Add(_world.Now + _network.Between(_nodes[0], _nodes[1], LeastBackoff, MostBackoff), this, (int)EventKind.Dial);
+        _world.Events.Add(_world.Now + _network.Between(_nodes[0], _nodes[1], BackoffMin, BackoffMax), this, (int)EventKind.Dial);
     }
 
     /// <summary>
@@ -297,5 +297,5 @@ internal sealed class PeerLink : IEventTarget, ILink
 
     private MemberComputer Member(int side) => _world.MemberAt(_nodes[side]);
 
-    private TimeSpan DetectionDelay(int from) => _network.Between(_nodes[from], _nodes[1 - from], DetectionDelayLeast, DetectionDelayMost);
+    private TimeSpan DetectionDelay(int from) => _network.Between(_nodes[from], _nodes[1 - from], DetectionDelayMin, DetectionDelayMax);
 }

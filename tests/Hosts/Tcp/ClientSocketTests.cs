@@ -7,7 +7,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 
-using HoldReasons = Quorate.Hosts.Tcp.HoldReasons;
 
 namespace Quorate.Tests.Hosts;
 
@@ -127,16 +126,16 @@ public sealed class ClientSocketTests : IDisposable
     public void A_held_connection_is_not_read_until_it_is_released()
     {
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
-        _socket.Hold(HoldReasons.Kernel, true);
-        _socket.Hold(HoldReasons.UnreadReplies, true);
+        _socket.Hold(PauseReasons.Kernel, true);
+        _socket.Hold(PauseReasons.UnreadReplies, true);
         // A receive was pending already, so its frames still arrive.
         _client.Send(Frame(10, 1));
         Assert.Equal(InputKind.ClientFrame, Next().Kind);
         _client.Send(Frame(10, 2));
         Assert.Equal(0, _mailbox.Take(_one, TimeSpan.FromMilliseconds(50)));
-        _socket.Hold(HoldReasons.Kernel, false);
+        _socket.Hold(PauseReasons.Kernel, false);
         Assert.Equal(0, _mailbox.Take(_one, TimeSpan.FromMilliseconds(50)));
-        _socket.Hold(HoldReasons.UnreadReplies, false);
+        _socket.Hold(PauseReasons.UnreadReplies, false);
         Assert.Equal(InputKind.ClientFrame, Next().Kind);
     }
 
@@ -196,7 +195,7 @@ public sealed class ClientSocketTests : IDisposable
     public async Task After_a_close_further_input_is_dropped_and_the_end_is_reported_once()
     {
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
-        _socket.Hold(HoldReasons.Kernel, true);
+        _socket.Hold(PauseReasons.Kernel, true);
         _socket.Output.Append("bye"u8);
         _socket.HangUp();
         Assert.Equal("bye", Encoding.ASCII.GetString(ReadAll()));

@@ -13,19 +13,19 @@ public class ReconfigurationTests
         new(new(id), $"host{id}:2888:3888", "0.0.0.0:2181", birth == 0 ? 100ul + id : birth);
 
     private static ErrorCode Read(
-        Reconfiguration wanted, string? joining = null, string? leaving = null, string? members = null, int votersLeast = 2)
+        Reconfiguration wanted, string? joining = null, string? leaving = null, string? members = null, int votersMin = 2)
     {
         var record = new JuteBytes();
         foreach (var part in (string?[])[joining, leaving, members])
             _ = part is null ? record.Null() : record.Text(part);
         var reader = new JuteReader(record.Long(-1).ToArray());
-        return wanted.Read(Three, ReconfigRequest.Read(ref reader), votersLeast);
+        return wanted.Read(Three, ReconfigRequest.Read(ref reader), votersMin);
     }
 
-    private static string Outcome(string? joining = null, string? leaving = null, string? members = null, int votersLeast = 2)
+    private static string Outcome(string? joining = null, string? leaving = null, string? members = null, int votersMin = 2)
     {
         var wanted = new Reconfiguration();
-        var error = Read(wanted, joining, leaving, members, votersLeast);
+        var error = Read(wanted, joining, leaving, members, votersMin);
         return error == ErrorCode.Ok ? wanted.With(server => server.Member.Birth).ToString() : error.ToString();
     }
 
@@ -59,10 +59,10 @@ public class ReconfigurationTests
     [InlineData(1, "1")]
     [InlineData(2, "BadArguments")]
     public void The_settings_decide_how_few_voters_are_allowed(int least, string outcome) =>
-        Assert.Equal(outcome, Outcome(leaving: "2,3", votersLeast: least));
+        Assert.Equal(outcome, Outcome(leaving: "2,3", votersMin: least));
 
     [Fact]
-    public void An_ensemble_without_voters_is_refused() => Assert.Equal("BadArguments", Outcome(leaving: "1,2,3", votersLeast: 1));
+    public void An_ensemble_without_voters_is_refused() => Assert.Equal("BadArguments", Outcome(leaving: "1,2,3", votersMin: 1));
 
     [Theory]
     [InlineData("server.4=host3:2888:4888;2281")]      // the peer port of 3

@@ -8,7 +8,7 @@ public sealed class FairProposalQueueTests
 {
     private static readonly ServerId Leader = new(1), Follower = new(2), Other = new(3);
 
-    private readonly FairProposalQueue _turns = new(Leader, bytesMost: 8);
+    private readonly FairProposalQueue _turns = new(Leader, bytesMax: 8);
 
     [Fact]
     public void A_duplicate_of_a_waiting_proposal_is_ignored_and_a_missing_one_is_not()

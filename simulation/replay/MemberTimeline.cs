@@ -13,7 +13,7 @@ namespace Quorate.Simulation.Incidents;
 /// </remarks>
 /// <param name="id">The member.</param>
 /// <param name="view">What to keep for a drawing; null without a drawing.</param>
-internal sealed class MemberStory(ServerId id, IncidentView? view = null)
+internal sealed class MemberTimeline(ServerId id, IncidentView? view = null)
 {
     /// <summary>The time from which a pause, a disk request or a request of a client counts as long.</summary>
     private const long LongMicroseconds = 200_000;

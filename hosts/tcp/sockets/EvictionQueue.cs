@@ -6,7 +6,7 @@ namespace Quorate.Hosts.Tcp;
 /// has just begun with a large reply holds more memory than a client that stopped in the middle of it.
 /// </remarks>
 /// <typeparam name="T">The part of a connection that holds the memory.</typeparam>
-internal sealed class WaitingConnections<T>
+internal sealed class EvictionQueue<T>
     where T : class
 {
     private readonly object _gate = new();

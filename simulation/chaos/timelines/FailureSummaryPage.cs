@@ -5,21 +5,21 @@ using static System.Net.WebUtility;
 namespace Quorate.Simulation.Timelines;
 
 /// <summary>The HTML page of a failed chaos test: its story and a picture of it. All other details are folded away.</summary>
-internal static class StoryPage
+internal static class FailureSummaryPage
 {
     /// <summary>Returns the page.</summary>
-    /// <param name="story">The story.</param>
+    /// <param name="summary">The story.</param>
     /// <param name="test">The name of the test.</param>
     /// <param name="seed">The seed that failed. The reduced scenario may have another seed.</param>
     /// <param name="scenario">The scenario of the story.</param>
     /// <param name="diagram">The name of the file with the diagram of all messages.</param>
-    public static string Of(Story story, string test, ulong seed, Scenario scenario, string diagram)
+    public static string Of(FailureSummary summary, string test, ulong seed, Scenario scenario, string diagram)
     {
-        var picture = new StoryPicture(story);
-        var title = HtmlEncode($"{story.Violation.Checker}: {test.Replace('_', ' ')}");
-        var items = story.Events.Select(static told =>
+        var picture = new FailureSummaryPicture(summary);
+        var title = HtmlEncode($"{summary.Violation.Checker}: {test.Replace('_', ' ')}");
+        var items = summary.Events.Select(static told =>
             $"<li><span>{Timeline.Seconds(told.At - TrueTime.Start)}</span> {HtmlEncode(told.Text)}</li>");
-        var all = Story.Print(story.Timeline.Events.Where(told => told.At >= picture.From && told.At <= story.Moment));
+        var all = FailureSummary.Print(summary.Timeline.Events.Where(told => told.At >= picture.From && told.At <= summary.Moment));
         return $"""
             <!doctype html>
             <html lang="en">
@@ -38,7 +38,7 @@ internal static class StoryPage
             <p>Run the test with <code>{Chaos.SeedVariable}={seed}</code>, or pass this text to <code>Chaos.Replay</code>:</p>
             <pre>{HtmlEncode(ScenarioText.Print(scenario))}</pre></details>
             <details><summary>Servers, messages and disks</summary>
-            <p>{HtmlEncode(story.Violation.Text)}</p><p><a href="{HtmlEncode(diagram)}">Open the diagram of all messages</a></p></details>
+            <p>{HtmlEncode(summary.Violation.Text)}</p><p><a href="{HtmlEncode(diagram)}">Open the diagram of all messages</a></p></details>
             </main>
             </html>
             """;

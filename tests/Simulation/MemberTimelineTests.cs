@@ -4,14 +4,14 @@ using Quorate.Simulation.Incidents;
 namespace Quorate.Tests.Simulations;
 
 /// <summary>What the replay of a recording tells.</summary>
-public sealed class MemberStoryTests
+public sealed class MemberTimelineTests
 {
     private static readonly WallTime Noon = new(new DateTimeOffset(2026, 12, 24, 12, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds());
 
     [Fact]
     public void A_clock_that_jumps_is_told_and_does_not_change_the_order_of_events()
     {
-        var story = new MemberStory(new(1));
+        var story = new MemberTimeline(new(1));
         var observer = new MemberObserver(story);
         observer.BeginFile(new Server(new(), new(), seed: 1, NullTrace.Instance), continues: false);
         Tick(observer, 0, 0);

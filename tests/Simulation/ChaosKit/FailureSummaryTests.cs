@@ -4,7 +4,7 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation.ChaosKit;
 
 /// <summary>What a failed run tells about an application that forgets to check its lease.</summary>
-public class StoryTests
+public class FailureSummaryTests
 {
     private const string Scenario = """
         seed 1

@@ -7,31 +7,31 @@ using static System.Net.WebUtility;
 namespace Quorate.Simulation.Timelines;
 
 /// <summary>The SVG picture of a story. Time runs to the right. Leases are bars, actions are marks, and faults are shaded.</summary>
-internal sealed class StoryPicture
+internal sealed class FailureSummaryPicture
 {
     private const int Width = 1000, Left = 130, Top = 28, BarHeight = 22, LaneSpace = 66, NumberWidth = 22, RowsMax = 4;
 
     private readonly StringBuilder _svg = new();
-    private readonly Story _story;
+    private readonly FailureSummary _summary;
     private readonly Timeline _timeline;
     private readonly List<string> _lanes, _paths;
     private readonly List<ProgramLease> _leases;
     private readonly TrueTime _to;
 
-    public StoryPicture(Story story)
+    public FailureSummaryPicture(FailureSummary summary)
     {
-        (_story, _timeline) = (story, story.Timeline);
-        var span = story.Moment - story.Events[0].At;
+        (_summary, _timeline) = (summary, summary.Timeline);
+        var span = summary.Moment - summary.Events[0].At;
         // The first event is usually the start of a lease. If that was long ago, it would leave no room for the other events.
-        if (story.Events is [_, var second, ..] && second.At < story.Moment && span > 2 * (story.Moment - second.At))
-            span = story.Moment - second.At;
+        if (summary.Events is [_, var second, ..] && second.At < summary.Moment && span > 2 * (summary.Moment - second.At))
+            span = summary.Moment - second.At;
         var margin = span / 10 + TimeSpan.FromMilliseconds(5);
-        (From, _to) = (story.Moment + -(span + margin), story.Moment + margin);
+        (From, _to) = (summary.Moment + -(span + margin), summary.Moment + margin);
         _leases = [.. _timeline.Leases.Where(lease => Overlaps(lease.Begun, lease.End.At))];
         _paths = [.. _leases.Select(static lease => lease.Path).Distinct()];
         _lanes =
         [
-            .. story.Events.Select(static told => told.Lane).Where(static lane => lane.Length > 0)
+            .. summary.Events.Select(static told => told.Lane).Where(static lane => lane.Length > 0)
                 .Union(_leases.Select(static lease => lease.Who))
                 .OrderBy(lane => _timeline.Resources.Any(resource => resource.Name == lane))
                 .ThenBy(static lane => lane, StringComparer.Ordinal),
@@ -52,7 +52,7 @@ internal sealed class StoryPicture
         DrawFaults();
         DrawLeases();
         DrawActs();
-        Add($"<path class='moment' d='M{X(_story.Moment)} {Top}V{Height}'/>");
+        Add($"<path class='moment' d='M{X(_summary.Moment)} {Top}V{Height}'/>");
         DrawNumbers();
         return _svg.Append("</svg>").ToString();
     }
@@ -92,7 +92,7 @@ internal sealed class StoryPicture
     /// <summary>Draws a bar as a nested picture, which cuts off a label that is too long.</summary>
     private void DrawBar(string kind, TrueTime from, TrueTime to, int y, int height, string label)
     {
-        var width = Math.Max(2, X(TrueTime.Earlier(to, _story.Moment)) - X(from));
+        var width = Math.Max(2, X(TrueTime.Earlier(to, _summary.Moment)) - X(from));
         Add($"<svg class='{kind}' x='{X(from)}' y='{y}' width='{width}' height='{height}'><title>{HtmlEncode(label)}</title>");
         Add($"<rect width='100%' height='100%' rx='3'/><text x='6' y='15'>{HtmlEncode(label)}</text></svg>");
     }
@@ -102,9 +102,9 @@ internal sealed class StoryPicture
         foreach (var act in _timeline.Acts.Where(act => Overlaps(act.Sent, act.Arrived)))
         {
             var marks = _timeline.Describe(act).Where(told => Overlaps(told.At, told.At) && _lanes.Contains(told.Lane)).ToList();
-            var kind = marks.Exists(told => told.At == _story.Moment && _story.Events.Contains(told)) ? "act stale"
+            var kind = marks.Exists(told => told.At == _summary.Moment && _summary.Events.Contains(told)) ? "act stale"
                 : act.IsAccepted ? "act" : "act refused";
-            if (marks is [var sent, var arrived] && _story.Events.Contains(arrived))
+            if (marks is [var sent, var arrived] && _summary.Events.Contains(arrived))
                 Add($"<path class='{kind}' d='M{X(sent.At)} {MarkY(sent.Lane)}L{X(arrived.At)} {MarkY(arrived.Lane)}'/>");
             foreach (var (at, lane, text) in marks)
                 Add($"<path class='{kind}' d='M{X(at)} {MarkY(lane) - 6}l5 6l-5 6l-5 -6z'><title>{HtmlEncode(text)}</title></path>");
@@ -116,7 +116,7 @@ internal sealed class StoryPicture
         foreach (var lane in _lanes)
         {
             var (x, y) = (0.0, Y(lane) + LaneHeight - 14);
-            foreach (var (index, told) in _story.Events.Index().Where(told => told.Item.Lane == lane))
+            foreach (var (index, told) in _summary.Events.Index().Where(told => told.Item.Lane == lane))
             {
                 x = Math.Max(X(told.At), x + NumberWidth);
                 Add($"<g class='number'><circle cx='{x}' cy='{y}' r='10'/><text x='{x}' y='{y + 4}'>{index + 1}</text></g>");
@@ -124,7 +124,7 @@ internal sealed class StoryPicture
         }
     }
 
-    private bool Overlaps(TrueTime from, TrueTime to) => from <= _story.Moment && to >= From;
+    private bool Overlaps(TrueTime from, TrueTime to) => from <= _summary.Moment && to >= From;
 
     private double X(TrueTime at) => Math.Round(Left + (Width - Left) * Math.Max(0, (at - From) / (_to - From)), 1);
 

@@ -7,7 +7,7 @@ using Quorate.Simulation.Times;
 namespace Quorate.Simulation.Drawing;
 
 /// <summary>
-/// The recording of a run for a diagram. It contains all roles, faults and log messages of the whole run. Of messages, disk requests and
+/// The data of a run for a diagram. It contains all roles, faults and log messages of the whole run. Of messages, disk requests and
 /// commits it keeps only as many as a page can show, either from a given time on or up to the end.
 /// </summary>
 /// <remarks>
@@ -16,7 +16,7 @@ namespace Quorate.Simulation.Drawing;
 /// </remarks>
 /// <param name="from">Messages before this time are not kept.</param>
 /// <param name="isNewest">Whether to keep the newest messages if there are too many.</param>
-internal sealed class Recording(TrueTime from, bool isNewest) : Checker
+internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
 {
     /// <summary>The maximum numbers of messages, disk requests and commits, for a page of a few megabytes.</summary>
     private const int MessagesMax = 20_000, WorksMax = 10_000, CommitsMax = 10_000;

@@ -1,7 +1,7 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Limits how often the same message is logged.</summary>
-internal sealed class LogRateLimiter(TimeSpan interval)
+internal sealed class RepeatedMessageFilter(TimeSpan interval)
 {
     /// <summary>The largest number of remembered messages, since unauthenticated peers can cause any number of different ones.</summary>
     private const int RememberedMax = 256;

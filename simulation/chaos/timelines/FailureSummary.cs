@@ -4,11 +4,11 @@ using Quorate.Simulation.Times;
 namespace Quorate.Simulation.Timelines;
 
 /// <summary>The few events of a run that explain its failure.</summary>
-internal sealed class Story
+internal sealed class FailureSummary
 {
     private const int FaultsMax = 3, SuccessorsMax = 2, RecentMax = 4;
 
-    public Story(Timeline timeline, Violation violation)
+    public FailureSummary(Timeline timeline, Violation violation)
     {
         (Timeline, Violation) = (timeline, violation);
         var stale = timeline.Resources.SelectMany(static resource => resource.Violations).Where(found => found.At <= violation.At)
@@ -18,7 +18,7 @@ internal sealed class Story
         var isCause = isVerdict
             || (stale.Act is { IsAccepted: true } && violation.Checker is not ("Exception" or nameof(ChaosResource.KeepsAdvancing)));
         Moment = isCause ? stale.At : violation.At;
-        List<StoryEvent> events = [.. (isCause ? Around(stale.Act) : Recent()).Where(IsKnown).OrderBy(static told => told.At)];
+        List<TimelineEvent> events = [.. (isCause ? Around(stale.Act) : Recent()).Where(IsKnown).OrderBy(static told => told.At)];
         if (!isVerdict)
             events.Add(new(violation.At, "", violation.Text));
         Events = events;
@@ -31,19 +31,19 @@ internal sealed class Story
     /// <summary>The time at which things went wrong.</summary>
     public TrueTime Moment { get; }
 
-    public IReadOnlyList<StoryEvent> Events { get; }
+    public IReadOnlyList<TimelineEvent> Events { get; }
 
     /// <summary>Returns a line for each event.</summary>
-    public static string Print(IEnumerable<StoryEvent> events) =>
+    public static string Print(IEnumerable<TimelineEvent> events) =>
         string.Join('\n', events.Select(static told => $"{Timeline.Seconds(told.At - TrueTime.Start),10}  {told.Text}"));
 
-    private bool IsKnown(StoryEvent told) => told.At <= Moment;
+    private bool IsKnown(TimelineEvent told) => told.At <= Moment;
 
     /// <summary>Returns how a program got its token, what disturbed it, who came after it, and its stale action.</summary>
-    private List<StoryEvent> Around(TimedAct stale)
+    private List<TimelineEvent> Around(TimedAct stale)
     {
         var acts = Timeline.Acts.Where(act => act.Resource == stale.Resource && act.Sent <= Moment).ToList();
-        var events = new List<StoryEvent>();
+        var events = new List<TimelineEvent>();
         if (Timeline.LeaseOf(stale) is { } lease)
             events.AddRange(Timeline.Leases.Where(other => other.Path == lease.Path && other.Token > lease.Token).Take(SuccessorsMax)
                 .Prepend(lease).SelectMany(Timeline.Describe));
@@ -61,9 +61,9 @@ internal sealed class Story
     }
 
     /// <summary>Returns the last events of each kind, so that frequent actions do not hide the faults and leases.</summary>
-    private IEnumerable<StoryEvent> Recent() => Last(Timeline.Faults.Select(Timeline.Describe))
+    private IEnumerable<TimelineEvent> Recent() => Last(Timeline.Faults.Select(Timeline.Describe))
         .Concat(Last(Timeline.Leases.SelectMany(Timeline.Describe))).Concat(Last(Timeline.Acts.SelectMany(Timeline.Describe)));
 
-    private IEnumerable<StoryEvent> Last(IEnumerable<StoryEvent> events) =>
+    private IEnumerable<TimelineEvent> Last(IEnumerable<TimelineEvent> events) =>
         events.Where(IsKnown).OrderBy(static told => told.At).TakeLast(RecentMax);
 }
