@@ -5,7 +5,7 @@ using static Quorate.ServiceEntry;
 
 namespace Quorate;
 
-/// <summary>The JSON of an instance in Curator's x-discovery: hosts/docs/compatibility.md#curator-and-spring-cloud.</summary>
+/// <summary>The JSON of an instance in Curator's x-discovery: hosts/docs/dotnet/compatibility.md#curator-and-spring-cloud.</summary>
 internal static class CuratorEntries
 {
     private const string JavaClass = "@class";

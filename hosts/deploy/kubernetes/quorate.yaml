@@ -1,5 +1,5 @@
 # Three members in a Kubernetes cluster. They talk to each other over TLS, with a certificate for the three names
-# quorate-0.quorate-members to quorate-2.quorate-members (../../docs/operating.md#certificates-for-members). Create its secret first:
+# quorate-0.quorate-members to quorate-2.quorate-members (../../docs/operating/security.md#certificates-for-members). Create its secret first:
 #
 #   kubectl create secret generic quorate-peers --from-file=member.pem --from-file=ca.pem
 #   kubectl apply -f quorate.yaml

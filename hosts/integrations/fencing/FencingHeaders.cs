@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Quorate;
 
-/// <summary>The HTTP headers that senders and receivers share: hosts/docs/fencing.md#the-http-protocol.</summary>
+/// <summary>The HTTP headers that senders and receivers share: hosts/docs/dotnet/fencing.md#the-http-protocol.</summary>
 internal static class FencingHeaders
 {
     public const string Token = "Fencing-Token", HighestToken = "Fencing-Token-Highest", Resource = "Fencing-Resource";

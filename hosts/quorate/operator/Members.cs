@@ -150,7 +150,7 @@ internal static class Members
     {
         if ((await member.Status(cancel)).Self is { PeerAddress: "" })
             throw new ArgumentException(
-                "This is a single server without server lines. See hosts/docs/operating.md, From one server to three.");
+                "This is a single server without server lines. See hosts/docs/operating/ensembles.md, From one server to three.");
         await using var client = await OpenSession(member, cancel);
         try
         {

@@ -43,7 +43,7 @@ internal static class Diagnosis
         if (folders.Count > 0)
             yield return $"A repair has set damaged files aside in {string.Join(" and ", folders)}. They prevent the next repair. "
                 + $"When the ensemble serves your data, delete {(folders.Count == 1 ? "that folder" : "both folders")}. "
-                + "If no member has the data: hosts/docs/operating.md, Files set aside.";
+                + "If no member has the data: hosts/docs/operating/recovery.md, Files set aside.";
     }
 
     /// <summary>Returns a size as text.</summary>
@@ -59,8 +59,8 @@ internal static class Diagnosis
         : status.Self is not { } self || self.HasOtherDisk
             ? "This server is not a member of the ensemble, and serves no clients. Stop it, or add it: quorate members add."
         : status.Missing is { } missing
-            ? $"{missing} Nothing can be written. Start the missing members. If their disks are lost for good: hosts/docs/operating.md, "
-                + "Lost majority."
+            ? $"{missing} Nothing can be written. Start the missing members. If their disks are lost for good: "
+                + "hosts/docs/operating/recovery.md, Lost majority."
         : self.Mode is "" ? "This member serves no clients: it has no leader, or has to catch up. If that lasts, its log says why."
         : self.Mode is "read-only" ? "This member has no leader, and serves only reads."
         : null;

@@ -6,7 +6,8 @@ using Quorate.Kernel.Ground;
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// Records everything that the kernel receives, so that an incident can be run again on another computer (hosts/docs/recordings.md).
+/// Records everything that the kernel receives, so that an incident can be run again on another computer
+/// (hosts/docs/operating/recordings.md).
 /// </summary>
 /// <remarks>
 /// The kernel is a function of its state and its inputs. So a recording needs no more than an image of the state, the inputs after it, and

@@ -14,7 +14,7 @@ public sealed class PythonExampleTests
         Tools.NeedKazoo();
         using var folder = new TempFolder();
         await using var server = await RunningServer.Start(folder["data"], Cancel);
-        var script = Local(Document("hosts/docs/compatibility.md").Text.Split("```python\n")[1].Split("```")[0]);
+        var script = Local(Document("hosts/docs/dotnet/compatibility.md").Text.Split("```python\n")[1].Split("```")[0]);
         using var python = Process.Start(new ProcessStartInfo(Tools.PythonWithKazoo!, ["-u", "-c", script])
         {
             RedirectStandardInput = true,
