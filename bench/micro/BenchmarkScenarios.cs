@@ -17,7 +17,7 @@ internal static class BenchmarkScenarios
     /// <param name="thinkMilliseconds">A client's mean time between two requests.</param>
     public static Scenario Storm(ulong seed, int thinkMilliseconds = 20)
     {
-        var scenario = Swarm.DrawPlain(new(seed), members: 5) with
+        var scenario = Swarm.DrawPlain(seed, members: 5) with
         {
             Observers = 0,
             Clients = Clients(10, TimeSpan.FromMilliseconds(thinkMilliseconds), Workload.Names),

@@ -50,7 +50,6 @@ internal sealed class FailpointSwitches(MemberComputer member)
         member.World.Counts.Fired(point);
         if (point == Failpoint.CampaignNow)
             ForcedElectionAt = member.World.Now;
-        member.World.Features?.Fired(member.Id, point);
         if (point < Failpoints.FirstMoment)
         {
             _taken |= Bit(point);

@@ -22,9 +22,6 @@ internal sealed record Scenario
     /// <summary>The seed of all random streams.</summary>
     public ulong Seed { get; init; } = 1;
 
-    /// <summary>The seeds of the scenario that the swarm varies, or null. A run does not depend on them.</summary>
-    public Lineage? Parent { get; init; }
-
     /// <summary>The number of voters. Their ids begin with 1.</summary>
     public int Members { get; init; } = 3;
 
@@ -106,9 +103,6 @@ internal sealed record Scenario
     /// <summary>The state of the other members in the calm phase.</summary>
     public OthersState Others { get; init; }
 
-    /// <summary>The seeds of the swarm's choices.</summary>
-    public Lineage Lineage => new(Seed, Parent);
-
     /// <summary>The number of servers: voters, observers and spares.</summary>
     public int Servers => Members + Observers + Spares;
 
@@ -148,7 +142,7 @@ internal sealed record Scenario
     };
 
     /// <summary>Returns the random stream for a choice of the swarm.</summary>
-    public RandomStream Choice(string name) => Lineage.Stream(name);
+    public RandomStream Choice(string name) => new(Seed, name);
 
     /// <summary>Returns why the scenario cannot run, or null if it can.</summary>
     public string? Check()

@@ -15,53 +15,41 @@ internal static class Swarm
     /// <summary>Expands a seed to a scenario.</summary>
     /// <param name="seed">The seed. Any number is valid.</param>
     /// <param name="members">The number of voters, or null to let the seed decide.</param>
-    public static Scenario Expand(ulong seed, int? members = null) => Expand(new Lineage(seed), members);
-
-    /// <summary>Expands a plain seed or a variation to a scenario.</summary>
-    public static Scenario Expand(Lineage lineage, int? members)
+    public static Scenario Expand(ulong seed, int? members = null)
     {
-        var scenario = DrawPlain(lineage, members);
+        var scenario = DrawPlain(seed, members);
         if (SpecialWorlds.Draw(scenario) is { } special)
             return special;
         var regular = SwarmClients.Vary(WithFaults(scenario));
-        return lineage.Stream("swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular);
+        return scenario.Choice("swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular);
     }
 
     /// <summary>Returns the members, settings and ordinary clients of a seed, without faults.</summary>
-    public static Scenario DrawPlain(Lineage lineage, int? members)
+    public static Scenario DrawPlain(ulong seed, int? members)
     {
-        var size = lineage.Stream("swarm size");
+        var size = new RandomStream(seed, "swarm size");
         var voters = members ?? Weighted(ref size, (1, 10), (3, 60), (5, 30));
         var observers = voters > 1 && size.Below(4) == 0 ? 1 + size.Below(2) : 0;
-        var core = Core(lineage, voters);
-        var times = lineage.Stream("swarm times");
+        var core = Core(seed, voters);
+        var times = new RandomStream(seed, "swarm times");
         return new()
         {
-            Seed = lineage.Seed,
-            Parent = lineage.Parent,
+            Seed = seed,
             Members = voters,
             Observers = observers,
-            Settings = DrawSettings(lineage),
-            Limits = DrawLimits(lineage),
+            Settings = DrawSettings(seed),
+            Limits = DrawLimits(seed),
             Drift = Pick(ref times, 0, 50, 200, 1000),
             TimerLateness = TimeSpan.FromMicroseconds(Pick(ref times, 20, 100, 2000)),
             BatchInputs = Pick(ref times, 1, 16, 256),
-            Network = Network(lineage),
-            Disk = Disk(lineage),
-            Clients = Clients(lineage),
+            Network = Network(seed),
+            Disk = Disk(seed),
+            Clients = Clients(seed),
             WarmUp = TimeSpan.FromSeconds(2),
-            Storm = DrawStorm(lineage, ref times),
+            Storm = TimeSpan.FromSeconds(Weighted(ref times, (4, 60), (8, 33), (16, 5), (30, 2))),
             Core = core,
             Others = voters == 1 ? OthersState.Well : Pick(ref times, Enum.GetValues<OthersState>()),
         };
-    }
-
-    /// <summary>Returns the length of the storm. Most seeds try their world briefly. A variation gives it the longest time.</summary>
-    private static TimeSpan DrawStorm(Lineage lineage, ref RandomStream chance)
-    {
-        const int Longest = 30;
-        var seconds = Weighted(ref chance, (4, 60), (8, 33), (16, 5), (Longest, 2));
-        return TimeSpan.FromSeconds(lineage.Parent is null ? seconds : Longest);
     }
 
     /// <summary>Adds special clients and the ordinary faults.</summary>
@@ -182,9 +170,9 @@ internal static class Swarm
     }
 
     /// <summary>Returns a random majority of the smallest size.</summary>
-    private static List<ServerId> Core(Lineage lineage, int voters)
+    private static List<ServerId> Core(ulong seed, int voters)
     {
-        var chance = lineage.Stream("swarm core");
+        var chance = new RandomStream(seed, "swarm core");
         var ids = Enumerable.Range(1, voters).Select(static id => new ServerId((byte)id)).ToList();
         while (ids.Count > voters / 2 + 1)
             ids.RemoveAt(chance.Below(ids.Count));
@@ -192,9 +180,9 @@ internal static class Swarm
     }
 
     /// <summary>Returns the settings of a seed.</summary>
-    public static Settings DrawSettings(Lineage lineage)
+    public static Settings DrawSettings(ulong seed)
     {
-        var chance = lineage.Stream("swarm settings");
+        var chance = new RandomStream(seed, "swarm settings");
         var election = TimeSpan.FromMilliseconds(Pick(ref chance, 150, 300, 500, 1000));
         return new()
         {
@@ -213,9 +201,9 @@ internal static class Swarm
     }
 
     /// <summary>Returns the limits of a seed.</summary>
-    public static Limits DrawLimits(Lineage lineage)
+    public static Limits DrawLimits(ulong seed)
     {
-        var chance = lineage.Stream("swarm limits");
+        var chance = new RandomStream(seed, "swarm limits");
         var frame = Pick(ref chance, 4096, 32_768);
         return Scenario.SmallLimits with
         {
@@ -230,9 +218,9 @@ internal static class Swarm
         };
     }
 
-    private static NetworkPlan Network(Lineage lineage)
+    private static NetworkPlan Network(ulong seed)
     {
-        var chance = lineage.Stream("swarm network");
+        var chance = new RandomStream(seed, "swarm network");
         var plan = new NetworkPlan
         {
             Datagrams = chance.Below(3) == 0,
@@ -250,9 +238,9 @@ internal static class Swarm
         };
     }
 
-    private static DiskPlan Disk(Lineage lineage)
+    private static DiskPlan Disk(ulong seed)
     {
-        var chance = lineage.Stream("swarm disk");
+        var chance = new RandomStream(seed, "swarm disk");
         return new()
         {
             Access = TimeSpan.FromMicroseconds(Pick(ref chance, 5, 20, 200)),
@@ -263,10 +251,10 @@ internal static class Swarm
         };
     }
 
-    private static ClientPlan[] Clients(Lineage lineage)
+    private static ClientPlan[] Clients(ulong seed)
     {
-        var chance = lineage.Stream("swarm clients");
-        var workloads = lineage.Stream("swarm workloads");
+        var chance = new RandomStream(seed, "swarm clients");
+        var workloads = new RandomStream(seed, "swarm workloads");
         var clients = new ClientPlan[1 + chance.Below(6)];
         for (var i = 0; i < clients.Length; i++)
             clients[i] = new()

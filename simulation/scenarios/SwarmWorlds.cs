@@ -62,7 +62,7 @@ internal static class SwarmWorlds
     private static Scenario WithRollingChange(Scenario scenario)
     {
         var chance = scenario.Choice("swarm rolling change");
-        var (settings, limits) = (DrawSettings(new(chance.Next())), DrawLimits(new(chance.Next())));
+        var (settings, limits) = (DrawSettings(chance.Next()), DrawLimits(chance.Next()));
         if (limits.FrameBytes != scenario.Limits.FrameBytes && scenario.Settings.SuperDigest is not null)
             limits = scenario.Limits;   // clients with unusual requests rely on the size of a frame
         // The checkers take their time limits from the first settings, so the next are not slower.

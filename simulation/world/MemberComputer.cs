@@ -217,7 +217,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.DiskFirst?.Sends(Id, to, frame);
         World.QuorumRule?.Sends(this, to, frame);
         World.RecoveryRule?.Sends(this, frame);
-        World.Features?.Sends(Id, frame);
         World.Network.Between(Node, World.NodeOf(to)).Send(Node, frame);
     }
 
@@ -319,7 +318,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Switches.Collect(server.Raft);
         Check(work, input: null);
         CheckIdling(server, now, inputs);
-        World.Features?.Processed(Id, server);
         if (server.State is ServerState.Failed or ServerState.Stopped)
             ServerEnded(server);
         else if (server.State is not ServerState.Recovering && !_hasRecovered)

@@ -2,7 +2,6 @@ using Quorate.Kernel;
 using Quorate.Simulation.Actors;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
-using Quorate.Simulation.Learning;
 using Quorate.Simulation.Net;
 using Quorate.Simulation.Times;
 
@@ -39,12 +38,11 @@ internal sealed class World : IEventTarget
     /// <param name="checkers">The checkers, or null for all.</param>
     /// <param name="diagramData">Records what the diagram shows.</param>
     /// <param name="newProgram">Creates the computer of a client that runs user code.</param>
-    /// <param name="features">Counts what a campaign learns from.</param>
     public World(
         Scenario scenario, IReadOnlyList<Checker>? checkers = null, DiagramData? diagramData = null,
-        Func<World, ClientPlan, int, DriftingClock, ClientComputer>? newProgram = null, Features? features = null)
+        Func<World, ClientPlan, int, DriftingClock, ClientComputer>? newProgram = null)
     {
-        (Scenario, DiagramData, Features) = (scenario, diagramData, features);
+        (Scenario, DiagramData) = (scenario, diagramData);
         diagramData?.Begin(this);
         Checkers = new(Events);
         HistoryCheckers = new(
@@ -54,8 +52,7 @@ internal sealed class World : IEventTarget
                 HasMajorityAnsweredSince = since => QuorumRule?.HasMajorityAnsweredSince(since) != false,
                 TouchTime = TouchTimeOf(scenario),
                 Service = ServiceRules.Of(scenario),
-            },
-            features);
+            });
         HistoryCheckers.CommittedHistory.Model.FirstSequenceNumber = scenario.FirstSequenceNumber;
         QuorumHealth = new(this, HistoryCheckers.Expiry);
         DiskFirst = checkers is null ? new(this) : null;
@@ -94,9 +91,6 @@ internal sealed class World : IEventTarget
 
     /// <summary>The data for the diagram, or null.</summary>
     public DiagramData? DiagramData { get; }
-
-    /// <summary>The features for a learning campaign, or null.</summary>
-    public Features? Features { get; }
 
     /// <summary>
     /// Replaces the server of a member at the end of a batch, for the test that a copy of its state behaves like the original; null for

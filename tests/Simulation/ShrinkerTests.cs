@@ -41,7 +41,7 @@ public class ShrinkerTests
     [Fact]
     public void Only_the_necessary_faults_are_left()
     {
-        var scenario = Swarm.DrawPlain(new(12), members: 3) with { Storm = TimeSpan.FromSeconds(30) };
+        var scenario = Swarm.DrawPlain(12, members: 3) with { Storm = TimeSpan.FromSeconds(30) };
         scenario = scenario with { Faults = new SwarmFaults(scenario).Draw() };
         var one = scenario.Faults.First(static fault => fault.Kind == FaultKind.Kill);
         var other = scenario.Faults.Last(static fault => fault.Kind == FaultKind.Restart);

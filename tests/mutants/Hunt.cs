@@ -2,7 +2,6 @@ using System.Reflection;
 using Quorate.Simulation;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Costs;
-using Quorate.Simulation.Learning;
 
 namespace Quorate.Planted;
 
@@ -13,12 +12,9 @@ namespace Quorate.Planted;
 /// </remarks>
 /// <param name="bugs">The bugs.</param>
 /// <param name="members">The number of members; 0 for the search for expensive requests in place of the swarm.</param>
-/// <param name="strategy">How the scenarios are chosen.</param>
-internal sealed class Hunt(IEnumerable<Mutants> bugs, int members, Strategy strategy = Strategy.Plain)
+internal sealed class Hunt(IEnumerable<Mutants> bugs, int members)
 {
     private readonly List<Mutants> _remaining = [.. bugs];
-    private readonly Dictionary<Mutants, Effort> _efforts = [];
-    private readonly Corpus? _corpus = strategy == Strategy.Plain ? null : new(members);
 
     /// <summary>The bugs that were found.</summary>
     public List<Catch> Catches { get; } = [];
@@ -28,12 +24,6 @@ internal sealed class Hunt(IEnumerable<Mutants> bugs, int members, Strategy stra
 
     /// <summary>The log of the members and faults at the last seed.</summary>
     public IReadOnlyList<LogLine> Log { get; private set; } = [];
-
-    /// <summary>The effort so far, without the runs that attribute a failure to a bug.</summary>
-    public Effort Spent { get; private set; }
-
-    /// <summary>Returns the effort until a bug was found, or all effort if it was not.</summary>
-    public Effort EffortFor(Mutants bug) => _efforts.GetValueOrDefault(bug, Spent);
 
     /// <summary>Tries a range of seeds, and prints what it finds. Returns whether all bugs were found.</summary>
     public bool Run(ulong first, ulong seeds)
@@ -45,16 +35,13 @@ internal sealed class Hunt(IEnumerable<Mutants> bugs, int members, Strategy stra
                 SearchCosts(seed);
                 continue;
             }
-            var start = Environment.CpuUsage.TotalTime;
-            var scenario = _corpus?.Draw(seed) ?? Swarm.Expand(seed, members);
-            Mutant.Activate([.. _remaining]);
-            var outcome = strategy == Strategy.Learning ? _corpus!.Run(scenario) : Outcome.Of(scenario);
-            Spent = new(Spent.Seeds + 1, Spent.Time + Environment.CpuUsage.TotalTime - start);
+            var scenario = Swarm.Expand(seed, members);
+            var outcome = Run(scenario, [.. _remaining]);
             Log = outcome.Log;
             if (outcome.Violation is null)
                 continue;
             if (_remaining is not [Mutants.None] && Run(scenario, []).Violation is { } own)
-                Console.WriteLine($"Seed {seed} with {members} members fails without a planted bug: {own}{Save(scenario)}");
+                Console.WriteLine($"Seed {seed} with {members} members fails without a planted bug: {own}");
             else
                 Narrow([.. _remaining], outcome.Violation, scenario, seed);
         }
@@ -80,22 +67,11 @@ internal sealed class Hunt(IEnumerable<Mutants> bugs, int members, Strategy stra
         }
     }
 
-    /// <summary>Writes a scenario to the current folder if its seed does not repeat it. Returns a sentence that names the file.</summary>
-    private string Save(Scenario scenario)
-    {
-        if (_corpus is null)
-            return "";
-        var file = $"failed-{scenario.Seed}.scenario";
-        System.IO.File.WriteAllText(file, ScenarioText.Print(scenario));
-        return $" Its scenario is saved as {file}.";
-    }
-
     private void Narrow(Mutants[] suspects, Violation violation, Scenario scenario, ulong seed)
     {
         if (suspects is [var bug])
         {
             _remaining.Remove(bug);
-            _efforts[bug] = Spent;
             Catches.Add(new(bug, violation.Checker, seed, members));
             Console.WriteLine(
                 $"{bug} caught by {violation.Checker} at seed {seed} with {members} members, at {violation.At}: {violation.Text}");
@@ -112,20 +88,6 @@ internal sealed class Hunt(IEnumerable<Mutants> bugs, int members, Strategy stra
         return Outcome.Of(scenario);
     }
 }
-
-/// <summary>The ways to choose scenarios.</summary>
-internal enum Strategy
-{
-    /// <summary>Each seed as the swarm expands it.</summary>
-    Plain,
-    /// <summary>The choice of <see cref="Corpus"/>.</summary>
-    Learning,
-    /// <summary>The choice of a corpus that never keeps a scenario. It shows how much the kept scenarios add.</summary>
-    Control,
-}
-
-/// <summary>A number of seeds, and the processor time that the process used during their runs.</summary>
-internal readonly record struct Effort(ulong Seeds, TimeSpan Time);
 
 /// <summary>The record of a found bug.</summary>
 /// <param name="Mutant">The bug.</param>

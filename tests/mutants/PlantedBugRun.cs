@@ -1,50 +1,66 @@
-using System.Globalization;
+using System.CommandLine;
 using Quorate.Simulation;
 using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Shrinking;
 
 namespace Quorate.Planted;
 
-/// <summary>
-/// Shrinks and draws the scenario in which a seed reveals a planted bug: <c>quorate-mutants shrink NAME SEED MEMBERS RUNS [SCENARIO
-/// [PAGE]]</c>. With MEMBERS 0, the seed determines their number. With RUNS 0, the scenario is not shrunk. Prints both violations. Exit
-/// code 0: the bug was found. 1: it was not.
-/// </summary>
+/// <summary>The commands that run one scenario with a planted bug. Exit code 0: the bug was found. 1: it was not.</summary>
 internal static class PlantedBugRun
 {
     private const int Caught = 0, Survived = 1;
 
-    public static int Run(ReadOnlySpan<string> arguments)
+    public static Command ShrinkCommand()
     {
-        Mutant.Activate(Enum.Parse<Mutants>(arguments[0]));
-        var members = Number(arguments[2]);
-        var scenario = Swarm.Expand((ulong)Number(arguments[1]), members == 0 ? null : members);
+        var (name, seed, file, page) = (Name(), new Argument<ulong>("SEED"), Output("SCENARIO"), Output("PAGE"));
+        var members = new Argument<int>("MEMBERS") { Description = "With 0, the seed decides." };
+        var runs = new Argument<int>("RUNS") { Description = "With 0, the scenario is not shrunk." };
+        var command = new Command("shrink", "Shrinks and draws the scenario in which a seed reveals a bug.")
+        {
+            name, seed, members, runs, file, page,
+        };
+        command.SetAction(parsed => Shrink(
+            parsed.GetValue(name), Swarm.Expand(parsed.GetValue(seed), parsed.GetValue(members) is > 0 and var count ? count : null),
+            parsed.GetValue(runs), parsed.GetValue(file), parsed.GetValue(page), $"quorate-mutants {string.Join(' ', parsed.Tokens)}"));
+        return command;
+    }
+
+    public static Command PlayCommand()
+    {
+        var (name, file, page) = (Name(), new Argument<string>("SCENARIO"), Output("PAGE"));
+        var command = new Command("play", "Runs and draws a scenario with a bug.") { name, file, page };
+        command.SetAction(parsed => Play(parsed.GetValue(name), parsed.GetRequiredValue(file), parsed.GetValue(page)));
+        return command;
+    }
+
+    private static Argument<Mutants> Name() => new("NAME") { HelpName = "NAME" };
+
+    private static Argument<string?> Output(string name) => new(name) { Description = "A file to write.", Arity = ArgumentArity.ZeroOrOne };
+
+    private static int Shrink(Mutants bug, Scenario scenario, int runs, string? file, string? page, string command)
+    {
+        Mutant.Activate(bug);
         if (Outcome.Of(scenario).Violation is not { } violation)
             return Survived;
         Console.WriteLine($"{violation.Checker}: {violation.Text}");
-        var shrinker = new Shrinker(scenario, violation, new Trials(Number(arguments[3])), Console.WriteLine);
+        var shrinker = new Shrinker(scenario, violation, new Trials(runs), Console.WriteLine);
         shrinker.Run();
         Console.WriteLine($"{shrinker.Violation.Checker}: {shrinker.Violation.Text}");
-        if (arguments.Length > 4)
-            System.IO.File.WriteAllText(arguments[4], ScenarioText.Print(shrinker.Scenario));
-        if (arguments.Length > 5)
-            System.IO.File.WriteAllText(arguments[5], SpaceTimeDiagram.Draw(shrinker.Scenario, shrinker.Violation,
-                $"quorate-mutants shrink {string.Join(' ', arguments!)}").Page);
+        if (file is not null)
+            System.IO.File.WriteAllText(file, ScenarioText.Print(shrinker.Scenario));
+        if (page is not null)
+            System.IO.File.WriteAllText(page, SpaceTimeDiagram.Draw(shrinker.Scenario, shrinker.Violation, command).Page);
         return Caught;
     }
 
-    /// <summary>
-    /// Runs and draws a scenario with a planted bug: <c>quorate-mutants play NAME SCENARIO [PAGE]</c>. Exit code 0: the bug was found. 1:
-    /// it was not.
-    /// </summary>
-    public static int Play(string name, string file, string? page)
+    private static int Play(Mutants bug, string file, string? page)
     {
-        Mutant.Activate(Enum.Parse<Mutants>(name));
+        Mutant.Activate(bug);
         var scenario = ScenarioText.Parse(System.IO.File.ReadAllText(file));
         var outcome = Outcome.Of(scenario);
         if (page is not null)
             System.IO.File.WriteAllText(
-                page, SpaceTimeDiagram.Draw(scenario, outcome.Violation, $"quorate-mutants play {name} {file}").Page);
+                page, SpaceTimeDiagram.Draw(scenario, outcome.Violation, $"quorate-mutants play {bug} {file}").Page);
         foreach (var line in outcome.Log)
             Console.WriteLine(line);
         foreach (var idle in outcome.IneffectiveFaults)
@@ -52,6 +68,4 @@ internal static class PlantedBugRun
         Console.WriteLine(outcome.Violation?.ToString() ?? "in order");
         return outcome.Violation is null ? Survived : Caught;
     }
-
-    private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 }

@@ -1,3 +1,5 @@
+using System.CommandLine;
+
 namespace Quorate.Planted;
 
 /// <summary>
@@ -6,55 +8,68 @@ namespace Quorate.Planted;
 /// </summary>
 internal static class Program
 {
-    private const string Usage = """
-        quorate-mutants NAME... [--first SEED] [--seeds 2000] [--members N] [--jobs 1] [--learn] [--log]
-                                                                                         hunts these and tells; None is the kernel as it ships
-        quorate-mutants --record [NAME...] [the same]                                    records them in catches.txt and planted-bugs.md
-        quorate-mutants --replay [--seeds 300] [--jobs 1]                                each at its recorded seed, with and without it
-        quorate-mutants --table                                                          the table of planted-bugs.md
-        quorate-mutants --compare [--first SEED] [--seeds 2000] [--trials 8]             --learn against plain seeds, on the hardest bugs
-        quorate-mutants play NAME SCENARIO [PAGE]                                        a scenario with it, drawn
-        quorate-mutants shrink NAME SEED MEMBERS RUNS [SCENARIO [PAGE]]                  what a seed shows of it, made smaller, and drawn
-        """;
+    private const int Refused = 2;
+
+    private static readonly Argument<Mutants[]> Names = new("NAME")
+    {
+        Description = "The bugs to search for. None is the kernel as it ships.",
+        Arity = ArgumentArity.ZeroOrMore,
+        HelpName = "NAME",
+    };
+
+    private static readonly Option<ulong> First = new("--first") { Description = "The first seed.", DefaultValueFactory = static _ => 1 };
+    private static readonly Option<ulong?> Seeds = new("--seeds") { Description = "The most seeds to try: 2000, with --replay 300." };
+    private static readonly Option<byte?> Members = new("--members") { Description = "Number of members, instead of the bug's." };
+    private static readonly Option<ushort> Jobs = new("--jobs") { Description = "Parallel searches.", DefaultValueFactory = static _ => 1 };
+    private static readonly Option<bool> Log = new("--log") { Description = "Prints the log of the last seed." };
+    private static readonly Option<bool> Record = new("--record") { Description = "Records the seeds of these bugs, or of all." };
+    private static readonly Option<bool> Replay = new("--replay") { Description = "Runs each bug at its recorded seed." };
+    private static readonly Option<bool> Table = new("--table") { Description = "Prints the table of planted-bugs.md." };
 
     private static int Main(string[] arguments)
     {
-        if (arguments is ["shrink", ..])
-            return PlantedBugRun.Run(arguments.AsSpan(1));
-        if (arguments is ["play", var name, var file, .. var page])
-            return PlantedBugRun.Play(name, file, page.FirstOrDefault());
-        if (!HuntArguments.TryParse(arguments, out var order))
+        var command = new RootCommand("Searches for planted bugs with the swarm.")
         {
-            Console.Error.WriteLine(Usage);
-            Console.Error.WriteLine($"Names: {string.Join(", ", Enum.GetNames<Mutants>())}");
-            return 2;
-        }
-        switch (order.Command)
-        {
-            case HuntCommand.Table:
-                Console.Write(CatchRecord.Table(CatchRecord.Read()));
-                return 0;
-            case HuntCommand.Compare:
-                Comparison.Run(order.First, order.Seeds, order.Trials);
-                return 0;
-            case HuntCommand.Replay:
-                return ParallelJobs.Run(order.Jobs, CatchRecord.Read(), caught => Replay(caught, order)) ? 0 : 1;
-            default:
-                var groups = order.Names.GroupBy(bug => order.Members ?? bug.Planted().Members).ToList();
-                var strategy = order.Learns ? Strategy.Learning : Strategy.Plain;
-                return ParallelJobs.Run(order.Jobs, groups, bugs => Search(new(bugs, bugs.Key, strategy), order)) ? 0 : 1;
-        }
+            Names, First, Seeds, Members, Jobs, Log, Record, Replay, Table, PlantedBugRun.PlayCommand(), PlantedBugRun.ShrinkCommand(),
+        };
+        command.SetAction(Run);
+        var parsed = command.Parse(arguments);
+        var code = parsed.Invoke();
+        return parsed.Errors.Count > 0 ? Refused : code;
     }
 
-    private static bool Search(Hunt hunt, HuntArguments order)
+    private static int Run(ParseResult parsed)
     {
-        var isComplete = hunt.Run(order.First, order.Seeds);
-        if (order.PrintsLog)
+        if (parsed.GetValue(Table))
+        {
+            Console.Write(CatchRecord.Table(CatchRecord.Read()));
+            return 0;
+        }
+        var jobs = Math.Max(1, (int)parsed.GetValue(Jobs));
+        if (parsed.GetValue(Replay))
+            return ParallelJobs.Run(jobs, CatchRecord.Read(), caught => FindAgain(caught, parsed)) ? 0 : 1;
+        var names = parsed.GetValue(Names) ?? [];
+        if (names.Length == 0 && parsed.GetValue(Record))
+            names = Array.FindAll(Enum.GetValues<Mutants>(), static mutant => mutant != Mutants.None);
+        if (names.Length == 0)
+        {
+            Console.Error.WriteLine("No bug is named. Name one of those that --table prints, or use --record or --replay.");
+            return Refused;
+        }
+        var groups = names.GroupBy(bug => parsed.GetValue(Members) ?? bug.Planted().Members).ToList();
+        return ParallelJobs.Run(jobs, groups, bugs => Search(new(bugs, bugs.Key), parsed)) ? 0 : 1;
+    }
+
+    private static bool Search(Hunt hunt, ParseResult parsed)
+    {
+        var seeds = parsed.GetValue(Seeds) ?? (parsed.GetValue(Replay) ? 300u : 2000u);
+        var isComplete = hunt.Run(parsed.GetValue(First), seeds);
+        if (parsed.GetValue(Log))
             foreach (var line in hunt.Log)
                 Console.WriteLine(line);
         foreach (var bug in hunt.Remaining)
-            Console.WriteLine($"{bug} survived {order.Seeds} seeds");
-        if (order.Command == HuntCommand.Record)
+            Console.WriteLine($"{bug} survived {seeds} seeds");
+        if (parsed.GetValue(Record))
             hunt.Catches.ForEach(CatchRecord.Add);
         return isComplete;
     }
@@ -62,9 +77,9 @@ internal static class Program
     /// <summary>
     /// Runs a recorded seed. If it no longer reveals the bug, because the kernel or the swarm has changed, searches for another seed.
     /// </summary>
-    private static bool Replay(Catch caught, HuntArguments order)
+    private static bool FindAgain(Catch caught, ParseResult parsed)
     {
         var hunt = new Hunt([caught.Mutant], caught.Members);
-        return hunt.Run(caught.Seed, 1) || Search(hunt, order);
+        return hunt.Run(caught.Seed, 1) || Search(hunt, parsed);
     }
 }

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using Quorate.Simulation;
-using Quorate.Simulation.Learning;
 
 namespace Quorate.Cli;
 
@@ -15,12 +14,10 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
 
     private readonly Lock _gate = new();
     private readonly Stopwatch _clock = new();
-    private readonly Corpus? _corpus = plan.Learns ? new(plan.Members) : null;
     private ulong _handedOut;
     private ulong _done;
     private ulong _excused;
     private ulong _firstExcused = ulong.MaxValue;
-    private ulong _foundSeed;
     private TimeSpan _simulated;
 
     /// <summary>The number of injected faults in all simulations together.</summary>
@@ -61,8 +58,7 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
             return string.Create(
                 CultureInfo.InvariantCulture,
                 $"{_done:N0} seeds, {_done / seconds:0.0}/s, {_simulated.TotalHours:N1} h simulated "
-                + $"({_simulated.TotalSeconds / seconds:N0} times real time), {Faults.Total:N0} faults"
-                + $"{(_corpus is null ? "" : $", {_corpus.FeatureCount} features")}");
+                + $"({_simulated.TotalSeconds / seconds:N0} times real time), {Faults.Total:N0} faults");
         }
     }
 
@@ -73,8 +69,8 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     {
         while (TryTake(out var seed))
         {
-            var scenario = _corpus?.Draw(seed) ?? Swarm.Expand(seed, plan.Members);
-            var outcome = _corpus?.Run(scenario) ?? Outcome.Of(scenario);
+            var scenario = Swarm.Expand(seed, plan.Members);
+            var outcome = Outcome.Of(scenario);
             var repeats = seed % RepeatEvery != 0 || Outcome.Of(scenario).Digest == outcome.Digest;
             lock (_gate)
             {
@@ -83,8 +79,8 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
                     (_excused, _firstExcused) = (_excused + 1, Math.Min(_firstExcused, seed));
                 _simulated += outcome.Simulated;
                 Faults.Add(outcome.Faults);
-                if ((outcome.Violation is not null || !repeats) && (Found is null || seed < _foundSeed))
-                    (Found, _foundSeed) = ((outcome, repeats), seed);
+                if ((outcome.Violation is not null || !repeats) && (Found is null || seed < Found.Value.Outcome.Scenario.Seed))
+                    Found = (outcome, repeats);
             }
         }
     }

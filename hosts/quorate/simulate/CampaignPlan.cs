@@ -11,9 +11,7 @@ namespace Quorate.Cli;
 /// <param name="Jobs">The number of concurrent simulations.</param>
 /// <param name="Shard">The index of this shard, from 0, and the number of shards. Seeds are assigned to the shards in turn.</param>
 /// <param name="Members">The number of voting members; null to let the seed decide.</param>
-/// <param name="Learns">Whether scenarios that reached rare events are varied. A seed alone then does not repeat a run.</param>
-internal sealed record CampaignPlan(
-    ulong First, double? Minutes, ulong Count, int Jobs, (ulong Index, ulong Of) Shard, int? Members, bool Learns = false)
+internal sealed record CampaignPlan(ulong First, double? Minutes, ulong Count, int Jobs, (ulong Index, ulong Of) Shard, int? Members)
 {
     private const double MinutesMax = 60 * 24 * 366;
 
@@ -48,8 +46,7 @@ internal sealed record CampaignPlan(
         var left = Limit is { } limit
             ? $"--minutes {Math.Max(0.1, (limit - elapsed).TotalMinutes):0.0}"
             : $"--seeds {Count - turns * Shard.Of}";
-        return string.Create(
-            CultureInfo.InvariantCulture, $"quorate simulate --seed {first} {left}{shard}{MembersOption}{(Learns ? " --learn" : "")}");
+        return string.Create(CultureInfo.InvariantCulture, $"quorate simulate --seed {first} {left}{shard}{MembersOption}");
     }
 
     private string MembersOption => Members is { } members ? $" --members {members}" : "";

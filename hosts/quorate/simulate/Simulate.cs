@@ -22,8 +22,6 @@ internal static class Simulate
 
     private const int ShrinkingRuns = 2000;
 
-    private const string LearnedFile = "failed.scenario";
-
     private static readonly TimeSpan ShrinkingTime = TimeSpan.FromMinutes(10);
 
     public static Command Command()
@@ -52,10 +50,6 @@ internal static class Simulate
             HelpName = "I/N",
         };
         var members = new Option<int?>("--members") { Description = "Number of voting members, instead of the seed's.", HelpName = "N" };
-        var learn = new Option<bool>("--learn")
-        {
-            Description = $"Varies the scenarios that reached rare events. A failure is saved as {LearnedFile}, or where --save says.",
-        };
         var replay = new Option<string[]>("--replay")
         {
             Description = "Runs a scenario from a file instead of seeds, or recordings and their redacted copies: files or folders.",
@@ -97,7 +91,7 @@ internal static class Simulate
 
             Exit code 0: all checks passed. 1: a check failed; the last line is the command that repeats the run. 2: an argument is not
             valid. 130 (128 plus the number of the signal): interrupted; the last line is the command that runs the remaining seeds.
-            """) { seed, seeds, minutes, jobs, shard, members, learn, replay, until, save, shrink, draw, drawFrom, log };
+            """) { seed, seeds, minutes, jobs, shard, members, replay, until, save, shrink, draw, drawFrom, log };
         command.SetAction((parsed, _) => Task.FromResult(Guarded(() =>
         {
             var plan = new CampaignPlan(
@@ -106,12 +100,11 @@ internal static class Simulate
                 parsed.GetValue(seeds),
                 parsed.GetValue(jobs),
                 Shard(parsed.GetValue(shard)),
-                parsed.GetValue(members),
-                parsed.GetValue(learn)).Validated();
+                parsed.GetValue(members)).Validated();
             var files = parsed.GetValue(replay) ?? [];
             if (files.Length > 0 && Array.TrueForAll(files, Recordings.IsRecording))
             {
-                Refuse(parsed, "--replay runs a recording as it is", seed, seeds, minutes, shard, members, learn, save, shrink);
+                Refuse(parsed, "--replay runs a recording as it is", seed, seeds, minutes, shard, members, save, shrink);
                 return new Replay(files, new(
                     parsed.GetValue(draw), parsed.GetValue(drawFrom), parsed.GetValue(until), parsed.GetValue(log))).Run();
             }
@@ -126,14 +119,14 @@ internal static class Simulate
                 throw new StartRefusedException("--replay runs one scenario at a time. Name one file, or only recordings.");
             if (files is [var file])
             {
-                Refuse(parsed, "--replay takes its settings from the file", seed, seeds, minutes, shard, members, learn);
+                Refuse(parsed, "--replay takes its settings from the file", seed, seeds, minutes, shard, members);
                 return RunOne(ScenarioText.Parse(File.ReadAllText(file)), ReplayCommand(file), plan, options);
             }
             if (plan.Minutes is null && plan.Count == 1)
                 return RunOne(Swarm.Expand(plan.First, plan.Members), plan.RepeatCommand(plan.First), plan, options);
             if (options.Log)
                 throw new StartRefusedException("--log works for a single run only. Remove --log, or remove --seeds and --minutes.");
-            return RunMany(plan, plan.Learns ? options with { Save = options.Save ?? LearnedFile } : options);
+            return RunMany(plan, options);
         })));
         return command;
     }

@@ -33,8 +33,7 @@ internal sealed record HistoryCheckerSettings(
 /// <summary>All checkers of client histories, with their shared committed history.</summary>
 internal sealed class HistoryCheckers
 {
-    /// <summary>Creates the checkers. An observer gets the same notifications.</summary>
-    public HistoryCheckers(HistoryCheckerSettings rules, HistoryChecker? observer = null)
+    public HistoryCheckers(HistoryCheckerSettings rules)
     {
         CommittedHistory = new();
         Expiry = new(CommittedHistory, rules);
@@ -51,8 +50,6 @@ internal sealed class HistoryCheckers
             new WingGong(readsAreLinearizable: rules.ReadsAreLinearizable), Liveness, Registry, Guarded,
             new SilenceRule(rules), new ConfirmationRule(rules), new ReconfigReply(CommittedHistory), Fence,
         ];
-        if (observer is not null)
-            checkers = [.. checkers, observer];
         History = new(checkers);
         All = [CommittedHistory, .. checkers];
     }

@@ -104,7 +104,6 @@ internal sealed class LockHistory : IEventTarget
     {
         Acquisitions++;
         Log(held.Owner, $"{held}: acquired");
-        _world.Features?.LockChanged(ClientOf(held), Ending.None, _world.Now);
         _world.DiagramData?.LockAcquired(NodeOf(held.Owner), held);
         Exclusion.Acquired(held);
     }
@@ -114,7 +113,6 @@ internal sealed class LockHistory : IEventTarget
     {
         Fenced += reason == Ending.Fenced ? 1 : 0;
         Log(held.Owner, $"{held}: ended, {reason}");
-        _world.Features?.LockChanged(ClientOf(held), reason, _world.Now);
         _world.DiagramData?.Ended(held);
         Exclusion.Ended(held);
     }
