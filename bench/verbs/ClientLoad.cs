@@ -1,5 +1,7 @@
+using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
+using static Quorate.Bench.VerbOptions;
 
 namespace Quorate.Bench;
 
@@ -13,34 +15,15 @@ internal sealed class ClientLoad
 
     private readonly List<Loop> _loops = [];
 
-    /// <summary>client --port P [--clients N] [--outstanding N] [--seconds S] [--warmup S]</summary>
-    public static async Task<int> Run(IReadOnlyList<string> args)
+    public static Task<int> Run(IReadOnlyList<string> args)
     {
-        var (port, clients, outstanding, seconds, warmup) = (0, 50, 10, 4, 2);
-        for (var i = 0; i < args.Count; i += 2)
-        {
-            if (i + 1 == args.Count || !int.TryParse(args[i + 1], CultureInfo.InvariantCulture, out var value) || value < 0)
-                return Usage();
-            switch (args[i])
-            {
-                case "--port": port = value; break;
-                case "--clients": clients = value; break;
-                case "--outstanding": outstanding = value; break;
-                case "--seconds": seconds = value; break;
-                case "--warmup": warmup = value; break;
-                default: return Usage();
-            }
-        }
-        if (port is 0 or > ushort.MaxValue)
-            return Usage();
-        await new ClientLoad().Run(port, clients, outstanding, TimeSpan.FromSeconds(warmup), TimeSpan.FromSeconds(seconds));
-        return 0;
-    }
-
-    private static int Usage()
-    {
-        Console.Error.WriteLine("client --port P [--clients 50] [--outstanding 10] [--seconds 4] [--warmup 2]   (a server on 127.0.0.1)");
-        return 2;
+        var (port, clients, outstanding) = (Port(), Number("--clients", 50), Number("--outstanding", 10));
+        var (seconds, warmup) = (Number("--seconds", 4), Number("--warmup", 2));
+        var command = new RootCommand("Measures the gets of the .NET client.") { port, clients, outstanding, seconds, warmup };
+        command.SetAction((parsed, _) => new ClientLoad().Run(
+            parsed.GetValue(port), parsed.GetValue(clients), parsed.GetValue(outstanding), TimeSpan.FromSeconds(parsed.GetValue(warmup)),
+            TimeSpan.FromSeconds(parsed.GetValue(seconds))));
+        return command.Parse(args).InvokeAsync();
     }
 
     /// <summary>Sends one get after the other. Each loop has its own counter, so counting needs no synchronization.</summary>

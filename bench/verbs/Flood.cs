@@ -1,8 +1,10 @@
 using System.Buffers.Binary;
+using System.CommandLine;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Quorate.Kernel.Wire;
+using static Quorate.Bench.VerbOptions;
 
 namespace Quorate.Bench;
 
@@ -25,35 +27,14 @@ internal sealed class Flood(int port)
     private readonly IPEndPoint _server = new(IPAddress.Loopback, port);
     private long _opened, _refused, _endedByServer, _requests;
 
-    /// <summary>flood --port P [--half-open N] [--never-read N] [--eager N] [--seconds S]</summary>
-    public static async Task<int> Run(IReadOnlyList<string> args)
+    public static Task<int> Run(IReadOnlyList<string> args)
     {
-        var (port, halfOpen, neverRead, eager, seconds) = (0, 1000, 50, 10, 10);
-        for (var i = 0; i < args.Count; i += 2)
-        {
-            if (i + 1 == args.Count || !int.TryParse(args[i + 1], CultureInfo.InvariantCulture, out var value) || value < 0)
-                return Usage();
-            switch (args[i])
-            {
-                case "--port": port = value; break;
-                case "--half-open": halfOpen = value; break;
-                case "--never-read": neverRead = value; break;
-                case "--eager": eager = value; break;
-                case "--seconds": seconds = value; break;
-                default: return Usage();
-            }
-        }
-        if (port is 0 or > ushort.MaxValue)
-            return Usage();
-        await new Flood(port).Run(halfOpen, neverRead, eager, TimeSpan.FromSeconds(seconds));
-        return 0;
-    }
-
-    private static int Usage()
-    {
-        Console.Error.WriteLine(
-            "flood --port P [--half-open 1000] [--never-read 50] [--eager 10] [--seconds 10]   (a server on 127.0.0.1)");
-        return 2;
+        var (port, halfOpen, neverRead) = (Port(), Number("--half-open", 1000), Number("--never-read", 50));
+        var (eager, seconds) = (Number("--eager", 10), Number("--seconds", 10));
+        var command = new RootCommand("Attacks a server with bad clients.") { port, halfOpen, neverRead, eager, seconds };
+        command.SetAction((parsed, _) => new Flood(parsed.GetValue(port)).Run(
+            parsed.GetValue(halfOpen), parsed.GetValue(neverRead), parsed.GetValue(eager), TimeSpan.FromSeconds(parsed.GetValue(seconds))));
+        return command.Parse(args).InvokeAsync();
     }
 
     private async Task Run(int halfOpen, int neverRead, int eager, TimeSpan span)
