@@ -2,10 +2,15 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>Reported contradictions: a member asks the others, and stops only if a majority contradicts it.</summary>
+/// <summary>Members whose logs contradict each other. A member stops only if a majority contradicts it.</summary>
 /// <remarks>
+/// If index and term of two entries agree but their chain values differ, one of the two members is damaged, and they cannot tell which. The
+/// follower therefore withholds its acknowledgement, the leader counts, and the side that a majority contradicts stops
+/// (docs/design.md#contradicting-members). Otherwise a leader with a damaged entry could stop its followers one by one.
+/// <para>
 /// The report of one member never stops another: the reporting member may be the damaged one, or an intruder that knows the secret of the
 /// ensemble. The report only makes this member query the others. Each voter counts with its latest answer over its own link.
+/// </para>
 /// </remarks>
 internal sealed partial class Raft
 {
@@ -16,6 +21,33 @@ internal sealed partial class Raft
     /// <summary>Leader only: tells a member that a majority contradicts what it has at an index.</summary>
     public void ReportContradiction(ServerId member, LogIndex index, Effects effects) =>
         Send(member, StateComparisonKind.Contradicted, index, effects);
+
+    /// <summary>Handles a follower's report that its log contradicts the leader's.</summary>
+    private void HandleContradiction(Progress peer, in LogPosition other, Effects effects)
+    {
+        if (!Log.Knows(other.Index) || Log.PositionAt(other.Index) == other)
+        {
+            peer.ProbeAgain();
+            peer.IsPaused = true;
+            return;
+        }
+        peer.ContradictsAt = other.Index;
+        peer.IsPaused = true;
+        var (agree, contradict, voters) = (0, 0, 0);
+        for (var i = 0; i < Membership.Voters.Count; i++, voters++)
+        {
+            var voter = IsSelf(Membership.Voters[i]) ? null : _progress[Membership.Voters[i].Id.Value];
+            if (voter is null || voter.CountedMatch >= other.Index)
+                agree++;
+            else if (voter.ContradictsAt != LogIndex.Zero)
+                contradict++;
+        }
+        if (contradict >= Quorum.Majority(voters))
+            Fail($"The log of this member differs from a majority's at entry {other.Index}: its disk or its memory is damaged. "
+                + RecoveryText.Replace);
+        else if (agree >= Quorum.Majority(voters))
+            ReportContradiction(peer.Id, other.Index, effects);
+    }
 
     private void OnStateComparison(ServerId from, in PeerMessage message, Effects effects)
     {

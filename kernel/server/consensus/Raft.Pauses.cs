@@ -15,6 +15,7 @@ internal sealed partial class Raft
     private ReadHorizon _horizon;
     private TimeSpan _leadersElectionTimeout;          // from the heartbeats of the leader
     private Instant _electionBeganAt = Instant.Never;
+    private Instant _unflushedSince = Instant.Never;
     private Instant _transferAllowedAt;            // proposals wait during a transfer, which may fail, so transfers are limited
 
     /// <summary>The silence of the leader, or of a majority, after which another leader is needed.</summary>
@@ -46,6 +47,31 @@ internal sealed partial class Raft
         trace.Note(NoteLevel.Warning, 0,
             "This member pauses repeatedly. Transferring leadership. Check the load of this machine.");
         Transfer(now, isPunctual: true);
+    }
+
+    /// <summary>Records since when entries wait for this member's disk without progress.</summary>
+    private void WatchOwnDisk(ClockReading now)
+    {
+        if (_flushed == Log.Last)
+            _unflushedSince = Instant.Never;
+        else if (_unflushedSince == Instant.Never)
+            _unflushedSince = now.Instant;
+    }
+
+    /// <summary>
+    /// Returns whether the disk has flushed nothing for too long. Such a member cannot lead, and starts no election until its disk
+    /// responds.
+    /// </summary>
+    private bool IsDiskStuck(ClockReading now) => now.Instant >= _unflushedSince + StallTimeout;
+
+    private void TransferForStuckDisk(ClockReading now)
+    {
+        trace.Note(NoteLevel.Warning, 0,
+            "The disk has not completed a flush for two election timeouts. Transferring leadership. Check the disk.");
+        if (Transfer(now))
+            _isForDisk = true;
+        else
+            StepDown("its disk does not respond, and no other member can take over", now);
     }
 
     private void ElectionBegan(ClockReading now)

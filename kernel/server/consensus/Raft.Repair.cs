@@ -23,13 +23,19 @@ internal readonly record struct RepairRequest(LogPosition Last, LogPosition Targ
     }
 }
 
-/// <summary>Repair without a leader: members send the entries that another one lost (docs/design.md#damaged-members).</summary>
+/// <summary>The repair of members that lost entries which they may have acknowledged (docs/design.md#damaged-members).</summary>
 /// <remarks>
+/// A member whose tail mark is lost cannot tell what it acknowledged. Its votes and acknowledgements do not count until it holds everything
+/// up to the last index of a leader that a quorum without this member has confirmed after the first contact. That quorum shares a member
+/// with every majority to which this member ever belonged, so the leader has all entries that this member helped to commit. A member that
+/// can tell what it acknowledged votes as if its log still ended there.
+/// <para>
 /// Damaged members start no election, and refuse candidates that lack entries which they may have acknowledged. If all members that could
 /// be elected are damaged, there would never be a leader, even if an observer or another damaged member has the lost entries. A damaged
 /// member without a leader therefore requests the entries after its log, up to its repair target, from all others. Only members that hold
 /// the target itself, or know that everything up to its index is committed, send entries. Other entries can therefore not take the place of
 /// the lost ones. A member whose journal no longer has the entries sends its snapshot, which contains only committed entries.
+/// </para>
 /// <para>
 /// Entries that continue the same history produce a log that this member may have had before, in whatever term. They are not acknowledged
 /// to any leader, so no leader of an older term counts them.
@@ -38,6 +44,15 @@ internal readonly record struct RepairRequest(LogPosition Last, LogPosition Targ
 internal sealed partial class Raft
 {
     private readonly bool[] _repairs = new bool[byte.MaxValue + 1];   // members that receive what the server is reading from the journal
+
+    /// <summary>
+    /// Whether this member holds everything that it may have acknowledged. If not, the superblock keeps the repair target.
+    /// </summary>
+    public bool IsIntact => _repairTarget.IsNone;
+
+    /// <summary>The end of the log for votes: the repair target as long as the log does not reach it.</summary>
+    public LogPosition VotingPosition =>
+        IsIntact || _repairTarget.IsReachedAt(Log.LastPosition) ? Log.LastPosition : _repairTarget.Position;
 
     private bool NeedsRepair => !IsIntact && !_repairTarget.IsUnknown && Leader == default && !_repairTarget.IsReachedAt(Log.LastPosition);
 
@@ -106,5 +121,36 @@ internal sealed partial class Raft
             trace.Note(NoteLevel.Information, 0, $"Restored entries {before.Next} to {Log.Last} from member {from}.");
         if (Log.Last > before && NeedsRepair)
             RequestRepair(from, effects);
+    }
+
+    /// <summary>Ends the repair once the flushed log reaches the repair target, or holds what a later leader put in its place.</summary>
+    private void CompleteRepair()
+    {
+        if (!IsIntact && _repairTarget.IsReachedAt(Log.PositionAt(_flushed)))
+            _repairTarget = RepairTarget.None;
+    }
+
+    /// <summary>Records whether a follower is under repair and must not be counted.</summary>
+    private void UpdateRepair(Progress peer, in FollowerAnswer answer)
+    {
+        if (answer.RepairToken == 0)
+            peer.EndRepair();
+        else if (answer.RepairToken != peer.RepairToken)
+        {
+            peer.BeginRepair(answer.RepairToken, Log.Last, RequestReadIndex());
+            trace.Note(NoteLevel.Warning, 0,
+                $"Member {peer.Id} may have lost acknowledged entries. It does not count for majorities until it has all entries again.");
+        }
+        peer.RepairMatch = answer.Matched;
+    }
+
+    /// <summary>Returns the repair token to send back to a follower; 0 as long as its repair is not complete.</summary>
+    private ulong RepairedToken(Progress peer) =>
+        IsEstablishedLeader && _answered >= peer.RepairedAt.Round && peer.RepairMatch >= peer.RepairedAt.Index ? peer.RepairToken : 0;
+
+    private void OnRepaired(ulong token)
+    {
+        if (token != 0 && token == _repairToken)
+            (_repairTarget, _repairToken) = (RepairTarget.None, 0);
     }
 }

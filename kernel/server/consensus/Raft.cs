@@ -280,4 +280,10 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
         answer.Write(body);
         Send(to, kind, body, effects);
     }
+
+    private void Fail(string reason)
+    {
+        Failure = reason;
+        trace.Note(NoteLevel.Error, 0, reason);
+    }
 }
