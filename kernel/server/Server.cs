@@ -13,9 +13,8 @@ namespace Quorate.Kernel;
 /// <remarks>
 /// The contract of a step (README.md#the-contract-of-a-step):
 /// <para>Effects on one subject are performed in order. A flush completes after every earlier write to its file. No effect depends on the
-/// result of another. A step never calls out. Between steps the state does not change, so <see cref="Answer"/> may run on any thread. Time
-/// never goes backwards. It advances before the input is handled, so a server that wakes from a pause first learns how much time has
-/// passed.</para>
+/// result of another. A step never calls out. Time never goes backwards. It advances before the input is handled, so a server that wakes
+/// from a pause first learns how much time has passed.</para>
 /// <para>Complete a batch of steps with <see cref="FinishReads"/>, repeated until neither reads nor backlog are left, and then
 /// <see cref="EndBatch"/>. <see cref="Driver{TPorts}"/> does this.</para>
 /// </remarks>
@@ -327,7 +326,7 @@ public sealed class Server : IReplica
 
     /// <summary>Answers a ready read. Changes only <paramref name="reply"/>.</summary>
     /// <param name="read">The number of the read, from 0 to <see cref="ReadyReads"/> − 1. Answer each read exactly once.</param>
-    /// <param name="reply">Receives the reply. Each thread needs its own writer. Clear it after <see cref="FinishReads"/>.</param>
+    /// <param name="reply">Receives the reply. Clear it after <see cref="FinishReads"/>.</param>
     public void Answer(int read, ReplyWriter reply) => _context.Front.Answer(read, reply);
 
     /// <summary>Sends the replies and sets their watches in read order, then applies the entries that waited for these reads.</summary>

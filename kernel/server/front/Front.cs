@@ -334,9 +334,7 @@ internal sealed class Front
         _pipeline.BeginReadBatch(effects);
     }
 
-    /// <summary>
-    /// Computes the answer to a ready read. It has no side effects and can run on any thread; each thread needs its own writer.
-    /// </summary>
+    /// <summary>Computes the answer to a ready read. It has no side effects.</summary>
     public void Answer(int read, ReplyWriter reply) => _ready.Answer(read, reply);
 
     /// <summary>Appends the answers to the first ready reads to the output, in the order of the reads.</summary>

@@ -13,8 +13,8 @@ internal enum ReadWatch : byte
 }
 
 /// <summary>
-/// The answers to reads. An answer depends only on the machine's state and the request, so any thread may compute it while the state does
-/// not change. The order of the checks is ZooKeeper's (docs/semantics.md#order-of-checks).
+/// The answers to reads. An answer depends only on the machine's state and the request. The order of the checks is ZooKeeper's
+/// (docs/semantics.md#order-of-checks).
 /// </summary>
 internal sealed class Reads(Machine machine, Settings settings, Limits limits)
 {
@@ -26,7 +26,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
     /// <param name="op">The operation.</param>
     /// <param name="record">The request's record.</param>
     /// <param name="writer">Receives the frame.</param>
-    /// <param name="access">The access decisions of this thread. Its meter receives the work.</param>
+    /// <param name="access">The access decisions for reads. Its meter receives the work.</param>
     /// <returns>The watch to set when the reply is sent.</returns>
     public ReadWatch Answer(Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, JuteWriter writer, Access access)
     {

@@ -1,13 +1,6 @@
 namespace Quorate.Kernel.Fronts;
 
-/// <summary>
-/// The reads that are ready. Any thread may compute their answers while the state does not change; then the answers are appended to the
-/// output in order.
-/// </summary>
-/// <remarks>
-/// Answers depend only on the state, so the order in which threads compute them does not matter. A single thread appends them in the order
-/// of the reads. So the output and the watches are deterministic (docs/design.md#reads-on-several-threads).
-/// </remarks>
+/// <summary>The reads that are ready. Their answers are computed first, and then appended to the output in order.</summary>
 internal sealed class ReadyReads(Reads reads)
 {
     private ReadyRead[] _reads = new ReadyRead[64];

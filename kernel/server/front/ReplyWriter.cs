@@ -3,7 +3,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Kernel;
 
-/// <summary>The buffer for the answers of one thread. Each thread has its own, and clears it when the answers are in the output.</summary>
+/// <summary>The buffer for the answers to reads. Clear it when the answers are in the output.</summary>
 public sealed class ReplyWriter
 {
     /// <summary>The memory of the answers.</summary>
@@ -12,7 +12,7 @@ public sealed class ReplyWriter
     /// <summary>A writer at the arena's end.</summary>
     internal JuteWriter Writer => new(Arena);
 
-    /// <summary>The access decisions of the thread.</summary>
+    /// <summary>The access decisions for reads.</summary>
     internal Access Access { get; } = new();
 
     /// <summary>The work of all answers so far, in bytes touched.</summary>

@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Fronts;
 
 /// <summary>
 /// The notifications for the changes of an applied entry. They are appended to the output when the entry is applied, so before any reply
-/// that could reveal the change. Clients rely on this order. It holds because a single thread appends to the output.
+/// that could reveal the change. Clients rely on this order.
 /// </summary>
 /// <remarks>
 /// As in ZooKeeper 3.9 (docs/protocol.md#watch-events), kinds of watches on one path coexist, and the header has the zxid of the change. A

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Fronts;
 
 /// <summary>
 /// The requests that read or change the watch table. They are executed in read order when the answers of a batch are appended to the output
-/// (docs/design.md#watch-requests-in-read-order), never on the threads that answer reads.
+/// (docs/design.md#watch-requests-in-read-order).
 /// </summary>
 internal sealed class WatchRequests(WatchManager watches, WatchTable table, WatchReplay replay, Connections connections, Machine machine)
 {

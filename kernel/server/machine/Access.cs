@@ -11,7 +11,7 @@ namespace Quorate.Kernel.Machines;
 /// </para>
 /// <para>
 /// The result for a long list is cached until other identities are checked. So a request checks each long list once, however many
-/// operations it has. Each thread that answers reads has its own instance.
+/// operations it has. Reads and entries each have their own instance.
 /// </para>
 /// </remarks>
 internal sealed class Access
@@ -25,7 +25,7 @@ internal sealed class Access
     private AclTable? _lists;
     private bool _isInRequest, _knowsRequester;
 
-    /// <summary>The work of the decisions. A thread that answers reads also counts them here.</summary>
+    /// <summary>The work of the decisions. Reads also count their work here.</summary>
     public WorkMeter Work { get; } = new();
 
     /// <summary>The number of list entries that were compared with identities.</summary>

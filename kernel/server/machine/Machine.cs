@@ -30,7 +30,7 @@ internal sealed partial class Machine
 
     public Sessions Sessions { get; } = new();
 
-    /// <summary>The access decisions of the thread that applies entries.</summary>
+    /// <summary>The access decisions for entries.</summary>
     public Access Access { get; } = new();
 
     /// <summary>The work of the entries and snapshots so far, in bytes touched.</summary>

@@ -4,8 +4,7 @@ namespace Quorate.Kernel.Trees;
 /// <remarks>
 /// Every change calls <see cref="BeforeChange"/> and <see cref="AfterChange"/>. There the snapshot in progress writes the old state, the
 /// transaction records how to undo the change, and the digest is updated. The tree checks no permissions or limits; its caller does. Reads
-/// change nothing, so any number of threads may read while no thread writes. Spans refer to the tree's own memory and are valid until the
-/// next change.
+/// change nothing. Spans refer to the tree's own memory and are valid until the next change.
 /// </remarks>
 internal sealed partial class Tree : IBlobOwners
 {
