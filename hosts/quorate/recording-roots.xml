@@ -2,16 +2,8 @@
 <linker>
   <assembly fullname="Quorate.Core"><type fullname="*" preserve="fields" /></assembly>
   <assembly fullname="Quorate.Kernel"><type fullname="*" preserve="fields" /></assembly>
+  <!-- The fields of tuples are public. -->
   <assembly fullname="System.Private.CoreLib">
-    <type fullname="System.Collections.Generic.Dictionary`2" preserve="fields" />
-    <type fullname="System.Collections.Generic.Dictionary`2/Entry" preserve="fields" />
-    <type fullname="System.Collections.Generic.HashSet`1" preserve="fields" />
-    <type fullname="System.Collections.Generic.HashSet`1/Entry" preserve="fields" />
-    <type fullname="System.Collections.Generic.List`1" preserve="fields" />
-    <type fullname="System.Collections.Generic.Queue`1" preserve="fields" />
-    <type fullname="System.Nullable`1" preserve="fields" />
-    <type fullname="System.TimeSpan" preserve="fields" />
-    <type fullname="System.UInt128" preserve="fields" />
     <type fullname="System.ValueTuple`2" preserve="fields" />
     <type fullname="System.ValueTuple`3" preserve="fields" />
     <type fullname="System.ValueTuple`4" preserve="fields" />

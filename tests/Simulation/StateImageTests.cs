@@ -50,6 +50,53 @@ public sealed class StateImageTests
         Assert.Contains("has no type System.IO.FileInfo", refusal.Message, StringComparison.Ordinal);
     }
 
+    /// <summary>Also the types that only a rare state has, such as one in the middle of a reconfiguration.</summary>
+    [Fact]
+    public void Each_type_of_the_state_has_an_image_without_private_fields_of_the_runtime()
+    {
+        var (seen, unvisited) = (new HashSet<Type>(), new Stack<Type>([typeof(Server)]));
+        while (unvisited.TryPop(out var declared))
+        {
+            var type = Nullable.GetUnderlyingType(declared) ?? declared;
+            if (!seen.Add(type))
+                continue;
+            foreach (var inner in type.IsArray ? [type.GetElementType()!] : type.GenericTypeArguments)
+                unvisited.Push(inner);
+            if (type.IsInterface)
+                continue;
+            foreach (var (field, _) in StateType.Of(type).Fields)
+            {
+                Assert.True(field.IsPublic || field.Module.Name.StartsWith("Quorate.", StringComparison.Ordinal), $"{field} of {type}");
+                unvisited.Push(field.FieldType);
+            }
+        }
+        Assert.Contains(typeof(Dictionary<SessionId, ulong>), seen);
+    }
+
+    [Fact]
+    public void Collections_keep_their_items_and_their_capacity()
+    {
+        var (shared, queue) = (new List<(int, TimeSpan?)>(7) { (1, null), (2, TimeSpan.MaxValue) }, new Queue<string?>(["a", "b", null]));
+        queue.Enqueue(queue.Dequeue());
+        object[] state =
+        [
+            shared, queue, new HashSet<UInt128> { UInt128.MaxValue }, new SortedSet<long> { 2, 1 },
+            new SortedDictionary<byte, int?> { [2] = null, [1] = 5 }, new Dictionary<ulong, object> { [9] = shared },
+        ];
+        using var image = new ImageBuffer(10_000);
+        StateWriter.Write(state, NullTrace.Instance, image, Instant.Never);
+        var copy = (object[])Read(image);
+        Assert.Equal(state, copy);
+        Assert.Equal(7, ((List<(int, TimeSpan?)>)copy[0]).Capacity);
+        Assert.Same(copy[0], ((Dictionary<ulong, object>)copy[5])[9]);
+    }
+
+    [Theory]
+    [InlineData(typeof(LinkedList<int>))]
+    [InlineData(typeof(HashSet<string>))]
+    [InlineData(typeof(DateTime))]
+    public void Another_type_of_the_runtime_is_refused(Type type) => Assert.Throws<NotSupportedException>(() => StateType.Of(type));
+
     private static Server Copy(Server server, ITrace trace, int bytes = 1000)
     {
         using var image = new ImageBuffer(bytes);

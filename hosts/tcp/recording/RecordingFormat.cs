@@ -14,7 +14,7 @@ namespace Quorate.Hosts.Tcp;
 internal static class RecordingFormat
 {
     /// <summary>The first bytes of each file: a name, and the version of the format.</summary>
-    public static ReadOnlySpan<byte> Magic => "quorate recording 2\n"u8;
+    public static ReadOnlySpan<byte> Magic => "quorate recording 3\n"u8;
 
     /// <summary>The build of this program.</summary>
     public static string Build =>

@@ -53,13 +53,15 @@ internal sealed class StateReader
             _objects.Add(text);
             return text;
         }
-        object value = type.Element is null
-            ? RuntimeHelpers.GetUninitializedObject(type.Type)
-            : Array.CreateInstanceFromArrayType(type.Type, checked((int)_input.Read7BitEncodedInt64()));
+        var value = type.Collection is { } collection ? collection.Create(ReadSize())
+            : type.Type.IsArray ? Array.CreateInstanceFromArrayType(type.Type, ReadSize())
+            : RuntimeHelpers.GetUninitializedObject(type.Type);
         _objects.Add(value);
         _unread.Enqueue((value, type));
         return value;
     }
+
+    private int ReadSize() => checked((int)_input.Read7BitEncodedInt64());
 
     private StateType ReadType()
     {
@@ -71,7 +73,7 @@ internal sealed class StateReader
         var name = _input.ReadString();
         var fingerprint = _input.ReadUInt64();
         var type = Find(name) is { } found ? StateType.Of(found) : throw new InvalidDataException($"This build has no type {name}.");
-        if ((type.Element ?? type).Fingerprint != fingerprint)
+        if (type.Fingerprint != fingerprint)
             throw new InvalidDataException($"In this build, {name} has other fields.");
         _types.Add(type);
         return type;
@@ -82,56 +84,43 @@ internal sealed class StateReader
     private static Type? Find(string name)
     {
         var type = Type.GetType(name, FindAssembly, typeResolver: null, throwOnError: false);
-        return type is not null && IsState(type) ? type : null;
+        return type is not null && StateType.IsSupported(type) ? type : null;
     }
 
     private static Assembly? FindAssembly(AssemblyName name) => Assemblies.Contains(name.Name) ? Assembly.Load(name) : null;
 
-    /// <summary>Whether the state of a kernel can contain a type: its own types, collections and plain values.</summary>
-    private static bool IsState(Type type) =>
-        type.IsArray ? IsState(type.GetElementType()!)
-        : type.IsValueType || type == typeof(string) || type.Namespace == "System.Collections.Generic"
-            || type.Assembly.GetName().Name!.StartsWith("Quorate.", StringComparison.Ordinal);
-
     private void ReadContent(object value, StateType type)
     {
-        if (value is not Array array)
+        if (type.Collection is { } collection)
+            for (var count = ReadSize(); count > 0; count--)
+                collection.Add(value, Array.ConvertAll(type.Items, ReadSlot));
+        else if (value is not Array array)
             ReadFields(value, type);
-        else if (type.Element!.IsPlain)
+        else if (type.Items[0] is { IsNullable: false, Value: { IsPlain: true } element })
         {
             ref var first = ref MemoryMarshal.GetArrayDataReference(array);
-            var length = (long)array.Length * type.Element.Size;
+            var length = (long)array.Length * element.Size;
             for (long done = 0; done < length; done += int.MaxValue)
                 _input.BaseStream.ReadExactly(MemoryMarshal.CreateSpan(
                     ref Unsafe.AddByteOffset(ref first, (nint)done), (int)Math.Min(length - done, int.MaxValue)));
         }
-        else if (value is object?[] objects)
-            for (var i = 0; i < objects.Length; i++)
-                objects[i] = ReadReference();
         else
             for (var i = 0; i < array.Length; i++)
-            {
-                var item = RuntimeHelpers.GetUninitializedObject(type.Element.Type);
-                ReadFields(item, type.Element);
-                array.SetValue(item, i);
-            }
+                array.SetValue(ReadSlot(type.Items[0]), i);
     }
 
     private void ReadFields(object holder, StateType type)
     {
         foreach (var field in type.Fields)
-        {
-            if (field.IsReference)
-                field.Info.SetValue(holder, ReadReference());
-            else if (field.Nullable is null)
-                field.Info.SetValue(holder, ReadValue(field.Type));
-            else if (_input.Read7BitEncodedInt64() != 0)
-                field.Info.SetValue(holder, ReadValue(field.Nullable));
-        }
+            field.Info.SetValue(holder, ReadSlot(field.Slot));
     }
 
-    private object ReadValue(StateType type)
+    private object? ReadSlot(StateSlot slot)
     {
+        if (slot.Value is not { } type)
+            return ReadReference();
+        if (slot.IsNullable && _input.Read7BitEncodedInt64() == 0)
+            return null;
         var boxed = RuntimeHelpers.GetUninitializedObject(type.Type);
         if (type.IsPlain)
             _input.BaseStream.ReadExactly(BoxedValue.Bytes(boxed, type.Size));

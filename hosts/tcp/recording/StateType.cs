@@ -10,7 +10,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>A type in an image of the kernel's state, with its fields in an order that is the same in every build.</summary>
 /// <remarks>
 /// The values of some types are copied as bytes: those without references whose layout does not depend on the runtime. A tuple is not among
-/// them, because the runtime may reorder its fields.
+/// them, because the runtime may reorder its fields. Of .NET's own types, an image uses only public members.
 /// </remarks>
 [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = KeptFields)]
 [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = KeptFields)]
@@ -27,17 +27,21 @@ internal sealed class StateType
 
     private StateType(Type type)
     {
-        Type = type;
-        Element = type.IsArray ? Of(type.GetElementType()!) : null;
-        if (Element is { IsPlain: false } && Nullable.GetUnderlyingType(Element.Type) is not null)
+        if (!IsSupported(type))
             throw new NotSupportedException($"The state of the kernel contains {type}, which cannot be recorded.");
-        Fields = type.IsArray || type.IsPrimitive || type.IsEnum || type == typeof(string) ? [] : FieldsOf(type);
-        IsPlain = type.IsPrimitive || type.IsEnum || (type.IsValueType && !type.IsAutoLayout
-            && Array.TrueForAll(Fields, static field => !field.IsReference && field.Type.IsPlain));
+        Type = type;
+        Collection = StateCollection.Of(type);
+        Items = type.IsArray ? [new(type.GetElementType()!)]
+            : Collection is null ? [] : Array.ConvertAll(type.GenericTypeArguments, static item => new StateSlot(item));
+        Fields = !type.IsArray && !type.IsEnum && (IsOwn(type) || IsTuple(type)) ? FieldsOf(type) : [];
+        IsPlain = IsNumber(type)
+            || (type.IsValueType && !type.IsAutoLayout && Array.TrueForAll(Fields, static field => field.Slot.IsPlain));
         Size = IsPlain ? RuntimeHelpers.SizeOf(type.TypeHandle) : 0;
         Fingerprint = (ulong)Size;
         foreach (var field in Fields)
-            Fingerprint = Hash(NameOf(field.Info.FieldType), Hash(field.Name, Fingerprint));
+            Fingerprint = Hash(NameOf(field.Info.FieldType), Hash(field.Info.Name, Fingerprint));
+        foreach (var item in Items)
+            Fingerprint = Hash(Name, Fingerprint ^ (item.Value?.Fingerprint ?? 0));
     }
 
     /// <summary>The type.</summary>
@@ -46,8 +50,11 @@ internal sealed class StateType
     /// <summary>The name by which another process finds the type.</summary>
     public string Name => QualifiedNameOf(Type);
 
-    /// <summary>The type of the elements of an array; otherwise null.</summary>
-    public StateType? Element { get; }
+    /// <summary>The members of a collection; otherwise null.</summary>
+    public StateCollection? Collection { get; }
+
+    /// <summary>The item of an array or a collection, or the key and the value of a dictionary; otherwise none.</summary>
+    public StateSlot[] Items { get; }
 
     /// <summary>All fields of an instance: those of the base classes first, and those of a class by name.</summary>
     public StateField[] Fields { get; }
@@ -58,21 +65,34 @@ internal sealed class StateType
     /// <summary>The size of a value that can be copied as bytes.</summary>
     public int Size { get; }
 
-    /// <summary>A hash of the names and types of all fields.</summary>
+    /// <summary>A hash of the names and types of all fields, also of those of items.</summary>
     public ulong Fingerprint { get; }
 
     /// <summary>Describes a type.</summary>
     /// <exception cref="NotSupportedException">A value of the type cannot be in an image.</exception>
     public static StateType Of(Type type) => Known.TryGetValue(type, out var known) ? known : Known.GetOrAdd(type, new StateType(type));
 
+    /// <summary>Returns whether an image can contain a type: Quorate's own types, arrays, collections and plain values.</summary>
+    public static bool IsSupported(Type type) =>
+        type.IsArray || IsNumber(type) || IsTuple(type) || type == typeof(string) || StateCollection.Of(type) is not null || IsOwn(type);
+
+    /// <summary>Returns whether Quorate declares a type and all its base classes. That excludes delegates and exceptions.</summary>
+    private static bool IsOwn(Type type) =>
+        AssemblyOf(type).StartsWith("Quorate.", StringComparison.Ordinal) && !type.IsPointer
+        && (type.IsValueType || type.BaseType is not { } parent || parent == typeof(object) || IsOwn(parent));
+
+    private static bool IsNumber(Type type) => type.IsPrimitive || type.IsEnum || type == typeof(TimeSpan) || type == typeof(UInt128);
+
+    private static bool IsTuple(Type type) => type.IsValueType && NameOf(type).StartsWith("System.ValueTuple`", StringComparison.Ordinal);
+
+    private static string AssemblyOf(Type type) => AssemblyNames.GetOrAdd(type.Assembly, static assembly => assembly.GetName().Name!);
+
     private static ulong Hash(string text, ulong key) => Hash64.Bytes(MemoryMarshal.AsBytes(text.AsSpan()), key);
 
     private static StateField[] FieldsOf(Type type)
     {
-        if (type.IsPointer || type.IsAssignableTo(typeof(Delegate)) || type.IsAssignableTo(typeof(MemberInfo)))
-            throw new NotSupportedException($"The state of the kernel contains {type}, which cannot be recorded.");
-        var fields = Array.ConvertAll(type.GetFields(OwnFields), static field => new StateField(field));
-        Array.Sort(fields, static (a, b) => string.CompareOrdinal(a.Name, b.Name));
+        var fields = Array.ConvertAll(type.GetFields(OwnFields), static field => new StateField(field, new(field.FieldType)));
+        Array.Sort(fields, static (a, b) => string.CompareOrdinal(a.Info.Name, b.Info.Name));
         if (!type.IsValueType && type.BaseType is { } parent && parent != typeof(object))
             fields = [.. FieldsOf(parent), .. fields];
         return fields.Length > 0 || !type.IsValueType
@@ -82,8 +102,7 @@ internal sealed class StateType
 
     /// <summary>Returns the name of a type and of its assembly, without versions: they need not be the same in another process.</summary>
     /// <remarks>In a native build, <see cref="Type.AssemblyQualifiedName"/> takes several times the time and the memory.</remarks>
-    private static string QualifiedNameOf(Type type) =>
-        $"{NameOf(type)}, {AssemblyNames.GetOrAdd(type.Assembly, static assembly => assembly.GetName().Name!)}";
+    private static string QualifiedNameOf(Type type) => $"{NameOf(type)}, {AssemblyOf(type)}";
 
     private static string NameOf(Type type) => Names.GetOrAdd(type, static type => type switch
     {
@@ -95,20 +114,16 @@ internal sealed class StateType
 }
 
 /// <summary>A field in an image.</summary>
-/// <param name="Info">The field.</param>
-internal sealed record StateField(FieldInfo Info)
+internal readonly record struct StateField(FieldInfo Info, StateSlot Slot);
+
+/// <summary>The declared type of a field or an item.</summary>
+internal sealed class StateSlot(Type declared)
 {
-    private StateType? _type;
+    /// <summary>The type of a value, also of a nullable one. Null for a reference, where the type of the object counts instead.</summary>
+    public StateType? Value { get; } = declared.IsValueType ? StateType.Of(Nullable.GetUnderlyingType(declared) ?? declared) : null;
 
-    /// <summary>The name of the field.</summary>
-    public string Name { get; } = Info.Name;
+    public bool IsNullable { get; } = Nullable.GetUnderlyingType(declared) is not null;
 
-    /// <summary>Whether the field refers to an object.</summary>
-    public bool IsReference { get; } = !Info.FieldType.IsValueType;
-
-    /// <summary>The type inside a nullable value; null for all other fields.</summary>
-    public StateType? Nullable { get; } = System.Nullable.GetUnderlyingType(Info.FieldType) is { } inner ? StateType.Of(inner) : null;
-
-    /// <summary>The type of a field that holds a value. For a reference, the type of the object counts instead.</summary>
-    public StateType Type => _type ??= StateType.Of(Info.FieldType);
+    /// <summary>Whether a structure with this field can be copied as bytes.</summary>
+    public bool IsPlain => Value is { IsPlain: true };
 }

@@ -47,7 +47,7 @@ internal sealed class StateWriter
             throw new TimeoutException();
     }
 
-    /// <summary>Writes the number of an object; for a new one also its type and length. Its content follows later.</summary>
+    /// <summary>Writes the number of an object; for a new one also its type and size. Its content follows later.</summary>
     private void WriteReference(object? value)
     {
         if (value is null)
@@ -63,7 +63,7 @@ internal sealed class StateWriter
             return;
         CheckTime();
         value = Portable(value);
-        WriteType(value.GetType());
+        var type = WriteType(value.GetType());
         switch (value)
         {
             case string text:
@@ -71,6 +71,9 @@ internal sealed class StateWriter
                 return;
             case Array array:
                 _output.WriteNumber((ulong)array.Length);
+                break;
+            case var _ when type.Collection is { } collection:
+                _output.WriteNumber((ulong)collection.CapacityOf(value));
                 break;
         }
         _unwritten.Enqueue(value);
@@ -88,36 +91,37 @@ internal sealed class StateWriter
         _ => value,
     };
 
-    private void WriteType(Type type)
+    private StateType WriteType(Type type)
     {
         if (_types.TryGetValue(type, out var known))
         {
             _output.WriteNumber((ulong)known.Number);
-            return;
+            return known.Type;
         }
         var described = StateType.Of(type);
         _types.Add(type, (_types.Count + 1, described));
         _output.WriteNumber((ulong)_types.Count);
         _output.WriteText(described.Name);
-        WriteFingerprint(described);
-    }
-
-    /// <summary>Writes the fingerprint of a type. That of an array describes its elements.</summary>
-    private void WriteFingerprint(StateType type)
-    {
-        var fingerprint = (type.Element ?? type).Fingerprint;
-        _output.Write(MemoryMarshal.AsBytes(new ReadOnlySpan<ulong>(in fingerprint)));
+        _output.Write(MemoryMarshal.AsBytes<ulong>([described.Fingerprint]));
+        return described;
     }
 
     private void WriteContent(object value)
     {
         var type = _types[value.GetType()].Type;
-        if (value is not Array array)
+        if (type.Collection is not null)
+        {
+            var contents = StateCollection.Contents(value);
+            _output.WriteNumber((ulong)(contents.Count / type.Items.Length));
+            for (var i = 0; i < contents.Count; i++)
+                WriteSlot(contents[i], type.Items[i % type.Items.Length]);
+        }
+        else if (value is not Array array)
             WriteFields(value, type);
-        else if (type.Element!.IsPlain)
+        else if (type.Items[0] is { IsNullable: false, Value: { IsPlain: true } element })
         {
             ref var first = ref MemoryMarshal.GetArrayDataReference(array);
-            var length = (long)array.Length * type.Element.Size;
+            var length = (long)array.Length * element.Size;
             for (long done = 0; done < length; done += CopiedBytes)
             {
                 CheckTime();
@@ -130,34 +134,26 @@ internal sealed class StateWriter
                 WriteReference(item);
         else
             foreach (var item in array)
-                WriteFields(item, type.Element);
+                WriteSlot(item, type.Items[0]);
     }
 
     private void WriteFields(object holder, StateType type)
     {
         CheckTime();
         foreach (var field in type.Fields)
-        {
-            var value = field.Info.GetValue(holder);
-            if (field.IsReference)
-                WriteReference(value);
-            else if (field.Nullable is null)
-                WriteValue(value!, field.Type);
-            else
-            {
-                _output.WriteNumber(value is null ? 0u : 1u);
-                if (value is not null)
-                    WriteValue(value, field.Nullable);
-            }
-        }
+            WriteSlot(field.Info.GetValue(holder), field.Slot);
     }
 
-    private void WriteValue(object boxed, StateType type)
+    private void WriteSlot(object? value, StateSlot slot)
     {
-        if (type.IsPlain)
-            _output.Write(BoxedValue.Bytes(boxed, type.Size));
-        else
-            WriteFields(boxed, type);
+        if (slot.IsNullable)
+            _output.WriteNumber(value is null ? 0u : 1u);
+        if (slot.Value is not { } type)
+            WriteReference(value);
+        else if (value is not null && type.IsPlain)
+            _output.Write(BoxedValue.Bytes(value, type.Size));
+        else if (value is not null)
+            WriteFields(value, type);
     }
 }
 

@@ -1,3 +1,5 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
 using CsCheck;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
@@ -102,14 +104,45 @@ internal sealed class MemoryHistory
     private void Measure()
     {
         // The size of all objects that can be reached from the server does not depend on the server's own count.
-        using var image = new ImageBuffer(capacity: 0);
-        StateWriter.Write(_world.Server, _world, image, Instant.Never);
+        var reachable = ReachableBytes();
         var (counted, tree) = (_world.Server.HeldBytes, _world.Server.Machine.Tree.HeldBytes);
         TreeShare = Math.Max(TreeShare, (double)tree / TreeBound(Limits));
         ClientShare = Math.Max(ClientShare, (double)(counted - tree) / (WatchBound(Limits) + Limits.RequestBufferBytes));
-        BufferShare = Math.Max(BufferShare, (double)(image.Length - counted) / Buffers);
-        Assert.True(TreeShare <= 1 && ClientShare <= 1 && BufferShare <= 1, $"{image.Length} bytes, {counted} counted, {tree} in the tree");
+        BufferShare = Math.Max(BufferShare, (double)(reachable - counted) / Buffers);
+        Assert.True(TreeShare <= 1 && ClientShare <= 1 && BufferShare <= 1, $"{reachable} bytes, {counted} counted, {tree} in the tree");
         Assert.InRange(_largestWrite, 0, SnapshotBytes);
+    }
+
+    /// <summary>Returns the size of the fields and items of all objects, also of the unused room inside collections.</summary>
+    private long ReachableBytes()
+    {
+        var (seen, unvisited, bytes) = (new HashSet<object>([_world], ReferenceEqualityComparer.Instance), new Stack<object?>(), 0L);
+        for (unvisited.Push(_world.Server); unvisited.TryPop(out var value);)
+        {
+            if (value?.GetType() is not { IsPrimitive: false } type || (!type.IsValueType && !seen.Add(value)))
+                continue;
+            if (value is Array array)
+            {
+                bytes += array.LongLength * RuntimeHelpers.SizeOf(type.GetElementType()!.TypeHandle);
+                if (HasReferences(type.GetElementType()!))
+                    foreach (var item in array)
+                        unvisited.Push(item);
+            }
+            else if (value is string text)
+                bytes += text.Length * sizeof(char);
+            else
+                foreach (var field in FieldsOf(type))
+                {
+                    bytes += type.IsValueType ? 0 : RuntimeHelpers.SizeOf(field.FieldType.TypeHandle);
+                    unvisited.Push(field.GetValue(value));
+                }
+        }
+        return bytes;
+
+        static bool HasReferences(Type type) =>
+            !type.IsValueType || (!type.IsPrimitive && FieldsOf(type).Any(static field => HasReferences(field.FieldType)));
+
+        static FieldInfo[] FieldsOf(Type type) => type.GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic);
     }
 
     private void Perform(Phase phase)
