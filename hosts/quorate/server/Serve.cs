@@ -117,7 +117,7 @@ internal static class Serve
     private static ServerOptions Configure(
         string? file, List<(string Key, string Value, string? Option)> given, IConfigurationSection section)
     {
-        var config = new ZooConfig().RecordByDefault();
+        var config = new ZooConfig();
         if (file is not null)
             config.AddFile(file);
         config.AddSection(section).AddEnvironment(Environment.GetEnvironmentVariables());

@@ -40,7 +40,8 @@ internal static class Recordings
         return members.Count > 0
             ? [.. members.OrderBy(static member => member.Id.Value)]
             : throw new StartRefusedException(
-                $"{string.Join(", ", paths)}: no recording found that this user can read. The log of a member names its folder.");
+                $"{string.Join(", ", paths)}: no recording found that this user can read. "
+                + "A member records only if quorate.recordingBytes is set. Its log then names the folder.");
     }
 
     /// <summary>

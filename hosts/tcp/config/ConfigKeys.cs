@@ -183,7 +183,7 @@ internal static class ConfigKeys
         new("audit.enable", "true: the log says which client has changed or tried to change what (false)",
             static (d, v) => d.Audit = v.Boolean()),
         new("quorate.recordingBytes",
-            "bytes of a recording of all inputs, for quorate simulate --replay; 0 for none (1 GiB; 0 inside an application)",
+            "bytes of a recording of all inputs, for quorate simulate --replay; 0 for none (0)",
             static (d, v) => d.RecordingBytes = v.Value == "0" ? 0 : v.Number(RecordingBytesMin, long.MaxValue, "bytes, or 0 for none")),
         new("quorate.recordingDir", "folder of the recording (recording in dataDir)",
             static (d, v) => d.RecordingDir = v.Text("a folder")),

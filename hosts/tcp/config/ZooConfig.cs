@@ -45,16 +45,6 @@ public sealed class ZooConfig
     /// <summary>The supported keys with their descriptions.</summary>
     public static IEnumerable<(string Name, string About)> Keys => ConfigKeys.Honoured.Select(static key => (key.Name, key.Description));
 
-    /// <summary>
-    /// Makes the server record unless a source sets the size to 0. That is no default for applications: their tests should not write a
-    /// recording, and a trimmed application lacks the fields for it.
-    /// </summary>
-    internal ZooConfig RecordByDefault()
-    {
-        _builder.RecordingBytes = RecordingOptions.DefaultBytes;
-        return this;
-    }
-
     /// <summary>Adds a zoo.cfg.</summary>
     /// <exception cref="StartRefusedException">The file cannot be read.</exception>
     public ZooConfig AddFile(string path)

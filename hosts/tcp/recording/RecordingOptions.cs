@@ -5,9 +5,6 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="Bytes">The size of all files together.</param>
 internal sealed record RecordingOptions(string Folder, long Bytes)
 {
-    /// <summary>The size with which the command records.</summary>
-    public const long DefaultBytes = 1 << 30;
-
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The size after which the next file begins, and the largest image that leaves enough room for inputs.</summary>

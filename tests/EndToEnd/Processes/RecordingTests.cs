@@ -9,7 +9,7 @@ using Quorate.Tests.Transcripts;
 
 namespace Quorate.Tests.Processes;
 
-/// <summary>Three members record by default. What their recordings and the redacted copies tell, and what they do not contain.</summary>
+/// <summary>What the recordings of three members and the redacted copies tell, and what they do not contain.</summary>
 public sealed class RecordingTests
 {
     private const int Timeout = 60_000;
@@ -18,12 +18,24 @@ public sealed class RecordingTests
     /// <summary>The markers of what may be in a recording but not in its copy, and of what may be in neither.</summary>
     private const string Data = "confidential", Password = "never-on-the-disk";
 
+    private static readonly (string, string) Records = ("quorate.recordingBytes", "1073741824");
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_member_does_not_record_by_default()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var trio = Trio.OfQuorate();
+        await trio.Start(cancel);
+        await trio.Leader(cancel);
+        Assert.All(trio.Members, static member => Assert.False(Directory.Exists(Recording(member))));
+    }
+
     [Fact(Timeout = 300_000)]
     public async Task The_recordings_of_a_paused_leader_tell_why_a_client_waited()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "SIGSTOP and SIGCONT have other numbers there");
         var cancel = TestContext.Current.CancellationToken;
-        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader, Records);
         await trio.Start(cancel);
         await AllRecord(trio, cancel);
         var leader = await trio.Leader(cancel);
@@ -84,7 +96,7 @@ public sealed class RecordingTests
             "jaas", $"Server {{ org.apache.zookeeper.server.auth.DigestLoginModule required user_{Data}sasl=\"{Password}\"; }};");
         await using var trio = Trio.OnAnyLinks(
             ("quorate.peerSecret", Password), ("java.security.auth.login.config", jaas), ("snapCount", "10"), ("preAllocSize", "4096"),
-            ("DigestAuthenticationProvider.superDigest", $"super:{Data}super"));
+            ("DigestAuthenticationProvider.superDigest", $"super:{Data}super"), Records);
         await trio.Start(cancel);
         await AllRecord(trio, cancel);
         var others = trio.Others(await trio.Leader(cancel));

@@ -132,10 +132,10 @@ public sealed class RecordingTests : IDisposable
     }
 
     [Fact]
-    public void The_command_records_unless_the_size_is_0_and_an_application_does_not()
+    public void A_server_records_only_if_a_size_is_set()
     {
-        Assert.Equal(1 << 30, new ZooConfig().RecordByDefault().Build().Recording!.Bytes);
-        Assert.Null(new ZooConfig().RecordByDefault().AddOption("quorate.recordingBytes", "0").Build().Recording);
+        Assert.Equal(1 << 30, WithSize("1073741824").Build().Recording!.Bytes);
+        Assert.Null(WithSize("0").Build().Recording);
         Assert.Null(new ZooConfig().Build().Recording);
     }
 
@@ -144,7 +144,7 @@ public sealed class RecordingTests : IDisposable
     [InlineData("1000", 100)]
     public void An_image_may_take_only_a_part_of_the_election_timeout(string timeout, int pause) => Assert.Equal(
         TimeSpan.FromMilliseconds(pause),
-        new ZooConfig().RecordByDefault().AddOption("quorate.electionTimeout", timeout).Build().Recording!.PauseMax);
+        WithSize("1073741824").AddOption("quorate.electionTimeout", timeout).Build().Recording!.PauseMax);
 
     [Fact]
     public async Task If_the_disk_is_too_slow_inputs_are_missing_and_the_recording_continues_with_a_new_image()
@@ -178,6 +178,8 @@ public sealed class RecordingTests : IDisposable
         }
         Assert.StartsWith("The kernel failed in ", Assert.Single(ReplayAll()).Failure, StringComparison.Ordinal);
     }
+
+    private static ZooConfig WithSize(string bytes) => new ZooConfig().AddOption("quorate.recordingBytes", bytes);
 
     private static void Batch(Recorder recorder, Driver<RecordedPorts> driver, Instant now, EmptyDisk disk)
     {
