@@ -15,8 +15,7 @@ namespace Quorate.Kernel;
 /// <para>Effects on one subject are performed in order. A flush completes after every earlier write to its file. No effect depends on the
 /// result of another. A step never calls out. Time never goes backwards. It advances before the input is handled, so a server that wakes
 /// from a pause first learns how much time has passed.</para>
-/// <para>Complete a batch of steps with <see cref="FinishReads"/>, repeated until neither reads nor backlog are left, and then
-/// <see cref="EndBatch"/>. <see cref="Driver{TPorts}"/> does this.</para>
+/// <para>Run a server with a <see cref="Driver{TPorts}"/>. It ends each batch of steps, and answers the reads.</para>
 /// </remarks>
 public sealed class Server : IReplica
 {
@@ -111,10 +110,10 @@ public sealed class Server : IReplica
     public Instant NextDeadline => _deadline.Next;
 
     /// <summary>The number of ready reads. The state does not change until the next step.</summary>
-    public int ReadyReads => _context.Front?.ReadyReads ?? 0;
+    internal int ReadyReads => _context.Front?.ReadyReads ?? 0;
 
     /// <summary>Whether committed entries wait for earlier reads of their sessions (docs/design.md#reads-before-later-writes).</summary>
-    public bool HasBacklog => _applier.HasBacklog && State is not ServerState.Failed;
+    internal bool HasBacklog => _applier.HasBacklog && State is not ServerState.Failed;
 
     /// <summary>
     /// The members as recorded in the log; null while this server belongs to no ensemble. Each change creates a new object.
@@ -327,12 +326,12 @@ public sealed class Server : IReplica
     /// <summary>Answers a ready read. Changes only <paramref name="reply"/>.</summary>
     /// <param name="read">The number of the read, from 0 to <see cref="ReadyReads"/> − 1. Answer each read exactly once.</param>
     /// <param name="reply">Receives the reply. Clear it after <see cref="FinishReads"/>.</param>
-    public void Answer(int read, ReplyWriter reply) => _context.Front.Answer(read, reply);
+    internal void Answer(int read, ReplyWriter reply) => _context.Front.Answer(read, reply);
 
     /// <summary>Sends the replies and sets their watches in read order, then applies the entries that waited for these reads.</summary>
     /// <param name="answered">The number of answered reads, counted from the first. The others stay ready.</param>
     /// <param name="effects">Receives the effects.</param>
-    public void FinishReads(int answered, Effects effects)
+    internal void FinishReads(int answered, Effects effects)
     {
         if (!_context.IsRecovered || State is ServerState.Failed)
             return;

@@ -4,19 +4,19 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Kernel;
 
 /// <summary>The buffer for the answers to reads. Clear it when the answers are in the output.</summary>
-public sealed class ReplyWriter
+internal sealed class ReplyWriter
 {
     /// <summary>The memory of the answers.</summary>
-    internal Arena Arena { get; } = new(initial: 1024, kept: 4 << 20);
+    public Arena Arena { get; } = new(initial: 1024, kept: 4 << 20);
 
     /// <summary>A writer at the arena's end.</summary>
-    internal JuteWriter Writer => new(Arena);
+    public JuteWriter Writer => new(Arena);
 
     /// <summary>The access decisions for reads.</summary>
-    internal Access Access { get; } = new();
+    public Access Access { get; } = new();
 
     /// <summary>The work of all answers so far, in bytes touched.</summary>
-    internal long Work => Access.Work.Bytes;
+    public long Work => Access.Work.Bytes;
 
     /// <summary>The size of the answers, in bytes.</summary>
     public int Length => Arena.Length;
