@@ -115,9 +115,6 @@ internal static class Tools
         Need(File.Exists($"{JarFolder}/curator-x-discovery.jar"), "libcurator-discovery-java");
     }
 
-    public static void NeedSecureJava() =>
-        Need(HasZooKeeper && JavaCompiler is not null && File.Exists($"{JarFolder}/netty-all.jar"), "zookeeper, libnetty-java and a JDK");
-
     /// <summary>Skips the test if the tools for failing block devices are missing.</summary>
     public static void NeedBlockDevices()
     {
