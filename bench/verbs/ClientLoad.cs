@@ -7,7 +7,7 @@ namespace Quorate.Bench;
 
 /// <summary>
 /// Measures the .NET client against a server on this machine. Each client keeps a fixed number of gets outstanding.
-/// <c>java/ClientLoad.java</c> runs the same loop with the Java client.
+/// <c>compare/ClientLoad.java</c> runs the same loop with the Java client.
 /// </summary>
 internal sealed class ClientLoad
 {

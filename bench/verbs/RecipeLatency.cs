@@ -5,10 +5,7 @@ using System.Net.Sockets;
 
 namespace Quorate.Bench;
 
-/// <summary>
-/// The waits that users of the .NET client notice, with a server on this machine. <c>python/recipe_latency.py</c> measures the same with
-/// kazoo.
-/// </summary>
+/// <summary>The waits that users of the .NET client notice, with a server on this machine.</summary>
 internal sealed class RecipeLatency(int port)
 {
     private const int Samples = 200, Deaths = 20;

@@ -1,0 +1,73 @@
+"""Turns measurements into a table in Markdown and a chart in SVG. The first name is Quorate's, and the others are its rivals'."""
+import math
+from dataclasses import dataclass, field
+from statistics import median
+
+
+@dataclass
+class Row:
+    label: str
+    unit: str = ''  # Rows with a unit are costs, so less is better. The others are rates.
+    values: dict = field(default_factory=dict)  # by the name of the server, one value for each round
+
+    def advantages(self, ours, rival):
+        """Returns how many times better our server was in each round. Empty if the rival was not measured."""
+        return [theirs / mine if self.unit else mine / theirs for mine, theirs in zip(self.values[ours], self.values.get(rival, []))]
+
+
+def rounded(number, digits):
+    decimals = digits - 1 - math.floor(math.log10(number))
+    return f'{round(number, decimals):,.{max(decimals, 0)}f}'
+
+
+def table(title, names, rows):
+    ours, *rivals = names
+
+    def value(row, name):
+        return f'{rounded(median(row.values[name]), 3)} {row.unit}'.strip() if name in row.values else '–'
+
+    def advantage(row, rival):
+        if not (ratios := row.advantages(ours, rival)):
+            return '–'
+        spread = f' ({rounded(min(ratios), 2)}–{rounded(max(ratios), 2)})' if len(ratios) > 1 else ''
+        return f'**{rounded(median(ratios), 2)}**{spread}'
+
+    lines = [[title, ours, *(cell for rival in rivals for cell in (rival, 'times better'))]]
+    lines += [[row.label, value(row, ours), *(cell(row, rival) for rival in rivals for cell in (value, advantage))] for row in rows]
+    header, *body = (f'| {" | ".join(line)} |' for line in lines)
+    return '\n'.join([header, '|---|' + '---:|' * (len(lines[0]) - 1), *body])
+
+
+def chart(names, rows):
+    """Draws a bar from 1 to each median on a logarithmic axis, and a line from the worst round to the best."""
+    ours, *rivals = names
+    width, left, right, top, bar, gap = 900, 430, 850, 64, 14, 12
+    colors = ['#3b75af', '#e8a33d']
+    pitch = bar * len(rivals) + gap
+    bottom = top + pitch * len(rows)
+    exponents = [math.log2(ratio) for row in rows for rival in rivals for ratio in row.advantages(ours, rival)]
+    low, high = math.floor(min(0, *exponents)), math.ceil(max(1, *exponents))
+
+    def x(ratio):
+        return round(left + (right - left) * (math.log2(ratio) - low) / (high - low), 1)
+
+    parts = [
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {bottom + 30}" font-family="sans-serif" font-size="12">',
+        '<rect width="100%" height="100%" fill="white"/>',
+        f'<text x="16" y="26" font-size="16" font-weight="bold">How many times better is {ours}?</text>',
+        '<text x="16" y="46" fill="#555">Medians, with the worst and the best round. Below 1, the other server is better.</text>']
+    for ratio in (2 ** exponent for exponent in range(low, high + 1)):
+        parts.append(f'<path d="M{x(ratio)} {top}V{bottom}" stroke="{"#333" if ratio == 1 else "#ddd"}"/>')
+        parts.append(f'<text x="{x(ratio)}" y="{bottom + 18}" text-anchor="middle" fill="#555">{ratio:g}</text>')
+    for index, rival in enumerate(rivals):
+        parts.append(f'<rect x="{560 + 170 * index}" y="16" width="12" height="12" fill="{colors[index]}"/>')
+        parts.append(f'<text x="{578 + 170 * index}" y="26">than {rival}</text>')
+    for line, row in enumerate(rows):
+        parts.append(f'<text x="{left - 12}" y="{top + pitch * (line + 0.5) + 4}" text-anchor="end">{row.label}</text>')
+        for index, rival in enumerate(rivals):
+            if ratios := row.advantages(ours, rival):
+                y = top + pitch * line + gap / 2 + bar * (index + 0.5)
+                parts.append(f'<path d="M{x(1)} {y}H{x(median(ratios))}" stroke="{colors[index]}" stroke-width="{bar - 2}"/>')
+                parts.append(f'<path d="M{x(min(ratios))} {y}H{x(max(ratios))}" stroke="black"/>')
+                parts.append(f'<text x="{x(max(1, *ratios)) + 6:.1f}" y="{y + 4}">{rounded(median(ratios), 2)}</text>')
+    return '\n'.join([*parts, '</svg>', ''])
