@@ -12,20 +12,22 @@ public class HeldMemoryTests(ITestOutputHelper output)
 {
     private static readonly int[] ShrinkingSizes = [8200, 4100, 2049, 1025, 513, 257, 129];
 
-    /// <summary>The search for the worst case. <c>QUORATE_HISTORIES</c> sets the number of histories.</summary>
+    /// <summary>Prints the worst five histories for each kind of memory. <c>QUORATE_HISTORIES</c> sets how many are tried.</summary>
     [Fact]
     public void No_history_holds_more_memory_than_the_limits_allow()
     {
         var histories = int.TryParse(Environment.GetEnvironmentVariable("QUORATE_HISTORIES"), out var wanted) ? wanted : 4;
-        var shares = new List<(string Phases, double Tree, double Clients, double Buffers)>();
+        var shares = new List<(double Share, string Memory, string Phases)>();
         Phase.Any.Array[2, 12].Sample(phases =>
         {
-            var history = new MemoryHistory().Run(phases);
-            shares.Add((string.Join(' ', phases), history.TreeShare, history.ClientShare, history.BufferShare));
+            var (history, text) = (new MemoryHistory().Run(phases), string.Join(' ', phases));
+            shares.Add((history.TreeShare, "tree", text));
+            shares.Add((history.ClientShare, "clients", text));
+            shares.Add((history.BufferShare, "buffers", text));
         }, iter: histories, threads: 1);
-        output.WriteLine($"tree: {shares.MaxBy(static run => run.Tree)}");
-        output.WriteLine($"clients: {shares.MaxBy(static run => run.Clients)}");
-        output.WriteLine($"buffers: {shares.MaxBy(static run => run.Buffers)}");
+        foreach (var memory in shares.OrderByDescending(static run => run.Share).GroupBy(static run => run.Memory))
+            foreach (var run in memory.Take(5))
+                output.WriteLine($"{run.Memory}: {run.Share:F2} {run.Phases}");
     }
 
     [Theory]
