@@ -52,6 +52,13 @@ internal static class Tools
         ? Path.GetDirectoryName(Directory.EnumerateFiles("/usr/lib/postgresql", "initdb", SearchOption.AllDirectories).FirstOrDefault())
         : null;
 
+    /// <summary>Where bench/compare/zookeeper-classpath puts Apache's jars.</summary>
+    public static string ZooKeeper39Folder { get; } = Path.Combine(
+        Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } cache
+            ? cache
+            : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache"),
+        "quorate", "zookeeper-3.9.4");
+
     private static bool HasZooKeeper => Java is not null && File.Exists($"{JarFolder}/zookeeper.jar");
 
     private static bool HasNetty => File.Exists($"{JarFolder}/netty-codec.jar") && File.Exists($"{JarFolder}/netty-resolver.jar");
@@ -76,6 +83,9 @@ internal static class Tools
         Kdb5Util is not null && KadminLocal is not null && Krb5Kdc is not null, "krb5-kdc and krb5-admin-server");
 
     public static void NeedZooKeeper() => Need(HasZooKeeper, "zookeeper");
+
+    public static void NeedZooKeeper39() =>
+        Need(Java is not null && Directory.Exists(ZooKeeper39Folder), "a JRE and ZooKeeper 3.9.4 (run bench/compare/zookeeper-classpath)");
 
     public static void NeedPrometheus() => Need(Prometheus is not null && PromTool is not null, "prometheus");
 

@@ -3,10 +3,17 @@ using System.Net;
 
 namespace Quorate.Tests;
 
-/// <summary>The real Apache ZooKeeper from the Debian package, or from ZOOKEEPER_CLASSPATH. It can run in a network namespace.</summary>
+/// <summary>The real Apache ZooKeeper. It can run in a network namespace.</summary>
 internal sealed class ZooKeeperProcess(IReadOnlyDictionary<string, string> settings, IPAddress? address = null, string? space = null)
     : ServerProcess(settings, address)
 {
+    /// <summary>The jars of Netty are optional, because only a secure port needs them. The AdminServer needs servlet-api.</summary>
+    private static readonly string[] DebianJars = ["zookeeper", "netty-codec", "netty-resolver", "slf4j-simple", "servlet-api"];
+
+    /// <summary>The jars of the server. The default is ZOOKEEPER_CLASSPATH, or else Debian's package.</summary>
+    public string ClassPath { get; init; } = Environment.GetEnvironmentVariable("ZOOKEEPER_CLASSPATH")
+        ?? string.Join(':', DebianJars.Select(static jar => $"{Tools.JarFolder}/{jar}.jar"));
+
     protected override ProcessStartInfo Command
     {
         get
@@ -18,10 +25,7 @@ internal sealed class ZooKeeperProcess(IReadOnlyDictionary<string, string> setti
                 if (key.StartsWith("znode.container.", StringComparison.Ordinal) || key.StartsWith("java.", StringComparison.Ordinal))
                     command.ArgumentList.Add($"-D{key}={value}");
             command.ArgumentList.Add("-cp");
-            // The jars of Netty are optional, because only a secure port needs them. The AdminServer needs servlet-api.
-            string[] jars = ["zookeeper", "netty-codec", "netty-resolver", "slf4j-simple", "servlet-api"];
-            command.ArgumentList.Add(Environment.GetEnvironmentVariable("ZOOKEEPER_CLASSPATH")
-                ?? string.Join(':', jars.Select(static jar => $"{Tools.JarFolder}/{jar}.jar")));
+            command.ArgumentList.Add(ClassPath);
             command.ArgumentList.Add("org.apache.zookeeper.server.quorum.QuorumPeerMain");
             command.ArgumentList.Add(Config);
             return command;

@@ -14,12 +14,18 @@ public class ZooKeeperFixture : IServerFixture, IAsyncDisposable
 
     private protected virtual IReadOnlyDictionary<string, string> Settings => ServerSettings.LongSessions;
 
-    async Task<ServerProcess> IServerFixture.Server()
+    /// <summary>Returns a server that is not started yet. Skips the test if the server is not installed.</summary>
+    private protected virtual ZooKeeperProcess Create()
     {
         Tools.NeedZooKeeper();
+        return new(Settings);
+    }
+
+    async Task<ServerProcess> IServerFixture.Server()
+    {
         if (_server is not null)
             return _server;
-        _server = new(Settings);
+        _server = Create();
         await _server.Start(TestContext.Current.CancellationToken);
         return _server;
     }
@@ -56,10 +62,14 @@ public class QuorateFixture : IServerFixture, IAsyncDisposable
     }
 }
 
-/// <summary>The real ZooKeeper, configured so that only requests of clients change its state.</summary>
+/// <summary>Apache's ZooKeeper 3.9.4, configured so that only requests of clients change its state.</summary>
 public sealed class UndisturbedZooKeeperFixture : ZooKeeperFixture
 {
-    private protected override IReadOnlyDictionary<string, string> Settings => ServerSettings.Undisturbed;
+    private protected override ZooKeeperProcess Create()
+    {
+        Tools.NeedZooKeeper39();
+        return new(ServerSettings.Undisturbed) { ClassPath = Path.Combine(Tools.ZooKeeper39Folder, "*") };
+    }
 }
 
 /// <summary>Quorate in a separate process, configured so that only requests of clients change its state.</summary>

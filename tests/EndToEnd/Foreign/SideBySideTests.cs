@@ -4,11 +4,9 @@ using Quorate.Tests.Transcripts;
 namespace Quorate.Tests.Foreign;
 
 /// <summary>
-/// Random operations of a few clients with Quorate and with the real ZooKeeper. All replies and notifications must be equal.
+/// Random operations of a few clients with Quorate and with ZooKeeper 3.9.4. All replies and notifications must be equal.
 /// </summary>
-/// <remarks>
-/// The steps avoid operations for which the packaged version 3.8 differs from 3.9 and Quorate. CsCheck_Iter sets the number of runs.
-/// </remarks>
+/// <remarks>CsCheck_Iter sets the number of runs.</remarks>
 public sealed class SideBySideTests(UndisturbedQuorateFixture quorate, UndisturbedZooKeeperFixture zookeeper)
     : IClassFixture<UndisturbedQuorateFixture>, IClassFixture<UndisturbedZooKeeperFixture>
 {

@@ -18,4 +18,11 @@ internal sealed record Step(int Client, Request Request)
 /// <param name="Code">The operation.</param>
 /// <param name="Kind">The format of its reply.</param>
 /// <param name="Body">The bytes after the request header.</param>
-internal sealed record Request(string Text, int Code, string Kind, JuteBytes Body);
+internal sealed record Request(string Text, int Code, string Kind, JuteBytes Body)
+{
+    /// <summary>
+    /// The request is sent only if the client may read these paths. Otherwise the servers differ on purpose
+    /// (kernel/docs/semantics.md#differences-from-zookeeper).
+    /// </summary>
+    public IReadOnlyList<string> NeedsRead { get; init; } = [];
+}

@@ -7,7 +7,6 @@ namespace Quorate.Tests.Foreign;
 /// <summary>Runs steps on a server and records all replies. Values that differ between runs are replaced by symbols.</summary>
 internal sealed class StepRunner
 {
-    private const int Exists = 3;
     private const int GetData = 4;
     private const int Ping = 11;
     private const int PingXid = -2;
@@ -67,7 +66,7 @@ internal sealed class StepRunner
         {
             Reconnect(client);
         }
-        else if (step.Request.Code != Exists || MayRead(client, step.Request))
+        else if (step.Request.NeedsRead.All(path => MayRead(client, path)))
         {
             _log.Add(PlainJson.Text(Ask(client, step.Request.Code, step.Request.Body.ToArray(), step.Request.Kind)));
             if (step.Request.Code == Step.CloseSession)
@@ -86,16 +85,8 @@ internal sealed class StepRunner
         return Reply(client, kind);
     }
 
-    /// <summary>
-    /// Returns whether getData, which has the same record, is permitted. Up to 3.8, exists needs no permission, so the test compares it
-    /// only with permission.
-    /// </summary>
-    private bool MayRead(Client client, Request exists)
-    {
-        var record = exists.Body.ToArray();
-        record[^1] = 0;   // without a watch
-        return (int)Ask(client, GetData, record, "getData")["err"]! != NoAuth;
-    }
+    private bool MayRead(Client client, string path) =>
+        (int)Ask(client, GetData, new JuteBytes().Text(path).Bool(false).ToArray(), "getData")["err"]! != NoAuth;
 
     private void Reconnect(Client client)
     {

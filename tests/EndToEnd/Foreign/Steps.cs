@@ -6,12 +6,7 @@ namespace Quorate.Tests.Foreign;
 /// <summary>Creates random requests, including invalid ones, for a few paths, so that the clients affect each other.</summary>
 internal static class Steps
 {
-    /// <summary>
-    /// Two clients use one-shot watches and one uses persistent ones. Up to 3.8, the two kinds replace each other on a path.
-    /// </summary>
     public const int Clients = 3;
-
-    private const int Persistent = Clients - 1;
 
     /// <summary>The id of the credential u1:p, user:base64(sha1("u1:p")).</summary>
     private static readonly string DigestOfU1 = "u1:" + Convert.ToBase64String(Sha1("u1:p"));
@@ -27,8 +22,7 @@ internal static class Steps
         ("1", static body => body.Text("1")),
         ("longer", static body => body.Text("longer")));
 
-    /// <summary>In a multi, a null ACL is an error of its operation up to 3.8, and of the whole request from 3.9 on.</summary>
-    private static Gen<(string Text, Action<JuteBytes> Write)> Acl(bool inMulti) => Gen.Frequency(
+    private static readonly Gen<(string Text, Action<JuteBytes> Write)> Acl = Gen.Frequency(
         (8, Gen.Const<(string, Action<JuteBytes>)>(("open", static body => body.Acl()))),
         (4, Gen.OneOf<(string, Action<JuteBytes>)>(
             ("creator", static body => body.Acl("auth", "")),
@@ -39,22 +33,20 @@ internal static class Steps
             ("two", static body => body.Int(2).Int(1).Text("world").Text("anyone").Int(31).Text("digest").Text(DigestOfU1)))),
         (1, Gen.OneOf<(string, Action<JuteBytes>)>(
             ("none", static body => body.Int(0)),
-            inMulti ? ("none", static body => body.Int(0)) : ("null", static body => body.Null()),
+            ("null", static body => body.Null()),
             ("unknown", static body => body.Acl("nothing", "known")),
             ("bad ip", static body => body.Acl("ip", "127.0.0.256")))));
 
     /// <summary>
     /// Never creates a sequential znode "/v", whose number would depend on earlier runs. A TTL is never -1, since with flags that have none
-    /// this would stop the real server. Other TTLs are invalid or so long that no znode expires. In a multi, 3.8 replies to create2 as to
-    /// create, lets the flags decide what createContainer creates, and accepts all flags.
+    /// this would stop the real server. Other TTLs are invalid or so long that no znode expires.
     /// </summary>
-    private static Gen<Request> Create(bool inMulti) =>
-        from code in inMulti ? Gen.OneOf(1, 1, 19, 21) : Gen.OneOf(1, 1, 15, 19, 21)
+    private static readonly Gen<Request> Create =
+        from code in Gen.OneOf(1, 1, 15, 19, 21)
         from path in Gen.Frequency((4, Path.Where(path => path != "/v")), (1, Gen.OneOf("/v/a/", "/v/", "/v/s-")))
         from data in Data
-        from acl in Acl(inMulti)
+        from acl in Acl
         from flags in Gen.Frequency((8, Gen.Const(code switch { 19 => 4, 21 => 5, _ => 0 })), (4, Gen.Int[0, 3]), (1, Gen.Int[-1, 9]))
-        where !inMulti || code == 21 || (code == 19 ? flags == 4 : flags is >= 0 and <= 4)
         from ttl in Gen.OneOf(1_000_000_000L, 0L, 1L << 40)
         let name = code switch { 1 => "create", 15 => "create2", 19 => "createContainer", _ => "createTTL" }
         select new Request($"{name} {path} data={data.Text} acl={acl.Text} flags={flags}{(code == 21 ? $" ttl={ttl}" : "")}", code, name,
@@ -88,7 +80,7 @@ internal static class Steps
 
     private static readonly Gen<Request> SetAcl =
         from path in Path
-        from acl in Acl(inMulti: false)
+        from acl in Acl
         from version in Version
         select new Request($"setACL {path} {acl.Text} v={version}", 7, "setACL", Built(body =>
         {
@@ -103,7 +95,7 @@ internal static class Steps
         select new Request($"check {path} v={version}", 13, "check", new JuteBytes().Text(path).Int(version));
 
     private static readonly Gen<Request> Multi =
-        from parts in Gen.Frequency((4, Create(inMulti: true)), (3, SetData), (2, Delete), (2, Check)).Array[0, 4]
+        from parts in Gen.Frequency((4, Create), (3, SetData), (2, Delete), (2, Check)).Array[0, 4]
         select new Request($"multi [{string.Join("; ", parts.Select(part => part.Text))}]", 14, "multi", Parts(parts));
 
     private static readonly Gen<Request> Part =
@@ -115,12 +107,10 @@ internal static class Steps
         from parts in Part.Array[1, 3]
         select new Request($"multiRead [{string.Join("; ", parts.Select(part => part.Text))}]", 22, "multiRead", Parts(parts));
 
-    /// <summary>Creates reads that may set a watch. The client with persistent watches sets no others.</summary>
-    private static Gen<Request> Read(int client) =>
+    private static readonly Gen<Request> Read =
         from path in Path
         from read in Gen.OneOf<(int Code, string Name)>((3, "exists"), (4, "getData"), (8, "getChildren"), (12, "getChildren2"))
-        from wanted in Gen.Bool
-        let watch = wanted && client != Persistent
+        from watch in Gen.Bool
         select new Request($"{read.Name} {path}{(watch ? " watch" : "")}", read.Code, read.Name, new JuteBytes().Text(path).Bool(watch));
 
     private static readonly Gen<Request> ReadByPath =
@@ -150,26 +140,29 @@ internal static class Steps
                 foreach (var path in list)
                     body.Text(path);
             }
-        }));
+        }))
+        {
+            NeedsRead = [.. data, .. exist, .. child],
+        };
 
-    /// <summary>Creates persistent watches with the same mode for the same path, because up to 3.8 the modes replace each other.</summary>
-    private static Gen<Request> Watching(int client) => client == Persistent
-        ? from path in Path
-          from remove in Gen.OneOf(false, false, true)
-          let mode = path.Length % 2
-          select remove
-              ? new Request($"removeWatches {path} type=3", 18, "removeWatches", new JuteBytes().Text(path).Int(3))
-              : new Request($"addWatch {path} mode={mode}", 106, "addWatch", new JuteBytes().Text(path).Int(mode))
-        : Gen.Frequency((1, SetWatches), (1,
-          from path in Path
-          from type in Gen.Int[0, 3]
-          select new Request($"removeWatches {path} type={type}", 18, "removeWatches", new JuteBytes().Text(path).Int(type))));
+    private static readonly Gen<Request> AddWatch =
+        from path in Path
+        from mode in Gen.Int[0, 1]
+        select new Request($"addWatch {path} mode={mode}", 106, "addWatch", new JuteBytes().Text(path).Int(mode));
+
+    private static readonly Gen<Request> RemoveWatches =
+        from path in Path
+        from type in Gen.Int[0, 5]
+        select new Request($"removeWatches {path} type={type}", 18, "removeWatches", new JuteBytes().Text(path).Int(type))
+        {
+            NeedsRead = [path],
+        };
 
     private static readonly Gen<Step> Any =
         from client in Gen.Int[0, Clients - 1]
         from request in Gen.Frequency(
-            (8, Create(inMulti: false)), (3, Delete), (4, SetData), (2, SetAcl), (3, Multi), (1, MultiRead),
-            (6, Read(client)), (2, ReadByPath), (2, OfSession), (2, Watching(client)))
+            (8, Create), (3, Delete), (4, SetData), (2, SetAcl), (3, Multi), (1, MultiRead),
+            (6, Read), (2, ReadByPath), (2, OfSession), (1, SetWatches), (1, AddWatch), (1, RemoveWatches))
         select new Step(client, request);
 
     public static Gen<Step[]> Sequences { get; } = Any.Array[5, 40];
