@@ -31,7 +31,7 @@ public sealed class MemoryTests
                 else
                     Assert.Equal(QuotaExceeded, error);
         }
-        Assert.InRange(held.Count, 80, 200);
+        Assert.InRange(held.Count, 45, 60);   // a fifth of the memory, less what the runtime needs
         for (var round = 1; round <= 2; round++)
         {
             await server.Kill();

@@ -224,7 +224,6 @@ public sealed class DiskFilesTests : IDisposable
     {
         var answers = new Mailbox<QueuedInput>(1024, 1 << 20);
         var thread = new DiskThread(_files, answers);
-        thread.Start();
         var effects = new Effects();
         ulong ticket = 0;
         for (var i = 0; i < 40; i++)
@@ -237,6 +236,7 @@ public sealed class DiskFilesTests : IDisposable
         for (var i = 0; i < effects.Count; i++)
             thread.Begin(effects[i], effects.Bytes(effects[i]));
         effects.Clear();
+        thread.Start();   // only now, so that it joins the writes: zeros would follow a series of small ones
         thread.Stop();
 
         var completions = new QueuedInput[64];
