@@ -9,34 +9,49 @@ namespace Quorate.Hosts.Memory;
 /// </summary>
 public sealed class MemoryMember
 {
-    private readonly SortedDictionary<ulong, MemoryConnection> _connections = [];
+    private readonly SortedDictionary<ulong, ServerEnd> _connections = [];
     private readonly Queue<(DiskTicket Ticket, DiskOutcome Outcome, byte[] Found)> _completions = new();
     private readonly Queue<(Effect Request, byte[] Bytes)> _heldDiskRequests = new();
     private readonly Queue<(InputKind Kind, ulong Subject, byte[] Bytes)> _pausedInputs = new();
-    private readonly Queue<ConnectionId> _closed = new();
-    private readonly Dictionary<ulong, ReceivedBytes> _received = [];
     private readonly MemoryEnsemble _ensemble;
     private readonly MemoryOptions _options;
     private readonly Settings _settings;
     private readonly MemoryDisk _disk;
     private Driver<MemoryPorts> _driver;
+    private ClientScheduler<MemoryPorts> _scheduler;
     private bool _diskHangs;
     private ulong _lastConnection;
     private ulong _starts;
 
-    /// <summary>Received bytes of a connection that are not delivered yet.</summary>
-    private sealed class ReceivedBytes(int frameBytes)
+    /// <summary>The member's end of a connection. It has no buffers that could be full, so it takes all requests and replies.</summary>
+    private sealed class ServerEnd(MemoryConnection client, int frameBytes) : ScheduledConnection(client.Id)
     {
         public FrameSplitter Splitter = new(frameBytes);
-        public byte[] Bytes = [];
-        public bool Held;
+        public byte[] Incomplete = [];
+        public bool IsHungUp;
+
+        public MemoryConnection Client => client;
+
+        public override bool IsCongested => false;
+
+        public override bool IsClosing => IsHungUp;
+
+        public override bool IsOutputOver => client.IsClosed;
+
+        public override void Pause(bool pause)
+        {
+        }
+
+        public override void Release(byte[] buffer)
+        {
+        }
     }
 
     internal MemoryMember(MemoryEnsemble ensemble, Settings settings, MemoryOptions options, MemoryDisk disk)
     {
         Id = settings.Id;
         (_ensemble, _settings, _options, _disk) = (ensemble, settings, options, disk);
-        _driver = NewProcess();
+        (_driver, _scheduler) = NewProcess();
     }
 
     /// <summary>The id of the member. The first member has 1.</summary>
@@ -73,8 +88,7 @@ public sealed class MemoryMember
         if (IsDown)
             throw new InvalidOperationException($"Member {Id} is down. Call Restart() to start it again.");
         var connection = new MemoryConnection(this, new(++_lastConnection));
-        _connections.Add(connection.Id.Value, connection);
-        _received.Add(connection.Id.Value, new(_options.Limits.FrameBytes));
+        _connections.Add(connection.Id.Value, new(connection, _options.Limits.FrameBytes));
         var origin = new Arena();
         var port = string.Create(CultureInfo.InvariantCulture, $"{address}:{connection.Id.Value}");
         ClientOrigin.Write(origin, Encoding.UTF8.GetBytes(port), Encoding.UTF8.GetBytes(address));
@@ -119,7 +133,7 @@ public sealed class MemoryMember
             _ensemble.Unlink(this);
         }
         IsDown = false;
-        _driver = NewProcess();
+        (_driver, _scheduler) = NewProcess();
         Deliver(InputKind.Tick, 0, default);
         _ensemble.Link(this);
         return true;
@@ -169,9 +183,22 @@ public sealed class MemoryMember
         return true;
     });
 
-    internal MemoryConnection? Find(ConnectionId id) => _connections.GetValueOrDefault(id.Value);
+    internal void Reply(ConnectionId id, ReadOnlySpan<byte> frames)
+    {
+        if (!_connections.TryGetValue(id.Value, out var connection))
+            return;
+        connection.Client.Deliver(frames);
+        _scheduler.Replied(connection);
+    }
 
-    internal void HangUp(ConnectionId id) => _closed.Enqueue(id);
+    internal void HangUp(ConnectionId id)
+    {
+        if (!_connections.TryGetValue(id.Value, out var connection))
+            return;
+        connection.IsHungUp = true;
+        _scheduler.HungUp(connection);
+        Close(connection);
+    }
 
     internal void Disk(in Effect request, ReadOnlySpan<byte> bytes)
     {
@@ -186,8 +213,8 @@ public sealed class MemoryMember
 
     internal void Throttle(ConnectionId id, bool hold)
     {
-        if (_received.TryGetValue(id.Value, out var intake))
-            intake.Held = hold;
+        if (_connections.TryGetValue(id.Value, out var connection))
+            _scheduler.Throttle(connection, hold);
     }
 
     internal void Send(ServerId to, ReadOnlySpan<byte> frame) => _ensemble.SendFrame(Id, to, frame);
@@ -196,17 +223,23 @@ public sealed class MemoryMember
     {
         if (connection.IsClosed)
             return false;
-        var intake = _received[connection.Id.Value];
-        intake.Bytes = [.. intake.Bytes, .. bytes];
-        Feed(connection, intake);
+        Split(_connections[connection.Id.Value], bytes);
         return true;
     });
 
     internal void Close(MemoryConnection connection) => _ensemble.Settled(() =>
     {
-        HangUp(connection.Id);
+        if (!connection.IsClosed)
+            Close(_connections[connection.Id.Value]);
         return true;
     });
+
+    internal void Deliver(in Input input)
+    {
+        if (input.Kind == InputKind.ClientClosed)
+            _connections.Remove(input.Subject);
+        _driver.Deliver(in input);
+    }
 
     internal void Deliver(InputKind kind, ulong subject, ReadOnlySpan<byte> bytes)
     {
@@ -222,7 +255,7 @@ public sealed class MemoryMember
     {
         if (!Runs)
             return false;
-        _driver.EndBatch();
+        EndBatch();
         while (_completions.TryDequeue(out var done))
             _driver.Deliver(new()
             {
@@ -232,48 +265,56 @@ public sealed class MemoryMember
                 Bytes = done.Found,
                 Outcome = done.Outcome,
             });
-        while (_closed.TryDequeue(out var id))
-            Forget(id);
-        foreach (var (id, connection) in _connections)
-            if (_received[id] is { Held: false, Bytes.Length: > 0 } intake)
-                Feed(connection, intake);
-        _driver.EndBatch();
-        return _completions.Count > 0 || _closed.Count > 0 || IsDue();
+        EndBatch();
+        return _completions.Count > 0 || _scheduler.HasWork || IsDue();
     }
 
     /// <summary>Ends the connections of a process that has ended.</summary>
     internal void End()
     {
         foreach (var connection in _connections.Values)
-            connection.MarkClosed();
+            if (!connection.Client.IsClosed)
+                connection.Client.MarkClosed();
         _connections.Clear();
-        _received.Clear();
         _completions.Clear();
         _heldDiskRequests.Clear();
         _pausedInputs.Clear();
-        _closed.Clear();
         (IsDown, IsPaused) = (true, false);
     }
 
-    private Driver<MemoryPorts> NewProcess() =>
-        new(new(_settings, _options.Limits, _options.Seed + _settings.Id.Value - 1 + (_starts++ << 8), _options.Trace), new(this));
+    private (Driver<MemoryPorts>, ClientScheduler<MemoryPorts>) NewProcess() => (
+        new(new(_settings, _options.Limits, _options.Seed + _settings.Id.Value - 1 + (_starts++ << 8), _options.Trace), new(this)),
+        new(_settings, _options.Limits, new(this)));
 
-    private void Feed(MemoryConnection connection, ReceivedBytes intake)
+    private void EndBatch()
     {
-        while (!intake.Held && !connection.IsClosed)
+        _scheduler.BeginBatch(_ensemble.Now);
+        _scheduler.Serve(taken: 0, queued: 0);
+        _driver.EndBatch();
+    }
+
+    /// <summary>Passes the complete frames to the scheduler, and keeps the rest.</summary>
+    private void Split(ServerEnd connection, byte[] received)
+    {
+        ReadOnlySpan<byte> rest = (byte[])[.. connection.Incomplete, .. received];
+        FrameKind kind;
+        while ((kind = connection.Splitter.Next(rest, out _, out _, out var length)) is FrameKind.Frame or FrameKind.FourLetterWord)
         {
-            var kind = intake.Splitter.Next(intake.Bytes, out var start, out var length, out var consumed);
-            if (kind == FrameKind.NeedMore)
-                return;
-            if (kind == FrameKind.Bad)
-            {
-                HangUp(connection.Id);
-                return;
-            }
-            var frame = intake.Bytes.AsSpan(start, length).ToArray();
-            intake.Bytes = intake.Bytes[consumed..];
-            Deliver(kind == FrameKind.FourLetterWord ? InputKind.ClientFourLetterWord : InputKind.ClientFrame, connection.Id.Value, frame);
+            var input = kind == FrameKind.Frame ? InputKind.ClientFrame : InputKind.ClientFourLetterWord;
+            _scheduler.Received(connection, input, rest[..length].ToArray(), length);
+            rest = rest[length..];
         }
+        connection.Incomplete = rest.ToArray();
+        if (kind == FrameKind.Bad)
+            Close(connection);
+    }
+
+    private void Close(ServerEnd connection)
+    {
+        if (connection.Client.IsClosed)
+            return;
+        connection.Client.MarkClosed();
+        _scheduler.Received(connection, InputKind.ClientClosed, null, 0);
     }
 
     private bool IsDue()
@@ -282,14 +323,5 @@ public sealed class MemoryMember
             return false;
         Deliver(InputKind.Tick, 0, default);
         return true;
-    }
-
-    private void Forget(ConnectionId id)
-    {
-        if (!_connections.Remove(id.Value, out var connection))
-            return;
-        _received.Remove(id.Value);
-        connection.MarkClosed();
-        Deliver(InputKind.ClientClosed, id.Value, default);
     }
 }

@@ -105,9 +105,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         var trace = new LoggerTrace(log, _clientLog, Leaders, options.AuditsRequests);
         var server = new Server(settings, options.Limits, Seed(), trace);
         Queries = new(_mailbox);
-        var queues = new QueueBudget(options.Limits.QueuedRequestBytes);
         var runner = new BatchRunner(
-            server, settings, _disk, _meters, _backups, Queries, _links, _listeners, _budget, queues, sasl, Record(trace));
+            server, options, _disk, _meters, _backups, Queries, _links, _listeners, _budget, sasl, Record(trace));
         _kernel = new(runner, _mailbox, log);
         _disk.Start();
         _kernel.Start();

@@ -16,7 +16,7 @@ public enum BacklogState : byte
 /// Under load the queues are never empty. A pass ends when the inputs that were queued at its beginning have been taken, and each
 /// connection has had a turn after that. One turn is enough, because any frame touches its session.
 /// </remarks>
-public struct Backlog
+internal struct Backlog
 {
     private int _inputsLeft, _turnsLeft;
 

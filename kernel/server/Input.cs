@@ -37,7 +37,7 @@ public enum InputKind : byte
     /// it.
     /// </summary>
     ClientSasl,
-    /// <summary>A frame from a client that <see cref="AuthPackets.TryRemovePassword"/> has encoded. Never the bytes of a client.</summary>
+    /// <summary>An auth or sasl packet without its password, from <see cref="ClientScheduler{TPorts}"/>. Never a client's bytes.</summary>
     ClientAuth,
     /// <summary>Inputs wait in the host beyond this batch; <see cref="Input.Subject"/> is a <see cref="BacklogState"/>.</summary>
     Backlog,

@@ -18,7 +18,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     private readonly Arena _origin = new();
     private readonly List<TouchReport> _reported = [];
     private Driver<SimPorts>? _driver;
-    private Backlog _backlog;
+    private ClientScheduler<SimPorts>? _scheduler;
     private RandomStream _seeds;
     private RandomStream _crashChance;
     private int _downFaults;          // active faults that keep it down
@@ -118,6 +118,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>The error of the last server that failed, or null.</summary>
     public string? Failure { get; private set; }
 
+    protected override bool HasWork => base.HasWork || _scheduler!.HasWork;
+
     protected override Instant NextDeadline => _driver!.Server.NextDeadline;
 
     /// <summary>Starts a server on the current disk, unless an active fault keeps the computer down.</summary>
@@ -125,12 +127,13 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     {
         if (IsUp || _downFaults > 0 || IsGivenUp)
             return;
-        (Role, Term, KnownLeader, _hasRecovered, _backlog) = (Role.Follower, default, default, false, default);
+        (Role, Term, KnownLeader, _hasRecovered) = (Role.Follower, default, default, false);
         World.FaultAtlas.Starting(this);
         if (ProcessNumber == 1)
             (Settings, Limits) = (World.Scenario.SettingsOf(Id, World.Scenario.NextSettings), World.Scenario.NextLimits ?? Limits);
         var limits = Limits with { FirstSequenceNumber = World.Scenario.FirstSequenceNumber };
         _driver = new(new(Settings, limits, _seeds.Next(), this), new(this));
+        _scheduler = new(Settings, limits, new(this));
         World.Checkers.Started(Id);
         Begin();
         World.Network.Began(this);
@@ -223,8 +226,10 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public void Reply(ConnectionId to, ReadOnlySpan<byte> frames)
     {
         World.Digest.Add(Node, (int)EffectKind.Reply, to.Value, 0, frames);
-        if (_connections.TryGetValue(to.Value, out var link))
-            link.Reply(frames);
+        if (!_connections.TryGetValue(to.Value, out var link))
+            return;
+        link.Reply(frames);
+        _scheduler!.Replied(link);
     }
 
     public void HangUp(ConnectionId connection)
@@ -234,13 +239,36 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             return;
         World.HistoryCheckers.Expiry.HungUp(link.Session, connection);
         link.HangUp();
+        _scheduler!.HungUp(link);
     }
 
     public void Throttle(ConnectionId connection, bool hold)
     {
         World.Digest.Add(Node, (int)(hold ? EffectKind.Hold : EffectKind.Release), connection.Value, 0, default);
-        if (_connections.TryGetValue(connection.Value, out var link))
-            link.Hold(hold);
+        if (!_connections.TryGetValue(connection.Value, out var link))
+            return;
+        link.RecordThrottle();
+        _scheduler!.Throttle(link, hold);
+    }
+
+    /// <summary>Delivers an input from the scheduler.</summary>
+    public void Serve(ClientLink? link, in Input input)
+    {
+        Deliver(in input);
+        if (input.Kind is InputKind.ClientFrame or InputKind.ClientAuth or InputKind.ClientFourLetterWord)
+            link!.RecordServed();
+        else if (input.Kind == InputKind.ClientClosed)
+            _connections.Remove(input.Subject);
+    }
+
+    /// <summary>Evaluates a sasl packet. The result goes through the inbox, as that of another thread does.</summary>
+    public bool TryBeginSasl(ClientLink link, ReadOnlySpan<byte> frame)
+    {
+        if (!World.Scenario.Settings.SaslEnabled || SimSasl.Evaluate(frame) is not { } step)
+            return false;
+        link.RecordServed();
+        Post(new((int)InputKind.ClientSasl, link.Id.Value, default, World.Pool.Copy(step.Written)));
+        return true;
     }
 
     public void Request(in Effect request, ReadOnlySpan<byte> bytes)
@@ -289,9 +317,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Post(new((int)InputKind.PeerFrame, from.Value, default, frame));
     }
 
-    /// <summary>Handles the end of a client connection.</summary>
-    public void Closed(ClientLink link) => _connections.Remove(link.Id.Value);
-
     /// <inheritdoc/>
     public override void HandleEvent(int what, ulong subject, PooledBytes bytes)
     {
@@ -308,16 +333,19 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         // Deadlines come first: one that passed while the process was busy is handled before the inbox.
         var isDue = server.NextDeadline <= now.Instant;
         if (InboxCount == 0 || isDue)
-            Deliver(now, new((int)InputKind.Tick, 0, default, default));
+            Deliver(new() { Now = now, Kind = InputKind.Tick });
+        _scheduler!.BeginBatch(now);
         // After a pause, a timer can wake the server before the host has polled its sockets.
-        var inputs = isDue && IsInboxUnseen ? 0 : DeliverInbox(now);
+        var hasPolled = !isDue || !IsInboxUnseen;
+        var inputs = hasPolled ? DeliverInbox(now) : 0;
+        var frames = _scheduler.Serve(inputs, hasPolled ? InboxCount : 0);
         IsInboxUnseen = false;
         Switches.Collect(server.Raft);
         var work = new StepWork(server, inputBytes: 0);
         _driver.EndBatch();
         Switches.Collect(server.Raft);
         Check(work, input: null);
-        CheckIdling(server, now, inputs);
+        CheckIdling(server, now, inputs + frames);
         if (server.State is ServerState.Failed or ServerState.Stopped)
             ServerEnded(server);
         else if (server.State is not ServerState.Recovering && !_hasRecovered)
@@ -331,38 +359,41 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         return new(World.Scenario.BatchTime.Ticks + World.Scenario.InputTime.Ticks * inputs);
     }
 
-    /// <summary>Delivers the messages of one batch, and returns their number.</summary>
+    /// <summary>Passes the messages of one batch to the server or the scheduler, and returns their number.</summary>
     private int DeliverInbox(in ClockReading now)
     {
         var inputs = 0;
         for (; inputs < World.Scenario.BatchInputs && TryDequeue(out var message); inputs++)
         {
-            Deliver(now, message);
-            World.Pool.Return(message.Bytes);
-            if ((InputKind)message.Kind == InputKind.ClientFrame && _connections.TryGetValue(message.Subject, out var link)
-                && link.Session != SessionId.None)
-                World.HistoryCheckers.Expiry.Touched(link.Session);
-            if ((InputKind)message.Kind == InputKind.PeerFrame)
-                World.Network.Between(Node, World.NodeOf(new((byte)message.Subject))).Processed(Node, message.Bytes.Length);
+            var (kind, bytes) = ((InputKind)message.Kind, message.Bytes);
+            switch (kind)
+            {
+                case InputKind.ClientFrame or InputKind.ClientFourLetterWord or InputKind.ClientClosed:
+                    _scheduler!.Received(_connections[message.Subject], kind, bytes.Array, bytes.Length);
+                    continue;
+                case InputKind.ClientDrained when _connections.TryGetValue(message.Subject, out var link):
+                    _scheduler!.Drained(link);
+                    break;
+                case InputKind.ClientSasl when _connections.TryGetValue(message.Subject, out var link):
+                    _scheduler!.SaslEvaluated(link, bytes.Span);
+                    break;
+                case not (InputKind.ClientDrained or InputKind.ClientSasl):
+                    Deliver(new() { Now = now, Kind = kind, Subject = message.Subject, Outcome = message.Outcome, Bytes = bytes.Span });
+                    break;
+            }
+            World.Pool.Return(bytes);
+            if (kind == InputKind.PeerFrame)
+                World.Network.Between(Node, World.NodeOf(new((byte)message.Subject))).Processed(Node, bytes.Length);
         }
-        if (_backlog.Count(inputs, InboxCount, served: 0, scheduled: 0) is var backlog and not BacklogState.Empty)
-            Deliver(now, new((int)InputKind.Backlog, (ulong)backlog, default, default));
         return inputs;
     }
 
-    private void Deliver(in ClockReading now, in Message message)
+    private void Deliver(in Input input)
     {
-        World.Digest.Add(Node, 0x100 + message.Kind, message.Subject, now.Instant.Ticks, message.Bytes.Span);
-        var work = new StepWork(_driver!.Server, message.Bytes.Length);
-        _driver.Deliver(new()
-        {
-            Now = now,
-            Kind = (InputKind)message.Kind,
-            Subject = message.Subject,
-            Outcome = message.Outcome,
-            Bytes = message.Bytes.Span,
-        });
-        Check(work, (InputKind)message.Kind);
+        World.Digest.Add(Node, 0x100 + (int)input.Kind, input.Subject, input.Now.Instant.Ticks, input.Bytes);
+        var work = new StepWork(_driver!.Server, input.Bytes.Length);
+        _driver.Deliver(in input);
+        Check(work, input.Kind);
     }
 
     private void Check(in StepWork work, InputKind? input)
@@ -418,7 +449,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     private void Stop(bool powered)
     {
         End(powered);
-        _driver = null;
+        (_driver, _scheduler) = (null, null);
         World.Checkers.Ended(Id);
         World.Network.Ended(this);
         World.QuorumHealth.Update();

@@ -248,7 +248,7 @@ internal sealed class World : IEventTarget
                 FaultAtlas.ReportLosses();
                 QuorumHealth.Update();   // the progress of members and proven losses do not trigger an update
                 foreach (var link in Network.Clients)
-                    if (link.IsHeld)
+                    if (link.IsKeptAlive)
                         // a server reports touches for sessions while it reads nothing from them
                         HistoryCheckers.Expiry.Touched(link.Session);
                 Checkers.Inspect();
@@ -432,7 +432,7 @@ internal sealed class World : IEventTarget
         foreach (var link in Network.Clients)
             if (link.Session == session)
                 newest = link;
-        return newest is { IsHeld: true } && Leader is { } leader && QuorumHealth.IsInMajority(leader)
+        return newest is { IsKeptAlive: true } && Leader is { } leader && QuorumHealth.IsInMajority(leader)
             && QuorumHealth.IsInMajority(newest.Member)
             && (Now - newest.HeldSince) * (1 + Scenario.Drift / 1e6) <= newest.Member.Settings.MaxSessionTimeout
             ? TrueTime.Later(newest.HeldSince, TrueTime.Later(QuorumHealth.Since, QuorumHealth.ElectedAt))

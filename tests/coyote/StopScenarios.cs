@@ -73,9 +73,9 @@ public class StopScenarios
                 continue;
             frames += batch[0].Length;
             client.Hold(PauseReasons.Kernel, true);
-            client.Hold(PauseReasons.UnreadReplies, true);
+            client.Hold(PauseReasons.QueuedRequests, true);
             client.Hold(PauseReasons.Kernel, false);
-            client.Hold(PauseReasons.UnreadReplies, false);
+            client.Hold(PauseReasons.QueuedRequests, false);
         }
         client.HangUp();
         await running;

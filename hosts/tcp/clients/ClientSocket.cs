@@ -10,16 +10,12 @@ namespace Quorate.Hosts.Tcp;
 internal enum PauseReasons : byte
 {
     None = 0,
-    /// <summary>The kernel has paused its requests.</summary>
+    /// <summary>The kernel's scheduler has paused it.</summary>
     Kernel = 1,
-    /// <summary>The client has too many unread replies.</summary>
-    UnreadReplies = 2,
     /// <summary>Too many of its requests are queued.</summary>
-    QueuedRequests = 4,
-    /// <summary>Too many requests of all connections are queued, and this one has added to them.</summary>
-    AllQueuedRequests = 8,
+    QueuedRequests = 2,
     /// <summary>All reasons.</summary>
-    All = Kernel | UnreadReplies | QueuedRequests | AllQueuedRequests,
+    All = Kernel | QueuedRequests,
 }
 
 /// <summary>
@@ -30,7 +26,7 @@ internal enum PauseReasons : byte
 /// The loop may run on the thread that polls the sockets, so it never blocks. The connection is released when both the loop and the output
 /// (<see cref="SocketOutput"/>) have ended.
 /// </remarks>
-internal sealed class ClientSocket
+internal sealed class ClientSocket : ScheduledConnection
 {
     private const int ReceiveBytesMin = ReceiveBuffers.SmallBytes;
     private const int ReceiveBytesMax = 32 << 10;
@@ -58,6 +54,7 @@ internal sealed class ClientSocket
     private int _directions = 2;
 
     public ClientSocket(Transport transport, IPEndPoint remote, ReadOnlyMemory<byte> verifiedIdentities, ClientServices services)
+        : base(ConnectionId.None)
     {
         _transport = transport;
         _inputs = new(transport, services.Mailbox);
@@ -77,11 +74,14 @@ internal sealed class ClientSocket
     /// <summary>The unsent replies.</summary>
     public SocketOutput Output { get; }
 
-    /// <summary>The kernel thread's state of this connection.</summary>
-    public ClientQueue Queue { get; } = new();
+    /// <summary>The SASL exchange; null before the first sasl packet. Used by one evaluation at a time.</summary>
+    public ISaslExchange? Sasl { get; set; }
 
-    /// <summary>Whether the server is closing the connection. Further input from the client is ignored.</summary>
-    public bool HungUp => _hungUp;
+    public override bool IsCongested => Output.Congested;
+
+    public override bool IsClosing => _hungUp;
+
+    public override bool IsOutputOver => Output.IsOver;
 
     /// <summary>Called once, when the connection is released.</summary>
     public Action? Ended { get; set; }
@@ -111,6 +111,14 @@ internal sealed class ClientSocket
         if (!_services.Mailbox.TryProcessInline([closed]) && !_services.Mailbox.PutUrgent(closed))
             Output.End();
         EndDirection();
+    }
+
+    public override void Pause(bool pause) => Hold(Output.IsOver ? PauseReasons.All : PauseReasons.Kernel, pause);
+
+    public override void Release(byte[] buffer)
+    {
+        Processed(buffer.Length);
+        ReceiveBuffers.Return(buffer);
     }
 
     /// <summary>Pauses or resumes reading. A connection that is being closed is not paused, since the loop must reach its end.</summary>

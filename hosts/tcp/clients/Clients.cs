@@ -29,25 +29,25 @@ internal sealed class Clients
                 Array.Resize(ref _table, position * 2);
         }
         _table[position] = client;
-        client.Queue.Id = new(++_serial << PositionBits | (uint)position);
-        return client.Queue.Id;
+        client.Id = new(++_serial << PositionBits | (uint)position);
+        return client.Id;
     }
 
     /// <summary>Returns the connection with an id; null if it is closed.</summary>
     public ClientSocket? Find(ConnectionId id)
     {
         var position = (int)(id.Value & PositionMask);
-        return position < _used && _table[position] is { } client && client.Queue.Id == id ? client : null;
+        return position < _used && _table[position] is { } client && client.Id == id ? client : null;
     }
 
     /// <summary>Removes a connection.</summary>
     public void Remove(ClientSocket client)
     {
-        var position = (int)(client.Queue.Id.Value & PositionMask);
+        var position = (int)(client.Id.Value & PositionMask);
         Invariant.Holds(_table[position] == client);
         _table[position] = null;
         _free.Push(position);
-        client.Queue.Id = ConnectionId.None;
+        client.Id = ConnectionId.None;
     }
 
     /// <summary>Returns all connections, in the order of the table.</summary>

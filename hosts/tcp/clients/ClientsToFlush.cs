@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The connections that got replies in the current batch, or were resumed. Kernel thread only.</summary>
+/// <summary>The connections that got replies in the current batch. Kernel thread only.</summary>
 internal sealed class ClientsToFlush
 {
     private readonly List<ClientSocket> _clients = [];

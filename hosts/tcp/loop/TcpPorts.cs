@@ -2,13 +2,15 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>The kernel's output ports, over sockets and files. Called on the kernel thread only, during a batch.</summary>
 /// <param name="clients">The connections of clients.</param>
+/// <param name="scheduler">Their scheduler.</param>
 /// <param name="unflushed">Receives the connections whose output must be flushed.</param>
 /// <param name="peers">The links with other members.</param>
 /// <param name="disk">The disk thread.</param>
 /// <param name="budget">The limit for unsent replies.</param>
 /// <param name="recorded">The digest for the recording; null if there is none.</param>
 internal readonly struct TcpPorts(
-    Clients clients, ClientsToFlush unflushed, Peers peers, DiskThread disk, OutputBudget budget, EffectDigest? recorded) : IPorts
+    Clients clients, ClientScheduler<BatchRunner.ClientPorts> scheduler, ClientsToFlush unflushed, Peers peers, DiskThread disk,
+    OutputBudget budget, EffectDigest? recorded) : IPorts
 {
     public void Send(ServerId to, ReadOnlySpan<byte> frame)
     {
@@ -31,25 +33,23 @@ internal readonly struct TcpPorts(
             client.Output.Evict();
             return;
         }
-        client.Queue.HasReply = true;
         unflushed.Add(client);
     }
 
     public void HangUp(ConnectionId connection)
     {
         recorded?.HangUp(connection);
-        clients.Find(connection)?.HangUp();
+        if (clients.Find(connection) is not { } client)
+            return;
+        client.HangUp();
+        scheduler.HungUp(client);
     }
 
     public void Throttle(ConnectionId connection, bool hold)
     {
         recorded?.Throttle(connection, hold);
-        if (clients.Find(connection) is not { } client)
-            return;
-        client.Hold(PauseReasons.Kernel, hold);
-        client.Queue.IsHeld = hold;
-        if (!hold)
-            unflushed.Add(client);
+        if (clients.Find(connection) is { } client)
+            scheduler.Throttle(client, hold);
     }
 
     public void Disk(in Effect request, ReadOnlySpan<byte> bytes)

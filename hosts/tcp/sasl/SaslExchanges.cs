@@ -35,7 +35,6 @@ internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mai
         var token = reader.Buffer(out _);
         if (reader.Failed)
             return false;
-        client.Queue.AwaitsSasl = true;
         var copy = token.Length <= TokenBytesMax ? token.ToArray() : null;
         _ = _pool.StartNew(() => Evaluate(client, header.Xid, copy));
         return true;
@@ -58,7 +57,7 @@ internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mai
     {
         try
         {
-            return (client.Queue.Sasl ??= Begin(token)).Evaluate(token);
+            return (client.Sasl ??= Begin(token)).Evaluate(token);
         }
         catch (Exception e)
         {

@@ -5,10 +5,10 @@ namespace Quorate.Kernel;
 
 /// <summary>Auth and sasl packets without their passwords: the content of <see cref="InputKind.ClientAuth"/>.</summary>
 /// <remarks>
-/// The server answers such a packet like the original. A host that delivers them keeps passwords out of the inputs and the state of the
-/// server, and so out of recordings.
+/// The server answers such a packet like the original. <see cref="ClientScheduler{TPorts}"/> delivers them, which keeps passwords out of
+/// the inputs and the state of the server, and so out of recordings.
 /// </remarks>
-public static class AuthPackets
+internal static class AuthPackets
 {
     /// <summary>Encodes what the server needs of a request, if it is an auth or sasl packet.</summary>
     /// <param name="frame">A frame of a client other than its first, without the length prefix.</param>

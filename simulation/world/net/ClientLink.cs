@@ -11,10 +11,10 @@ namespace Quorate.Simulation.Net;
 /// </summary>
 /// <remarks>
 /// Side 0 is the client, and side 1 the member. The member's side also does the work of a host: it splits frames, does not read from a
-/// connection on hold, and closes connections of clients that read too slowly.
+/// paused connection, and closes connections of clients that read too slowly.
 /// </remarks>
 internal sealed class ClientLink(World world, Network network, ClientComputer client, MemberComputer member, ConnectionId id)
-    : IEventTarget, ILink
+    : ScheduledConnection(id), IEventTarget, ILink
 {
     /// <summary>The limit of unsent bytes at which the server closes the connection.</summary>
     private const int OutputBytes = 8 << 20;
@@ -42,7 +42,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private FrameSplitter _splitter = new(member.Limits.FrameBytes);
     private byte[] _unread = [];
     private int _unreadLength;
-    private bool _held;
+    private bool _isPaused, _isHungUp, _isFrameServed;
     private long _pendingToClient;
     private bool _stalls;
     private uint _processNumber;
@@ -51,13 +51,17 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     public MemberComputer Member => member;
 
-    public ConnectionId Id => id;
+    public override bool IsCongested => _stalls;
+
+    public override bool IsClosing => _isHungUp;
+
+    public override bool IsOutputOver => !_open[1];
 
     /// <summary>The session of the connection, as soon as the client knows it.</summary>
     public SessionId Session { get; set; }
 
-    /// <summary>Whether the server has stopped reading from the connection.</summary>
-    public bool IsHeld => _held && _open[1];
+    /// <summary>Whether the server holds the open connection, and so touches its session itself.</summary>
+    public bool IsKeptAlive => IsHeld && _open[1];
 
     /// <summary>When the server last stopped or resumed reading.</summary>
     public TrueTime HeldSince { get; private set; }
@@ -105,7 +109,6 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             return;
         _stalls = true;
         world.Counts.Fired(FaultClass.SlowReader);
-        member.Post(new((int)InputKind.ClientStalled, id.Value, default, default));
     }
 
     /// <summary>Records that the client has read bytes.</summary>
@@ -115,13 +118,14 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         if (!_stalls || _pendingToClient > StallBytes / 2 || !_open[1] || member.ProcessNumber != _processNumber)
             return;
         _stalls = false;
-        member.Post(new((int)InputKind.ClientDrained, id.Value, default, default));
+        member.Post(new((int)InputKind.ClientDrained, Id.Value, default, default));
         member.Wake();
     }
 
     /// <summary>Closes the connection on the server's side, after the bytes already sent. The server is notified, too.</summary>
     public void HangUp()
     {
+        _isHungUp = true;
         if (!_open[1])
             return;
         Send(1, Segment.Close, default);
@@ -137,13 +141,31 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         CloseClient(notifies: false);
     }
 
-    /// <summary>Stops or resumes reading from the connection.</summary>
-    public void Hold(bool hold)
+    /// <summary>Records that the server holds or releases the connection.</summary>
+    public void RecordThrottle() => HeldSince = world.Now;
+
+    /// <summary>Records that the oldest frame in the scheduler has had its turn.</summary>
+    public void RecordServed()
     {
-        _held = hold;
-        HeldSince = world.Now;
-        if (!hold)
+        _isFrameServed = true;
+        if (_open[1] && Session != SessionId.None)
+            world.HistoryCheckers.Expiry.Touched(Session);
+    }
+
+    public override void Pause(bool pause)
+    {
+        _isPaused = pause;
+        if (!pause)
             Deliver();
+    }
+
+    public override void Release(byte[] buffer)
+    {
+        // Each buffer has one frame. The host may drop those of a connection that it has closed.
+        if (!_isFrameServed && !_open[1])
+            world.HistoryCheckers.Expiry.HungUp(Session, Id);
+        _isFrameServed = false;
+        world.Pool.Return(buffer);
     }
 
     /// <summary>Handles the end of the member's server. If its computer still has power, it resets the connection.</summary>
@@ -286,27 +308,25 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private void Deliver()
     {
         var done = 0;
-        while (!_held && _open[1])
+        while (!_isPaused && _open[1])
         {
             var kind = _splitter.Next(_unread.AsSpan(done, _unreadLength - done), out var start, out var length, out var consumed);
             if (kind == FrameKind.NeedMore)
                 break;
             if (kind == FrameKind.Bad)
             {
-                HangUp();
+                Send(1, Segment.Close, default);
+                CloseServer();   // the frames before it are still served
                 return;
             }
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
             var frame = _unread.AsSpan(done + start, length);
             if (XidOf(frame) == PingXid && member.ReadsBeforeExpiry)
                 world.HistoryCheckers.Expiry.PingArrived(
-                    Session, member.Id, member.Taken + member.InboxCount, id, member.Settings.MinSessionTimeout);
-            if (world.Scenario.Settings.SaslEnabled && Session != SessionId.None && SimSasl.Evaluate(frame) is { } step)
-                member.Post(new((int)InputKind.ClientSasl, id.Value, default, world.Pool.Copy(step.Written)));
-            else
-                member.Post(new(
-                    (int)(kind == FrameKind.FourLetterWord ? InputKind.ClientFourLetterWord : InputKind.ClientFrame), id.Value, default,
-                    world.Pool.Copy(frame)));
+                    Session, member.Id, member.Taken + member.InboxCount, Id, member.Settings.MinSessionTimeout);
+            member.Post(new(
+                (int)(kind == FrameKind.FourLetterWord ? InputKind.ClientFourLetterWord : InputKind.ClientFrame), Id.Value, default,
+                world.Pool.Copy(_unread.AsSpan(done, consumed))));
             done += consumed;
         }
         _unread.AsSpan(done, _unreadLength - done).CopyTo(_unread);
@@ -316,10 +336,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private void CloseServer()
     {
         if (member.ProcessNumber == _processNumber)
-        {
-            member.Closed(this);
-            member.Post(new((int)InputKind.ClientClosed, id.Value, default, default));
-        }
+            member.Post(new((int)InputKind.ClientClosed, Id.Value, default, default));
         Drop(1);
     }
 

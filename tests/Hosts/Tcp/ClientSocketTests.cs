@@ -127,15 +127,15 @@ public sealed class ClientSocketTests : IDisposable
     {
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
         _socket.Hold(PauseReasons.Kernel, true);
-        _socket.Hold(PauseReasons.UnreadReplies, true);
         // A receive was pending already, so its frames still arrive.
         _client.Send(Frame(10, 1));
         Assert.Equal(InputKind.ClientFrame, Next().Kind);
+        _socket.Hold(PauseReasons.QueuedRequests, true);
         _client.Send(Frame(10, 2));
         Assert.Equal(0, _mailbox.Take(_one, TimeSpan.FromMilliseconds(50)));
         _socket.Hold(PauseReasons.Kernel, false);
         Assert.Equal(0, _mailbox.Take(_one, TimeSpan.FromMilliseconds(50)));
-        _socket.Hold(PauseReasons.UnreadReplies, false);
+        _socket.Hold(PauseReasons.QueuedRequests, false);
         Assert.Equal(InputKind.ClientFrame, Next().Kind);
     }
 
@@ -166,29 +166,6 @@ public sealed class ClientSocketTests : IDisposable
         Assert.Equal(1000 * 1004, received);
 
         int Weight() => waiting.Sum(input => input.MemorySize);
-    }
-
-    [Fact]
-    public void At_the_limit_for_all_clients_a_connection_is_not_read_until_its_own_bytes_are_processed()
-    {
-        Assert.Equal(InputKind.ClientOpened, Next().Kind);
-        var queues = new QueueBudget(max: 1);
-        var waiting = 0;
-        for (byte i = 0; i < 10; i++)
-        {
-            _client.Send(Frame(10, i));
-            if (_mailbox.Take(_one, TimeSpan.FromMilliseconds(i == 0 ? 60_000 : 50)) == 0)
-                continue;
-            queues.Enqueue(_socket, _one[0]);
-            waiting++;
-        }
-        Assert.InRange(waiting, 1, 2);   // one receive may have been under way
-        for (; waiting > 0; waiting--)
-        {
-            Assert.Equal(0, _mailbox.Take(_one, TimeSpan.FromMilliseconds(50)));
-            queues.Dequeue(_socket);
-        }
-        Assert.Equal(InputKind.ClientFrame, Next().Kind);
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Net;
+using CsCheck;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
@@ -20,6 +21,27 @@ public class ConnectionLimiterTests
         Assert.Null(limiter.Enter(One));
         Assert.Equal(3, limiter.Count);
     }
+
+    [Fact]
+    public void A_connection_is_refused_exactly_if_a_limit_is_reached() =>
+        Gen.Select(Gen.Int[0, 3], Gen.Int[1, 6], Gen.Select(Gen.Bool.Select(static first => first ? One : Two), Gen.Bool).Array[0, 40])
+            .Sample(static (perAddress, all, steps) =>
+            {
+                var (limiter, open) = (new ConnectionLimiter(perAddress, all), new List<IPAddress>());
+                foreach (var (address, leaves) in steps)
+                {
+                    if (leaves && open.Remove(address))
+                    {
+                        limiter.Leave(address);
+                        continue;
+                    }
+                    var fits = open.Count < all && (perAddress == 0 || open.Count(address.Equals) < perAddress);
+                    Assert.Equal(fits, limiter.Enter(address) is null);
+                    if (fits)
+                        open.Add(address);
+                }
+                Assert.Equal(open.Count, limiter.Count);
+            });
 
     [Fact]
     public void At_the_limit_for_all_addresses_every_connection_is_refused()

@@ -1,3 +1,4 @@
+using CsCheck;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
@@ -37,6 +38,33 @@ public sealed class RequestBudgetTests
         Waiting("large", 150);
         Assert.Empty(_evicted);
     }
+
+    [Fact]
+    public void Any_sequence_evicts_the_same_connections_as_a_list_in_the_order_of_progress() =>
+        Gen.Select(Gen.Int[0, 5], Gen.Int[-20, 120]).Array[0, 60].Sample(static steps =>
+        {
+            var (budget, evicted, expected) = (new RequestBudget(max: 100), new List<int>(), new List<int>());
+            var shares = Enumerable.Range(0, 6).Select(i => new RequestBudget.Share { Evicted = () => evicted.Add(i) }).ToArray();
+            var (taken, waiting) = (new int[shares.Length], new List<int>());
+            foreach (var (connection, bytes) in steps)
+            {
+                waiting.Remove(connection);
+                if (bytes < 0)
+                {
+                    budget.Protect(shares[connection]);
+                    continue;
+                }
+                budget.Set(shares[connection], taken[connection] = bytes);
+                if (bytes > 0)
+                    waiting.Add(connection);
+                for (; bytes > 0 && waiting.Count > 0 && taken.Sum() > Math.Max(100, bytes); waiting.RemoveAt(0))
+                {
+                    expected.Add(waiting[0]);
+                    taken[waiting[0]] = 0;
+                }
+            }
+            Assert.Equal(expected, evicted);
+        });
 
     private RequestBudget.Share Waiting(string name, int bytes)
     {

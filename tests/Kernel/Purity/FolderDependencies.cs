@@ -15,7 +15,7 @@ internal static class FolderDependencies
     private const string Tools = "server/tools";
 
     /// <summary>What only the server itself may refer to, and hosts.</summary>
-    private static readonly string[] Wiring = ["Server", "Driver`1", "IPorts"];
+    private static readonly string[] Wiring = ["Server", "Driver`1", "IPorts", "ClientScheduler`1", "IClientPorts", "ScheduledConnection"];
 
     private static readonly Dictionary<string, string[]> Below = new()
     {

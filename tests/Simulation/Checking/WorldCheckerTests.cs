@@ -85,7 +85,7 @@ public class WorldCheckerTests
         {
             world.RunUntil(After(Warm));
             var link = Assert.Single(world.Network.Clients);
-            link.Hold(true);
+            link.Pause(true);
             link.Ask(new byte[RequestBytes + FrameBytes + tooMany]);
             world.RunUntil(world.Now + TimeSpan.FromMilliseconds(50));
             checker.Inspect(world.Now);

@@ -1,0 +1,239 @@
+using System.Buffers.Binary;
+
+namespace Quorate.Kernel;
+
+/// <summary>The services that a host provides to its <see cref="ClientScheduler{TPorts}"/>. Spans are valid only during the call.</summary>
+public interface IClientPorts
+{
+    /// <summary>Passes an input to <see cref="Driver{TPorts}.Deliver"/>.</summary>
+    /// <param name="connection">The connection that the input is about; null for <see cref="InputKind.Backlog"/>.</param>
+    /// <param name="input">The input.</param>
+    void Deliver(ScheduledConnection? connection, in Input input);
+
+    /// <summary>
+    /// Begins to evaluate a frame if it is a sasl packet. Pass the result to <see cref="ClientScheduler{TPorts}.SaslEvaluated"/> later.
+    /// </summary>
+    /// <returns>False if the frame is something else, cannot be read, or the host has no SASL. Then the server handles it.</returns>
+    bool TryBeginSasl(ScheduledConnection connection, ReadOnlySpan<byte> frame);
+}
+
+/// <summary>
+/// The choice of the client frame that the server gets next (docs/design.md#the-scheduler-of-clients). Hosts and the simulator share it.
+/// </summary>
+/// <remarks>
+/// In a batch, call <see cref="BeginBatch"/>, pass on what has happened, call <see cref="Serve"/>, and end the batch of the driver. The
+/// queues hold passwords. So the scheduler is no part of <see cref="Server"/>, whose state a host may record.
+/// </remarks>
+/// <typeparam name="TPorts">The ports of the host; a struct, so that the compiler binds the calls statically.</typeparam>
+public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TPorts ports) where TPorts : struct, IClientPorts
+{
+    private const int FramesPerBatch = 512;
+    private const int FramesPerTurn = 32;
+
+    private readonly Queue<ScheduledConnection> _scheduled = new();
+    private readonly Queue<ScheduledConnection> _stalled = new();
+    private readonly Arena _authPacket = new(initial: 256, kept: 4096);
+    private TPorts _ports = ports;
+    private ClockReading _now;
+    private Backlog _backlog;
+    private long _queuedBytes;
+
+    /// <summary>Whether connections wait for a turn. Then run the next batch at once.</summary>
+    public bool HasWork => _scheduled.Count > 0;
+
+    /// <summary>Sets the time of the batch, and tells the server which clients have stopped reading their replies.</summary>
+    public void BeginBatch(ClockReading now)
+    {
+        _now = now;
+        while (_stalled.TryDequeue(out var connection))
+            if (connection.IsStalled)
+                Deliver(connection, InputKind.ClientStalled, []);
+    }
+
+    /// <summary>Queues an input until the connection has its turn.</summary>
+    /// <param name="connection">The connection. The server must get its <see cref="InputKind.ClientOpened"/> before the turn.</param>
+    /// <param name="kind">
+    /// <see cref="InputKind.ClientFrame"/>, <see cref="InputKind.ClientFourLetterWord"/>, or <see cref="InputKind.ClientClosed"/> as the
+    /// last input.
+    /// </param>
+    /// <param name="buffer">
+    /// Whole frames, each preceded by its length; or the word; or null for the end. The scheduler keeps it until
+    /// <see cref="ScheduledConnection.Release"/>, and counts its whole size towards <see cref="Limits.QueuedRequestBytes"/>.
+    /// </param>
+    /// <param name="length">The number of bytes in the buffer.</param>
+    public void Received(ScheduledConnection connection, InputKind kind, byte[]? buffer, int length)
+    {
+        Invariant.Holds(!connection.HasEnd);
+        connection.Waiting.Enqueue((kind, buffer, length));
+        connection.HasEnd = kind == InputKind.ClientClosed;
+        _queuedBytes += buffer?.Length ?? 0;
+        Schedule(connection);
+        if (connection.IsHeldForAll || _queuedBytes <= limits.QueuedRequestBytes)
+            return;
+        connection.IsHeldForAll = true;
+        UpdatePause(connection);
+    }
+
+    /// <summary>Delivers the <see cref="SaslStep"/> for a sasl packet, and continues with the frames behind it.</summary>
+    public void SaslEvaluated(ScheduledConnection connection, ReadOnlySpan<byte> step)
+    {
+        connection.AwaitsSasl = false;
+        Deliver(connection, InputKind.ClientSasl, step);
+        Schedule(connection);
+    }
+
+    /// <summary>Handles the end of <see cref="ScheduledConnection.IsCongested"/>, also if the replies were dropped.</summary>
+    public void Drained(ScheduledConnection connection)
+    {
+        // A client whose connection has failed stays stalled, so that the server creates no replies for it.
+        if (connection.IsClosing || connection.IsOutputOver)
+            connection.Pause(false);
+        else if (connection.IsStalled)
+        {
+            connection.IsStalled = false;
+            Deliver(connection, InputKind.ClientDrained, []);
+        }
+        Schedule(connection);
+    }
+
+    /// <summary>Handles <see cref="IPorts.Reply"/>. Call it before the next batch, after you have tried to send the replies.</summary>
+    public void Replied(ScheduledConnection connection)
+    {
+        connection.HasReply = true;
+        Schedule(connection);
+        if (connection.IsStalled || !connection.IsCongested)
+            return;
+        connection.IsStalled = true;
+        _stalled.Enqueue(connection);
+    }
+
+    /// <summary>Handles <see cref="IPorts.HangUp"/>. The end of the connection may be queued already, and waits no longer.</summary>
+    public void HungUp(ScheduledConnection connection) => Schedule(connection);
+
+    /// <summary>Handles <see cref="IPorts.Throttle"/>.</summary>
+    public void Throttle(ScheduledConnection connection, bool hold)
+    {
+        connection.IsHeld = hold;
+        UpdatePause(connection);
+        if (!hold)
+            Schedule(connection);
+    }
+
+    /// <summary>
+    /// Gives each waiting connection a turn until the batch is full, and tells the server whether inputs remain. Call it after all other
+    /// inputs of the batch.
+    /// </summary>
+    /// <param name="taken">The inputs of all kinds that this batch took from the host's own queue.</param>
+    /// <param name="queued">The inputs that remain in that queue.</param>
+    /// <returns>The number of inputs that were delivered or dropped.</returns>
+    public int Serve(int taken, int queued)
+    {
+        var (turns, frames) = (0, 0);
+        for (var scheduled = _scheduled.Count; turns < scheduled && frames < FramesPerBatch; turns++)
+        {
+            var connection = _scheduled.Dequeue();
+            connection.IsScheduled = false;
+            var isLost = IsLost(connection);
+            if (!isLost && MustWait(connection))
+                continue;
+            frames += isLost ? DropFrames(connection) : TakeTurn(connection);
+            Schedule(connection);
+        }
+        if (_backlog.Count(taken, queued, turns, _scheduled.Count) is var backlog and not BacklogState.Empty)
+            _ports.Deliver(null, new() { Now = _now, Kind = InputKind.Backlog, Subject = (ulong)backlog });
+        return frames;
+    }
+
+    /// <summary>
+    /// Whether the frames of a connection can be dropped: it is being closed, or it has ended and the client had not read its replies. If a
+    /// client has read its replies before the connection ended, its last requests are still processed.
+    /// </summary>
+    private static bool IsLost(ScheduledConnection connection) =>
+        connection.IsClosing || (connection.IsStalled && connection.IsOutputOver)
+        || (connection.HasEnd && (connection.IsStalled || connection.IsCongested));
+
+    /// <summary>Whether a connection gets no turn. It is scheduled again when the reason has ended.</summary>
+    private static bool MustWait(ScheduledConnection connection) =>
+        connection.IsCongested || connection.IsHeld || connection.AwaitsSasl
+        || (connection.HasDeliveredFirst && !connection.HasReply && !connection.HasEnd);
+
+    private static void UpdatePause(ScheduledConnection connection) => connection.Pause(connection.IsHeld || connection.IsHeldForAll);
+
+    private void Schedule(ScheduledConnection connection)
+    {
+        if (connection.IsScheduled || connection.Waiting.Count == 0)
+            return;
+        connection.IsScheduled = true;
+        _scheduled.Enqueue(connection);
+    }
+
+    private int TakeTurn(ScheduledConnection connection)
+    {
+        var (frames, isFirst) = (0, !connection.HasDeliveredFirst);
+        connection.HasDeliveredFirst = true;
+        for (; frames < (isFirst ? 1 : FramesPerTurn) && !connection.AwaitsSasl && connection.Waiting.TryPeek(out var input); frames++)
+        {
+            var rest = input.Buffer.AsSpan(connection.Position, input.Length - connection.Position);
+            if (input.Kind == InputKind.ClientFrame)
+            {
+                var length = BinaryPrimitives.ReadInt32BigEndian(rest);
+                DeliverFrame(connection, rest.Slice(sizeof(int), length), isFirst);
+                connection.Position += sizeof(int) + length;
+                if (connection.Position < input.Length)
+                    continue;
+            }
+            else
+                Deliver(connection, input.Kind, rest);
+            Dequeue(connection);
+        }
+        return frames;
+    }
+
+    private int DropFrames(ScheduledConnection connection)
+    {
+        var inputs = 0;
+        for (; connection.Waiting.TryPeek(out var input); inputs++)
+        {
+            if (input.Kind != InputKind.ClientFrame)
+                Deliver(connection, input.Kind, input.Buffer.AsSpan(0, input.Length));
+            Dequeue(connection);
+        }
+        return inputs;
+    }
+
+    private void DeliverFrame(ScheduledConnection connection, ReadOnlySpan<byte> frame, bool isFirst)
+    {
+        // The first frame of a client is a ConnectRequest, even if its bytes look like an auth or sasl packet.
+        if (isFirst || !AuthPackets.TryRemovePassword(frame, settings, _authPacket))
+        {
+            Deliver(connection, InputKind.ClientFrame, frame);
+            return;
+        }
+        connection.AwaitsSasl = connection.HasReply && _ports.TryBeginSasl(connection, frame);
+        if (!connection.AwaitsSasl)
+            Deliver(connection, InputKind.ClientAuth, _authPacket.Written);
+        _authPacket.Clear();
+    }
+
+    private void Dequeue(ScheduledConnection connection)
+    {
+        connection.Position = 0;
+        if (connection.Waiting.Dequeue().Buffer is { } buffer)
+        {
+            _queuedBytes -= buffer.Length;
+            connection.Release(buffer);
+        }
+        if (!connection.IsHeldForAll || connection.Waiting.Count > 0)
+            return;
+        connection.IsHeldForAll = false;
+        UpdatePause(connection);
+    }
+
+    private void Deliver(ScheduledConnection connection, InputKind kind, ReadOnlySpan<byte> bytes)
+    {
+        if (connection.HasDeliveredEnd)
+            return;
+        connection.HasDeliveredEnd = kind == InputKind.ClientClosed;
+        _ports.Deliver(connection, new() { Now = _now, Kind = kind, Subject = connection.Id.Value, Bytes = bytes });
+    }
+}

@@ -1,0 +1,180 @@
+using System.Buffers.Binary;
+using CsCheck;
+using Quorate.Kernel;
+
+namespace Quorate.Tests.Servers;
+
+/// <summary>The scheduler between a host that does anything in any order, and a model of what the server may get.</summary>
+public sealed class ClientSchedulerTests
+{
+    private const int FrameBytes = 12, QueuedBytesMax = 100 * FrameBytes;
+
+    private enum Step { Send, Batch, Reply, Congest, Drain, Hold, Release, HangUp, End }
+
+    [Fact]
+    public void Frames_arrive_in_order_and_only_when_they_may_and_none_is_left_behind() =>
+        Gen.Select(Gen.Int[0, 3], Gen.Frequency((4, Gen.Const(Step.Send)), (4, Gen.Const(Step.Batch)), (12, Gen.Enum<Step>())),
+            Gen.Int[1, 80]).Array[0, 60].Sample(static steps =>
+        {
+            var host = new Host(4);
+            foreach (var (number, step, frames) in steps)
+                host.Do(host.Connections[number], step, frames);
+            foreach (var connection in host.Connections)
+            {
+                host.Do(connection, Step.Drain);
+                host.Do(connection, Step.Release);
+                host.Do(connection, Step.Reply);
+            }
+            do
+                host.Batch();
+            while (host.Scheduler.HasWork);
+            Assert.Equal(0, host.QueuedBytes);
+            foreach (var connection in host.Connections)
+            {
+                Assert.False(connection.IsPaused);
+                Assert.Equal(connection.HasEnded, connection.IsEndKnown);
+                Assert.True(connection.MayLoseFrames || connection.Delivered == connection.Sent);
+                Assert.True(connection.HasEnded || connection.IsClosing || connection.IsStallKnown == connection.IsCongested);
+            }
+        }, iter: 2000);
+
+    [Fact]
+    public void A_full_batch_is_followed_by_the_connections_that_had_no_turn()
+    {
+        var host = new Host(20);
+        foreach (var connection in host.Connections)
+        {
+            host.Do(connection, Step.Send, 1000);
+            host.Do(connection, Step.Reply);
+        }
+        host.Batch();
+        host.Batch();
+        Assert.Equal([.. Enumerable.Repeat(33, 16), 1, 1, 1, 1], host.Connections.Select(static connection => connection.Delivered));
+        host.Batch();
+        Assert.All(host.Connections, static connection => Assert.InRange(connection.Delivered, 33, 65));
+        Assert.Equal([BacklogState.NewPass, BacklogState.SamePass, BacklogState.NewPass], host.Backlog);
+    }
+
+    [Fact]
+    public void The_end_of_a_held_connection_is_delivered_when_the_server_closes_it()
+    {
+        var host = new Host(1);
+        foreach (var step in (Step[])[Step.Send, Step.Batch, Step.Hold, Step.End, Step.Batch, Step.HangUp, Step.Batch])
+            host.Do(host.Connections[0], step);
+        Assert.True(host.Connections[0].IsEndKnown);
+    }
+
+    private sealed class Connection(Host host, int number) : ScheduledConnection(new((ulong)number + 1))
+    {
+        public int Sent, Delivered, InThisBatch;
+        public bool IsPaused, IsThrottled, IsAnswered, HasUnread, IsHungUp, HasEnded, MayLoseFrames, IsEndKnown, IsStallKnown;
+
+        public override bool IsCongested => HasUnread;
+
+        public override bool IsClosing => IsHungUp;
+
+        public override bool IsOutputOver => false;
+
+        public override void Pause(bool pause) => IsPaused = pause;
+
+        public override void Release(byte[] buffer) => host.QueuedBytes -= buffer.Length;
+    }
+
+    private readonly struct Ports(Host host) : IClientPorts
+    {
+        public void Deliver(ScheduledConnection? connection, in Input input)
+        {
+            if (connection is not Connection to)
+            {
+                host.Backlog.Add((BacklogState)input.Subject);
+                return;
+            }
+            Assert.False(to.IsEndKnown);
+            to.IsEndKnown = input.Kind == InputKind.ClientClosed;
+            if (input.Kind is InputKind.ClientStalled or InputKind.ClientDrained)
+                to.IsStallKnown = input.Kind == InputKind.ClientStalled;
+            if (input.Kind != InputKind.ClientFrame)
+                return;
+            Assert.False(to.IsThrottled || to.IsHungUp);
+            Assert.True(to.Delivered == 0 || to.IsAnswered || to.HasEnded);
+            Assert.Equal(to.Delivered++, BinaryPrimitives.ReadInt32BigEndian(input.Bytes));
+            Assert.InRange(++to.InThisBatch, 1, 32);
+        }
+
+        public bool TryBeginSasl(ScheduledConnection connection, ReadOnlySpan<byte> frame) => false;
+    }
+
+    private sealed class Host
+    {
+        public Host(int connections)
+        {
+            Scheduler = new(new(), new() { QueuedRequestBytes = QueuedBytesMax }, new(this));
+            Connections = [.. Enumerable.Range(0, connections).Select(number => new Connection(this, number))];
+        }
+
+        public ClientScheduler<Ports> Scheduler { get; }
+
+        public Connection[] Connections { get; }
+
+        public List<BacklogState> Backlog { get; } = [];
+
+        public int QueuedBytes { get; set; }
+
+        public void Do(Connection connection, Step step, int frames = 1)
+        {
+            switch (step)
+            {
+                case Step.Send when !connection.HasEnded:
+                    Send(connection, frames);
+                    break;
+                case Step.Batch:
+                    Batch();
+                    break;
+                case Step.Reply or Step.Congest:
+                    connection.IsAnswered = true;
+                    connection.HasUnread |= step == Step.Congest;
+                    Scheduler.Replied(connection);
+                    break;
+                case Step.Drain when connection.HasUnread:
+                    connection.HasUnread = false;
+                    Scheduler.Drained(connection);
+                    break;
+                case Step.Hold or Step.Release:
+                    Scheduler.Throttle(connection, connection.IsThrottled = step == Step.Hold);
+                    Assert.True(connection.IsPaused || !connection.IsThrottled);
+                    break;
+                case Step.HangUp:
+                    connection.IsHungUp = true;
+                    Scheduler.HungUp(connection);
+                    break;
+                case Step.End when !connection.HasEnded:
+                    connection.HasEnded = true;
+                    Scheduler.Received(connection, InputKind.ClientClosed, null, 0);
+                    break;
+            }
+            connection.MayLoseFrames |= connection.IsHungUp || (connection.HasEnded && connection.HasUnread);
+        }
+
+        public void Batch()
+        {
+            foreach (var connection in Connections)
+                connection.InThisBatch = 0;
+            Scheduler.BeginBatch(default);
+            Scheduler.Serve(taken: 0, queued: 0);
+        }
+
+        /// <summary>Sends frames whose xids count up.</summary>
+        private void Send(Connection connection, int frames)
+        {
+            var buffer = new byte[frames * FrameBytes];
+            for (var at = 0; at < buffer.Length; at += FrameBytes)
+            {
+                BinaryPrimitives.WriteInt32BigEndian(buffer.AsSpan(at), FrameBytes - sizeof(int));
+                BinaryPrimitives.WriteInt32BigEndian(buffer.AsSpan(at + sizeof(int)), connection.Sent++);
+            }
+            QueuedBytes += buffer.Length;
+            Scheduler.Received(connection, InputKind.ClientFrame, buffer, buffer.Length);
+            Assert.True(connection.IsPaused || connection.IsHungUp || QueuedBytes <= QueuedBytesMax);
+        }
+    }
+}
