@@ -153,9 +153,9 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
         || (connection.HasEnd && (connection.IsStalled || connection.IsCongested));
 
     /// <summary>Whether a connection gets no turn. It is scheduled again when the reason has ended.</summary>
+    /// <remarks>Unread replies are no reason: the server must hear the pings of a slow reader (docs/design.md#slow-readers).</remarks>
     private static bool MustWait(ScheduledConnection connection) =>
-        connection.IsCongested || connection.IsHeld || connection.AwaitsSasl
-        || (connection.HasDeliveredFirst && !connection.HasReply && !connection.HasEnd);
+        connection.IsHeld || connection.AwaitsSasl || (connection.HasDeliveredFirst && !connection.HasReply && !connection.HasEnd);
 
     private static void UpdatePause(ScheduledConnection connection) => connection.Pause(connection.IsHeld || connection.IsHeldForAll);
 

@@ -127,6 +127,9 @@ internal enum Mutants
     [Planted("Held connections", 3, "Sessions expire while the server does not read from their connections.")]
     HeldUntouched,
 
+    [Planted("Slow readers", 3, "A client with unread replies gets no turn, so the server does not hear its pings.")]
+    SlowReaderUnheard,
+
     [Planted("S-72, Late hosts", 3, "A leader that is elected again continues with the session timers of its previous term.")]
     OldTimersKept,
 

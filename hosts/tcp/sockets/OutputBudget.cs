@@ -2,14 +2,14 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>Limits for the memory of unsent replies, per client and for all clients together.</summary>
 /// <remarks>Each limit can be exceeded by one reply, since its size is not known before.</remarks>
-/// <param name="congestion">Above this many unsent bytes, further requests of the client wait.</param>
+/// <param name="congestion">Above this many unsent bytes, further reads of the client wait.</param>
 /// <param name="each">Above this many unsent bytes, the client is disconnected.</param>
 /// <param name="all">Above this many unsent bytes of all clients together, those that have waited longest are disconnected.</param>
 internal sealed class OutputBudget(long congestion, long each, long all)
 {
     private long _unsentBytes;
 
-    /// <summary>The number of unsent bytes above which a client's requests wait.</summary>
+    /// <summary>The number of unsent bytes above which a client's reads wait.</summary>
     public long Congestion { get; } = congestion;
 
     /// <summary>The outputs that wait for their clients to read.</summary>

@@ -43,7 +43,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
     /// <summary>The number of appended bytes that the socket has not taken yet.</summary>
     public long UnsentBytes => Interlocked.Read(ref _unsentBytes);
 
-    /// <summary>Whether there are so many unsent bytes that no further requests of the client should be processed.</summary>
+    /// <summary>Whether there are so many unsent bytes that the server should not create further replies.</summary>
     public bool Congested => UnsentBytes > budget.Congestion;
 
     /// <summary>Whether the output has ended.</summary>

@@ -31,6 +31,8 @@ internal enum HoldReasons : byte
     TotalUnanswered = 2,
     /// <summary>The connection has a proposal, and consensus accepts none at present.</summary>
     CannotPropose = 4,
+    /// <summary>Too many requests or bytes of this connection whose replies the client has not read.</summary>
+    UnreadReplies = 8,
 }
 
 /// <summary>
@@ -114,6 +116,9 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
     public bool HasUsedReadBatch { get; set; }
     /// <summary>Whether the client does not read its replies.</summary>
     public bool IsStalled { get; set; }
+
+    /// <summary>While it is stalled: the requests that were unanswered at the beginning or have come since, and their bytes.</summary>
+    public (int Requests, long Bytes) Unread { get; set; }
     /// <summary>The records of requests that could not be served at once.</summary>
     public ByteQueue Records { get; private set; } = new();
 

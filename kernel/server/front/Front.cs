@@ -141,6 +141,7 @@ internal sealed class Front
         _connections.CountReceived(connection, step.Length);
         if (connection.State == ConnectionState.Established)
             _touches.Heard(connection, now);
+        _throttle.CountUnread(connection, step.Length, effects);
         _authentication.Sasl(connection, SaslStep.Read(step), effects);
         _connections.CountBuffers(connection, effects);
     }
@@ -175,12 +176,12 @@ internal sealed class Front
     }
 
     /// <summary>
-    /// Records that a client does not read its replies. Only requests that are proposed or admitted already are still answered.
+    /// Records that a client does not read its replies. Of its reads, only those that are admitted already are still answered.
     /// </summary>
     public void Stalled(ConnectionId id)
     {
         if (_connections.Find(id) is { } connection)
-            _connections.SetStalled(connection, true);
+            _throttle.Stalled(connection);
     }
 
     /// <summary>Records that a client reads its replies again, and continues with its requests.</summary>
@@ -189,7 +190,7 @@ internal sealed class Front
         _connections.Now = now;
         if (_connections.Find(id) is not { IsStalled: true, IsGone: false } connection)
             return;
-        _connections.SetStalled(connection, false);
+        _throttle.Drained(connection, effects);
         _pipeline.Resume(connection, effects);
     }
 
@@ -393,6 +394,7 @@ internal sealed class Front
             _connections.Refuse(connection, "a request without a readable header", effects);
             return;
         }
+        _throttle.CountUnread(connection, frame.Length, effects);
         switch (header.Op)
         {
             case OpCode.Auth:

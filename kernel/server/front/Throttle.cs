@@ -36,6 +36,33 @@ internal sealed class Throttle(Settings settings, Limits limits, Connections con
             Release(connection, HoldReasons.OwnUnanswered, effects);
     }
 
+    /// <summary>Records that a client does not read its replies.</summary>
+    public void Stalled(Connection connection)
+    {
+        connections.SetStalled(connection, true);
+        connection.Unread = (connection.Unanswered, connection.UnansweredBytes);
+    }
+
+    /// <summary>
+    /// Counts a frame of a stalled client. Pings and writes are answered although it does not read, so only a hold limits their replies.
+    /// </summary>
+    public void CountUnread(Connection connection, int bytes, Effects effects)
+    {
+        if (!connection.IsStalled)
+            return;
+        connection.Unread = (connection.Unread.Requests + 1, connection.Unread.Bytes + bytes);
+        if (connection.Unread.Requests >= limits.RequestsPerConnection || connection.Unread.Bytes >= limits.RequestBytesPerConnection)
+            Hold(connection, HoldReasons.UnreadReplies, effects);
+    }
+
+    /// <summary>Records that a client has read replies. So it is alive, even if its connection stays held for another reason.</summary>
+    public void Drained(Connection connection, Effects effects)
+    {
+        connections.SetStalled(connection, false);
+        connection.HeldSince = connections.Now.Instant;
+        Release(connection, HoldReasons.UnreadReplies, effects);
+    }
+
     /// <summary>Resumes reading from connections that were held for the total limit, once the total is at half of it.</summary>
     public void Relax(Effects effects)
     {

@@ -79,15 +79,17 @@ public sealed class RefusalTests : IDisposable
             Settings = options.Settings with
             {
                 MinSessionTimeout = TimeSpan.FromSeconds(2),
+                MaxSessionTimeout = TimeSpan.FromSeconds(4),   // the server holds the connection, and keeps its session for so long
                 HeartbeatInterval = TimeSpan.FromMilliseconds(50),
             },
         }, _log);
-        using var good = await RawClient.Connect(server.Port, 30_000, Cancel);
-        await good.Create("/big", new byte[100_000], 0, Cancel);
+        using (var writer = await RawClient.Connect(server.Port, 4000, Cancel))
+            await writer.Create("/big", new byte[100_000], 0, Cancel);
         using var stalled = await NonReadingClient.Ask(server.Port, "/big", Cancel, timeout: 2000);
         await stalled.Ended.WaitAsync(TimeSpan.FromSeconds(90), Cancel);
         await _log.Has("it does not read its input, ", Cancel);
         AssertOneLine(stalled.Local);
+        using var good = await RawClient.Connect(server.Port, 4000, Cancel);
         Assert.Equal(0, (await good.Exists("/", Cancel)).Error);
     }
 

@@ -19,9 +19,9 @@ public sealed class ClientSchedulerTests
             var host = new Host(4);
             foreach (var (number, step, frames) in steps)
                 host.Do(host.Connections[number], step, frames);
+            // Unread replies stay unread: they must not keep frames from the server.
             foreach (var connection in host.Connections)
             {
-                host.Do(connection, Step.Drain);
                 host.Do(connection, Step.Release);
                 host.Do(connection, Step.Reply);
             }

@@ -224,6 +224,57 @@ public class SessionTimeTests
     }
 
     [Fact]
+    public void A_stalled_client_keeps_its_session_only_while_it_pings()
+    {
+        var world = World.Serving();
+        var client = world.Client(timeout: 4000);
+        world.Deliver(InputKind.ClientStalled, client.Id.Value, []);
+        for (var second = 0; second < 100; second++)
+        {
+            client.Ping().SendAll();
+            world.Wait(1);
+        }
+        Assert.Equal(1, world.Server.SessionCount);
+        world.Wait(5);
+        Assert.Equal(0, world.Server.SessionCount);
+    }
+
+    [Fact]
+    public void A_stalled_client_is_held_when_its_unread_replies_reach_the_limit_of_requests()
+    {
+        var world = World.Serving(limits: new() { RequestsPerConnection = 4 });
+        var client = world.Client(timeout: 4000);
+        world.Deliver(InputKind.ClientStalled, client.Id.Value, []);
+        for (var i = 1; i <= 4; i++)
+        {
+            client.Ping().SendAll();
+            Assert.Equal(i == 4, client.IsHeld);
+        }
+        world.Deliver(InputKind.ClientDrained, client.Id.Value, []);
+        world.Settle();
+        Assert.False(client.IsHeld);
+    }
+
+    [Fact]
+    public void A_held_connection_keeps_its_session_for_as_long_as_its_client_reads()
+    {
+        var world = World.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
+        var client = world.Client(timeout: 4000);
+        world.SlowDisk = true;
+        for (var i = 0; i < 4; i++)
+            client.Create($"/a{i}").SendAll();
+        for (var i = 0; i < 3; i++)
+        {
+            world.Deliver(InputKind.ClientStalled, client.Id.Value, []);
+            world.Wait(20);
+            world.Deliver(InputKind.ClientDrained, client.Id.Value, []);
+        }
+        world.SlowDisk = false;
+        world.Settle();
+        Assert.Equal(1, world.Server.SessionCount);
+    }
+
+    [Fact]
     public void A_held_connection_keeps_its_session()
     {
         var world = World.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
