@@ -106,7 +106,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         var server = new Server(settings, options.Limits, Seed(), trace);
         Queries = new(_mailbox);
         var runner = new BatchRunner(
-            server, options, _disk, _meters, _backups, Queries, _links, _listeners, _budget, sasl, Record(trace));
+            server, options, _disk, _meters, _backups, Queries, _links, _listeners, services, sasl, Record(trace));
         _kernel = new(runner, _mailbox, log);
         _disk.Start();
         _kernel.Start();

@@ -41,6 +41,8 @@ public enum InputKind : byte
     ClientAuth,
     /// <summary>Inputs wait in the host beyond this batch; <see cref="Input.Subject"/> is a <see cref="BacklogState"/>.</summary>
     Backlog,
+    /// <summary>The host has refused client connections because of a limit; <see cref="Input.Subject"/> is their number.</summary>
+    ClientsRefused,
 }
 
 /// <summary>The requests that an operator can send to a running server.</summary>

@@ -247,6 +247,9 @@ public sealed class Server : IReplica
             case InputKind.PeerConnected or InputKind.PeerDisconnected:
                 PeerLinkChanged(new((byte)input.Subject), input.Kind == InputKind.PeerConnected, effects);
                 break;
+            case InputKind.ClientsRefused when front is not null:
+                front.Statistics.ConnectionsRejected += (long)input.Subject;
+                break;
             case InputKind.ClientStalled:
                 front?.Stalled(connection);
                 break;

@@ -80,7 +80,7 @@ internal sealed class ClientListener : IListener
         if ((FileDescriptors.Refuse(socket, _services.ReservedDescriptors) ?? _limiter.Enter(remote.Address)) is { } reason)
         {
             HostLog.ConnectionRefused(_services.Log, remote, reason);
-            HostMeters.ConnectionsRefused.Add(1);
+            _services.Refused.Add();
             socket.Dispose();
             return;
         }
@@ -95,7 +95,7 @@ internal sealed class ClientListener : IListener
             socket.NoDelay = true;
             if (_tls is null)
                 await Serve(new PlainTransport(socket), remote, ReadOnlyMemory<byte>.Empty);
-            else if (await _tls.Handshake(socket, remote) is var (transport, verifiedIdentities))
+            else if (await _tls.Handshake(socket, remote, _services.Refused) is var (transport, verifiedIdentities))
                 await Serve(transport, remote, verifiedIdentities);
         }
         catch (Exception e) when (Transport.IsEnd(e))

@@ -12,6 +12,9 @@ internal sealed record ClientServices(Mailbox<QueuedInput> Mailbox, OutputBudget
     /// <summary>The limit for the memory of incomplete requests.</summary>
     public RequestBudget Requests { get; init; } = new(long.MaxValue);
 
+    /// <summary>The connections that were refused because of a limit.</summary>
+    public RefusedConnections Refused { get; } = new(Mailbox);
+
     /// <summary>The number of file descriptors that client connections must not take; null for the default.</summary>
     public int? ReservedDescriptors { get; init; }
 }

@@ -17,6 +17,7 @@ internal sealed class BatchRunner : IBatchRunner
     private readonly PeerLinks? _links;
     private readonly ServerListeners _listeners;
     private readonly ClientScheduler<ClientPorts> _scheduler;
+    private readonly RefusedConnections _refused;
     private readonly SaslExchanges? _sasl;
     private readonly Recorder? _recorder;
     private readonly Clients _clients = new();
@@ -34,16 +35,17 @@ internal sealed class BatchRunner : IBatchRunner
     /// </remarks>
     public BatchRunner(
         Server server, ServerOptions options, DiskThread disk, KernelMeters meters, BackupRequests backups, KernelQueries queries,
-        PeerLinks? links, ServerListeners listeners, OutputBudget budget, SaslExchanges? sasl, Recorder? recorder)
+        PeerLinks? links, ServerListeners listeners, ClientServices services, SaslExchanges? sasl, Recorder? recorder)
     {
         _server = server;
         _scheduler = new(options.Settings, options.Limits, new(this));
-        _driver = new(server, new TcpPorts(_clients, _scheduler, _unflushed, _peers, disk, budget, recorder?.Effects));
+        _driver = new(server, new TcpPorts(_clients, _scheduler, _unflushed, _peers, disk, services.Budget, recorder?.Effects));
         _meters = meters;
         _backups = backups;
         _queries = queries;
         _links = links;
         _listeners = listeners;
+        _refused = services.Refused;
         _sasl = sasl;
         _recorder = recorder;
     }
@@ -122,6 +124,9 @@ internal sealed class BatchRunner : IBatchRunner
                 return;
             case InputKind.ClientSasl:
                 _scheduler.SaslEvaluated(input.Client!, input.Bytes);
+                break;
+            case InputKind.ClientsRefused:
+                Deliver(input.Kind, now, _refused.Take(), []);
                 break;
             case InputKind.PeerFrame:
                 DeliverFrames(in input, now);

@@ -5,7 +5,11 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>A handshake that is counted.</summary>
 /// <param name="Socket">The connection.</param>
 /// <param name="Since">When the handshake began.</param>
-internal sealed record HandshakeSlot(Socket Socket, Instant Since);
+internal sealed record HandshakeSlot(Socket Socket, Instant Since)
+{
+    /// <summary>Whether the handshake was ended to make room for another.</summary>
+    public bool IsEvicted { get; set; }
+}
 
 /// <summary>Limits the number of concurrent handshakes on a port, since each costs memory and CPU time.</summary>
 /// <remarks>At the limit, the oldest handshake is ended if it has taken too long, so that a slow peer does not block others.</remarks>
@@ -28,7 +32,7 @@ internal sealed class HandshakeLimiter(int max, TimeSpan timeoutWhenFull)
                 var oldest = _underWay.First!.Value;
                 if (turn.Since - oldest.Since < timeoutWhenFull)
                     return null;
-                stalled = oldest.Socket;
+                (stalled, oldest.IsEvicted) = (oldest.Socket, true);
                 _underWay.RemoveFirst();
             }
             _underWay.AddLast(turn);

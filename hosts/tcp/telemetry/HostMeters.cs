@@ -14,7 +14,6 @@ internal static class HostMeters
     public static readonly Counter<long> BytesReceived = Meter.CreateCounter<long>("quorate.bytes.received", "By");
     public static readonly Counter<long> BytesSent = Meter.CreateCounter<long>("quorate.bytes.sent", "By");
     public static readonly UpDownCounter<long> Connections = Meter.CreateUpDownCounter<long>("quorate.connections");
-    public static readonly Counter<long> ConnectionsRefused = Meter.CreateCounter<long>("quorate.connections.refused");
     public static readonly Counter<long> SlowReaders = Meter.CreateCounter<long>("quorate.connections.slow_readers");
     public static readonly UpDownCounter<long> PeerLinks = Meter.CreateUpDownCounter<long>("quorate.peers.links");
     public static readonly Counter<long> SlowPeers = Meter.CreateCounter<long>("quorate.peers.slow");

@@ -44,7 +44,8 @@ internal sealed class TlsAcceptor
     public Reloadable<TlsCertificates> Certificates { get; }
 
     /// <summary>Runs a TLS handshake. If it fails, closes the socket and returns null.</summary>
-    public async Task<(Transport Transport, ReadOnlyMemory<byte> Vouched)?> Handshake(Socket socket, IPEndPoint remote)
+    public async Task<(Transport Transport, ReadOnlyMemory<byte> Vouched)?> Handshake(
+        Socket socket, IPEndPoint remote, RefusedConnections refused)
     {
         var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
         var handshake = new TlsHandshake(_options, Certificates.Current);
@@ -55,14 +56,20 @@ internal sealed class TlsAcceptor
             await stream.AuthenticateAsServerAsync((_, _, _, _) =>
             {
                 late.CancelAfter(_timeout);
-                turn = _handshakes.Begin(socket)
-                    ?? throw handshake.Refuse($"the limit of {_handshakesMax} TLS handshakes is reached (quorate.maxTlsHandshakes)");
+                turn = _handshakes.Begin(socket);
+                if (turn is null)
+                {
+                    refused.Add();
+                    throw handshake.Refuse($"the limit of {_handshakesMax} TLS handshakes is reached (quorate.maxTlsHandshakes)");
+                }
                 return new(handshake.AuthenticationOptions());
             }, null, late.Token);
             return (new TlsTransport(socket, stream), IdentitiesOf(stream.RemoteCertificate));
         }
         catch (Exception e) when (e is AuthenticationException or AsnContentException || Transport.IsEnd(e))
         {
+            if (turn is { IsEvicted: true })
+                refused.Add();
             if (Explain(handshake, e) is { } fault)
                 HostLog.ClientRefused(_log, remote, fault);
             await stream.DisposeAsync();

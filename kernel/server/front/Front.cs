@@ -94,8 +94,10 @@ internal sealed class Front
             effects.HangUp(id);
             return;
         }
-        if (!_authentication.Opened(connection, from))
-            _connections.Refuse(connection, "the identities in its certificate take too many bytes (quorate.maxIdentityBytes)", effects);
+        if (_authentication.Opened(connection, from))
+            return;
+        Statistics.ConnectionsRejected++;
+        _connections.Refuse(connection, "the identities in its certificate take too many bytes (quorate.maxIdentityBytes)", effects);
     }
 
     /// <summary>Handles a frame of a client. Frames of connections that are closed or closing are dropped.</summary>

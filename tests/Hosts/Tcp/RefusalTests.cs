@@ -56,6 +56,25 @@ public sealed class RefusalTests : IDisposable
         await EndsWith(server.Port, bad, [0, 0], "it did not request a session within 3 s");
     }
 
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(100, 1)]
+    public async Task Connections_above_a_limit_are_counted(int all, int perAddress)
+    {
+        await using var server = await RunningServer.Start(_folder.Path, Cancel, options => options with
+        {
+            Limits = options.Limits with { Connections = all, ConnectionsPerAddress = perAddress },
+        });
+        var refused = 0;
+        using (await RawClient.Connect(server.Port, 40_000, Cancel))
+            for (; refused < 5; refused++)
+                Assert.Null(await RejectedConnections.Ask(server.Port, Cancel));
+        int? counted;
+        while ((counted = await RejectedConnections.Ask(server.Port, Cancel)) is null)
+            refused++;   // the server has not seen the end of the first connection yet
+        Assert.Equal(refused, counted);
+    }
+
     [Fact]
     public async Task Too_many_connections_from_one_address()
     {

@@ -51,6 +51,7 @@ public sealed class TlsFloodTests : IDisposable
         if (saysHello)
         {
             await _log.Has($"the limit of {Handshakes} TLS handshakes is reached (quorate.maxTlsHandshakes)", Cancel);
+            Assert.InRange(await RejectedConnections.Ask(server.Port, Cancel) ?? 0, 1, Handshakes);
             await Task.Delay(TlsAcceptor.TimeoutWhenFull, Cancel);
         }
         Assert.Equal(0, (await other.Delete("/a", Cancel)).Error);

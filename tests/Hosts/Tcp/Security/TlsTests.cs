@@ -113,7 +113,7 @@ public sealed class TlsTests : IDisposable
         using var client = new TcpClient();
         await client.ConnectAsync((IPEndPoint)listener.LocalEndPoint!, TestContext.Current.CancellationToken);
         var socket = await listener.AcceptAsync(TestContext.Current.CancellationToken);
-        Assert.Null(await gate.Handshake(socket, (IPEndPoint)socket.RemoteEndPoint!));
+        Assert.Null(await gate.Handshake(socket, (IPEndPoint)socket.RemoteEndPoint!, new(new(1, 1))));
         Assert.Equal(0, await client.GetStream().ReadAsync(new byte[1], TestContext.Current.CancellationToken));
     }
 
@@ -125,7 +125,7 @@ public sealed class TlsTests : IDisposable
         using var client = new TcpClient();
         await client.ConnectAsync((IPEndPoint)listener.LocalEndPoint!, cancellation);
         var socket = await listener.AcceptAsync(cancellation);
-        var shaking = gate.Handshake(socket, (IPEndPoint)socket.RemoteEndPoint!);
+        var shaking = gate.Handshake(socket, (IPEndPoint)socket.RemoteEndPoint!, new(new(1, 1)));
 
         await using var stream = new SslStream(client.GetStream());
         Exception? problem = null;

@@ -1,0 +1,18 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The connections that the host has refused because of a limit, until the kernel has counted them. Thread-safe.</summary>
+/// <remarks>At most one input waits for all of them, so that a flood of connections does not fill the queue of the kernel thread.</remarks>
+internal sealed class RefusedConnections(Mailbox<QueuedInput> mailbox)
+{
+    private long _count;
+
+    /// <summary>Counts a connection.</summary>
+    public void Add()
+    {
+        if (Interlocked.Increment(ref _count) == 1)
+            mailbox.PutUrgent(QueuedInput.WakeUp with { Kind = InputKind.ClientsRefused });
+    }
+
+    /// <summary>Returns the number of connections since the last call.</summary>
+    public ulong Take() => (ulong)Interlocked.Exchange(ref _count, 0);
+}
