@@ -155,7 +155,13 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     /// <summary>Whether a connection gets no turn. It is scheduled again when the reason has ended.</summary>
     /// <remarks>Unread replies are no reason: the server must hear the pings of a slow reader (docs/design.md#slow-readers).</remarks>
     private static bool MustWait(ScheduledConnection connection) =>
-        connection.IsHeld || connection.AwaitsSasl || (connection.HasDeliveredFirst && !connection.HasReply && !connection.HasEnd);
+        (connection.IsHeld && !HasGivenUp(connection)) || connection.AwaitsSasl
+        || (connection.HasDeliveredFirst && !connection.HasReply && !connection.HasEnd);
+
+    /// <summary>
+    /// Whether only the end follows an unanswered ConnectRequest. It does not wait, or a full log would get a session without a client.
+    /// </summary>
+    private static bool HasGivenUp(ScheduledConnection connection) => connection is { HasReply: false, HasEnd: true, Waiting.Count: 1 };
 
     private static void UpdatePause(ScheduledConnection connection) => connection.Pause(connection.IsHeld || connection.IsHeldForAll);
 

@@ -59,7 +59,16 @@ public sealed class ClientSchedulerTests
     public void The_end_of_a_held_connection_is_delivered_when_the_server_closes_it()
     {
         var host = new Host(1);
-        foreach (var step in (Step[])[Step.Send, Step.Batch, Step.Hold, Step.End, Step.Batch, Step.HangUp, Step.Batch])
+        foreach (var step in (Step[])[Step.Send, Step.Batch, Step.Reply, Step.Hold, Step.End, Step.Batch, Step.HangUp, Step.Batch])
+            host.Do(host.Connections[0], step);
+        Assert.True(host.Connections[0].IsEndKnown);
+    }
+
+    [Fact]
+    public void The_end_of_a_client_that_gave_up_its_handshake_does_not_wait_for_room_in_the_log()
+    {
+        var host = new Host(1);
+        foreach (var step in (Step[])[Step.Send, Step.Batch, Step.Hold, Step.End, Step.Batch])
             host.Do(host.Connections[0], step);
         Assert.True(host.Connections[0].IsEndKnown);
     }
