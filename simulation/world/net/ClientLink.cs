@@ -45,6 +45,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private bool _isPaused, _isHungUp, _isFrameServed;
     private long _pendingToClient;
     private bool _stalls;
+    private bool _hasClosedSession;
     private uint _processNumber;
 
     public ClientComputer Client => client;
@@ -321,7 +322,10 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             }
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
             var frame = _unread.AsSpan(done + start, length);
-            if (XidOf(frame) == PingXid && member.ReadsBeforeExpiry)
+            // A client that has closed its session cannot keep it open, however long the close takes to be committed.
+            _hasClosedSession |= frame.Length >= 2 * sizeof(int)
+                && BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]) == (int)OpCode.CloseSession;
+            if (XidOf(frame) == PingXid && !_hasClosedSession && member.ReadsBeforeExpiry)
                 world.HistoryCheckers.Expiry.PingArrived(
                     Session, member.Id, member.Taken + member.InboxCount, Id, member.Settings.MinSessionTimeout);
             member.Post(new(
