@@ -30,6 +30,7 @@ internal static class SpecialWorlds
         <= 420 => WithDamageAfterGrowing(Quiet(scenario)),
         <= 450 => WithDamageOfFormerLeader(Quiet(scenario)),
         <= 480 => WithSnapshotsUnderListeners(Quiet(scenario)),
+        <= 510 => WithInterruptedRemovalOfLeader(Quiet(scenario)),
         _ => null,
     };
 
@@ -271,6 +272,15 @@ internal static class SpecialWorlds
             $"at 7s rot 1 {Pick(ref chance, "journal", "snapshot")}", "at 7.01s kill 1 for 100ms",
             $"at 7.02s cut 1 | others for {Pick(ref chance, "10ms", "1s")}", "at 7.5s kill 1 for 100ms");
     }
+
+    /// <summary>Cuts off the leader of two before it appends its own removal. Only that member can be elected afterwards.</summary>
+    private static Scenario WithInterruptedRemovalOfLeader(Scenario scenario) => WithOperator(scenario with
+    {
+        Members = 2,
+        Settings = scenario.Settings with { StandaloneEnabled = false },
+        Network = new() { Datagrams = true },
+        Faults = [Parse("at 2.5s enable 1,2 for 1s stayJoint"), Parse("at 2.6s reconfig leader remove"), Parse("at 3.4s cut 1 | 2 for 2s")],
+    }) with { Spares = 0 };
 
     /// <summary>Removes all voters but the first, which keeps a single snapshot, and adds further faults.</summary>
     private static Scenario WithSingleVoter(Scenario scenario, params string[] faults) => WithOperator(scenario with
