@@ -7,6 +7,7 @@ using Quorate.Tests.Hosts;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>The command quorate simulate, as users and batch systems run it: its output, its files, and its exit code.</summary>
+[Slow]
 public sealed partial class CommandTests : IDisposable
 {
     private const int Violated = 1, Refused = 2, Terminated = 143;

@@ -8,6 +8,7 @@ namespace Quorate.Tests.Simulation;
 /// Debug and Release builds run each seed in the same way. So a failure that one build finds can be examined with the other.
 /// </summary>
 [Collection("builds")]
+[Slow]
 public sealed class ConfigurationTests
 {
     private static readonly (ulong Seed, int Members)[] Seeds = [(5, 1), (15, 3), (25, 5)];

@@ -6,6 +6,7 @@ namespace Quorate.Tests.Simulation;
 /// The swarm finds each planted bug at its recorded seed, and the shipped kernel passes the same seeds. One process runs them all
 /// (<c>quorate-mutants --replay</c>). If a recorded seed no longer shows its bug, the process searches for another.
 /// </summary>
+[Slow]
 public sealed class MutantTests(MutantTests.Replay replay) : IClassFixture<MutantTests.Replay>
 {
     /// <summary>The names of the recorded bugs.</summary>

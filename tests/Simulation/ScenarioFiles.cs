@@ -8,6 +8,7 @@ namespace Quorate.Tests.Simulation;
 /// Worlds in files, most of them incidents of other services, which their first lines describe. Each runs here as a test. All its faults
 /// must have an effect, and all its expectations must be met.
 /// </summary>
+[Slow]
 public class ScenarioFiles
 {
     /// <summary>Incidents that cannot happen here: Quorate has no local sessions, and simulated worlds have no ports.</summary>

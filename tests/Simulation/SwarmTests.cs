@@ -4,6 +4,7 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>The swarm: three hundred seeds in each test run. Some of them run twice, and some also in another process.</summary>
+[Slow]
 public class SwarmTests
 {
     private const ulong Seeds = 100, AgainEvery = 10;

@@ -9,6 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Quorate.Tests.Integrations;
 
 /// <summary>An app host with Aspire's real orchestrator, which starts the command quorate.</summary>
+[Slow]
 public sealed class AspireTests
 {
     [Fact(Timeout = 480_000)]

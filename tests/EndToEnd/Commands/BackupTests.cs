@@ -7,6 +7,7 @@ namespace Quorate.Tests.Processes;
 /// The commands quorate snapshot and quorate restore: with an ensemble that is being written to, and after the permanent loss of a
 /// majority.
 /// </summary>
+[Slow]
 public sealed class BackupTests
 {
     private const int Timeout = 60_000;

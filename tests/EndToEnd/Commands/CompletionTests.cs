@@ -3,6 +3,7 @@ using System.Diagnostics;
 namespace Quorate.Tests.Processes;
 
 /// <summary>The completion scripts in real shells, with names of znodes that a hostile client has chosen.</summary>
+[Slow]
 public sealed class CompletionTests : IAsyncLifetime
 {
     private static readonly string[] Escaped = ["/1;touch ran&(touch ran)|x >ran {1,2} * [a]? ~ #", "/2-bücher"];

@@ -4,6 +4,7 @@ using System.Text.Json;
 namespace Quorate.Tests.Processes;
 
 /// <summary>The commands of quorate that work on znodes, against a running server.</summary>
+[Slow]
 public sealed class DataCommandTests : IAsyncLifetime
 {
     private readonly QuorateProcess _server = new(ServerSettings.LongSessions);

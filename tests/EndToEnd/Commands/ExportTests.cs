@@ -4,6 +4,7 @@ using Quorate.Tests.Import;
 namespace Quorate.Tests.Processes;
 
 /// <summary>The command quorate export. The real ZooKeeper starts with the result.</summary>
+[Slow]
 public sealed class ExportTests
 {
     private const int Ephemeral = 1, Sequential = 2, Container = 4, WithTtl = 5;

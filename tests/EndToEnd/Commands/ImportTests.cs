@@ -4,6 +4,7 @@ using Quorate.Tests.Import;
 namespace Quorate.Tests.Processes;
 
 /// <summary>The command quorate import: with a folder of the real server, and with folders that it must refuse.</summary>
+[Slow]
 public sealed class ImportTests
 {
 

@@ -3,6 +3,7 @@ using System.Text.Json;
 namespace Quorate.Tests.Processes;
 
 /// <summary>The command quorate inspect: after a crash, with damaged files, and with the folder of a running server.</summary>
+[Slow]
 public sealed class InspectTests
 {
     private static readonly Dictionary<string, string> Settings = new() { ["snapCount"] = "30" };

@@ -5,6 +5,7 @@ namespace Quorate.Tests.Processes;
 /// <summary>
 /// The commands quorate lock and quorate elect: of two copies of a program one runs at a time, whichever process is stopped or killed.
 /// </summary>
+[Slow]
 public sealed class JobTests : IAsyncLifetime
 {
     /// <summary>A program that writes its fencing token into a ledger ten times a second.</summary>

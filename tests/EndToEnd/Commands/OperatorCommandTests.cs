@@ -6,6 +6,7 @@ namespace Quorate.Tests.Processes;
 /// <summary>
 /// The commands quorate status, members, leader and top, on the machine of a member. Reconfig is disabled, and there is no super user.
 /// </summary>
+[Slow]
 public sealed class OperatorCommandTests
 {
     private const int Timeout = 60_000;

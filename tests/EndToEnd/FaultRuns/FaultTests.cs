@@ -1,6 +1,7 @@
 namespace Quorate.Tests.FaultRuns;
 
 /// <summary>Real processes under faults. No rule depends on the speed of the machine.</summary>
+[Slow]
 public sealed class FaultTests
 {
     [Fact(Timeout = 900_000)]

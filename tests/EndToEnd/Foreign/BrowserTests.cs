@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 namespace Quorate.Tests.Foreign;
 
 /// <summary>The page of the HTTP port, as Chromium shows it.</summary>
+[Slow]
 public sealed partial class BrowserTests : IAsyncLifetime
 {
     private readonly int _port = ServerProcess.FreePort();

@@ -96,7 +96,9 @@ public abstract class ForeignClients
 }
 
 /// <summary>Foreign clients with Quorate.</summary>
+[Slow]
 public sealed class ForeignClientsOfQuorate(QuorateFixture fixture) : ForeignClients(fixture), IClassFixture<QuorateFixture>;
 
 /// <summary>Foreign clients with the real ZooKeeper.</summary>
+[Slow]
 public sealed class ForeignClientsOfZooKeeper(ZooKeeperFixture fixture) : ForeignClients(fixture), IClassFixture<ZooKeeperFixture>;

@@ -3,6 +3,7 @@ using System.Diagnostics;
 namespace Quorate.Tests.Foreign;
 
 /// <summary>kazoo and the Java client on the secure port, with certificates from openssl.</summary>
+[Slow]
 public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixture<TlsAuthority>
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -5,6 +5,7 @@ namespace Quorate.Tests.Foreign;
 
 /// <summary>The page of quorate play in Chromium. Screenshots are left in the folder "screenshots" beside the test program.</summary>
 [Collection("builds")]
+[Slow]
 public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IAsyncLifetime
 {
     private const int Laptop = 1280, Phone = 375, Height = 780;

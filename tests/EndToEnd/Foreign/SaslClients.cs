@@ -7,6 +7,7 @@ namespace Quorate.Tests.Foreign;
 /// kazoo and the Java client with SASL: users with passwords (DIGEST-MD5) and with Kerberos (GSSAPI). The real ZooKeeper shows whether the
 /// scripts are right.
 /// </summary>
+[Slow]
 public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRealm>, IDisposable
 {
     private const string Principal = KerberosRealm.Client + "@" + KerberosRealm.Name;

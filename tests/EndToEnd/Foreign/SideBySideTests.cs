@@ -7,6 +7,7 @@ namespace Quorate.Tests.Foreign;
 /// Random operations of a few clients with Quorate and with ZooKeeper 3.9.4. All replies and notifications must be equal.
 /// </summary>
 /// <remarks>CsCheck_Iter sets the number of runs.</remarks>
+[Slow]
 public sealed class SideBySideTests(UndisturbedQuorateFixture quorate, UndisturbedZooKeeperFixture zookeeper)
     : IClassFixture<UndisturbedQuorateFixture>, IClassFixture<UndisturbedZooKeeperFixture>
 {

@@ -1,6 +1,7 @@
 namespace Quorate.Tests.Processes;
 
 /// <summary>A member's files are damaged while it is down, or it cannot read them.</summary>
+[Slow]
 public sealed class DamagedFolderTests
 {
     [Fact(Timeout = 300_000)]

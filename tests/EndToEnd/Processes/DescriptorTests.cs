@@ -6,6 +6,7 @@ using System.Net.Sockets;
 namespace Quorate.Tests.Processes;
 
 /// <summary>The server reserves file descriptors for its journal, so connections cannot use all of them.</summary>
+[Slow]
 public sealed class DescriptorTests
 {
     private const int Timeout = 60_000;

@@ -6,6 +6,7 @@ namespace Quorate.Tests.Processes;
 /// <summary>
 /// Servers with a device that fails, hangs, is slow or full, or loses power. All acknowledged writes must be there afterwards.
 /// </summary>
+[Slow]
 public sealed class FaultyDiskTests
 {
     private const int Timeout = 60_000;

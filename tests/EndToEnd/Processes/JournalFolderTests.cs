@@ -1,6 +1,7 @@
 namespace Quorate.Tests.Processes;
 
 /// <summary>A server with a missing or wrong dataLogDir does not start without its journal.</summary>
+[Slow]
 public sealed class JournalFolderTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -6,6 +6,7 @@ namespace Quorate.Tests.Processes;
 /// Kills a server with kill -9 at fifty random moments. All acknowledged writes must be there, sessions must stay open, and ephemeral
 /// znodes must exist exactly as long as their sessions.
 /// </summary>
+[Slow]
 public sealed class KillNineTests
 {
     private const int Rounds = 50;

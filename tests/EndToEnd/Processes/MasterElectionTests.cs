@@ -8,6 +8,7 @@ namespace Quorate.Tests.Processes;
 /// Two copies of the sample MasterElection with three members. The master is suspended (SIGSTOP) for longer than its session, and then
 /// continues.
 /// </summary>
+[Slow]
 public sealed partial class MasterElectionTests
 {
     [Fact(Timeout = 300_000)]

@@ -6,6 +6,7 @@ using Quorate.Tests.Transcripts;
 namespace Quorate.Tests.Processes;
 
 /// <summary>A server with little memory refuses more data and watches before it runs out of memory, also after a restart.</summary>
+[Slow]
 public sealed class MemoryTests
 {
     private const long Memory = 300 << 20;

@@ -5,6 +5,7 @@ using Quorate.Tests.Foreign;
 namespace Quorate.Tests.Processes;
 
 /// <summary>The files of hosts/deploy with a real Prometheus.</summary>
+[Slow]
 public sealed class MonitoringTests
 {
     private static readonly string Folder = Path.Combine(DotnetCommand.Root, "hosts", "deploy");

@@ -1,6 +1,7 @@
 namespace Quorate.Tests.Processes;
 
 /// <summary>kazoo with three members, of which two are killed, and readonlymode.enabled=true.</summary>
+[Slow]
 public sealed class ReadOnlyModeTests
 {
     [Fact(Timeout = 640_000)]

@@ -10,6 +10,7 @@ using Quorate.Tests.Transcripts;
 namespace Quorate.Tests.Processes;
 
 /// <summary>What the recordings of three members and the redacted copies tell, and what they do not contain.</summary>
+[Slow]
 public sealed class RecordingTests
 {
     private const int Timeout = 60_000;

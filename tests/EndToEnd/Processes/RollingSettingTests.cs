@@ -1,6 +1,7 @@
 namespace Quorate.Tests.Processes;
 
 /// <summary>A setting of all members is changed on one after the other, while clients continue to write.</summary>
+[Slow]
 public sealed class RollingSettingTests
 {
     private const int Timeout = 60_000;

@@ -7,6 +7,7 @@ namespace Quorate.Tests.Processes;
 
 /// <summary>The members are upgraded one after the other, and can return to the previous release until the commit.</summary>
 [Collection("builds")]
+[Slow]
 public sealed class RollingUpgradeTests
 {
     private const int Timeout = 60_000;

@@ -6,6 +6,7 @@ namespace Quorate.Tests.Processes;
 /// <summary>
 /// SIGTERM while all clients write and some do not read: the server stops cleanly within seconds, and loses no acknowledged write.
 /// </summary>
+[Slow]
 public sealed class StopUnderLoadTests
 {
     private const int Rounds = 3;

@@ -6,6 +6,7 @@ namespace Quorate.Tests.Processes;
 /// Foreign clients with all three members, which are killed, stopped, suspended and isolated in turn. Each client must keep its session,
 /// read all acknowledged writes, and be disconnected exactly as often as its member has ended.
 /// </summary>
+[Slow]
 public sealed class TrioClientTests
 {
     private static readonly TimeSpan ThreeElectionTimeouts = TimeSpan.FromMilliseconds(3 * 500);

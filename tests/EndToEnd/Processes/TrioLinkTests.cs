@@ -3,6 +3,7 @@ using System.Text;
 namespace Quorate.Tests.Processes;
 
 /// <summary>Three running processes with cut links. An isolated member must never answer in a way that contradicts the others.</summary>
+[Slow]
 public sealed class TrioLinkTests
 {
     private const int Timeout = 60_000;

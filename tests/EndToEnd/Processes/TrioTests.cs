@@ -7,6 +7,7 @@ namespace Quorate.Tests.Processes;
 /// Three processes, of which some are killed, stopped or suspended, and return. No acknowledged write is lost, sessions stay open, and
 /// clients of running members stay connected. The tests do not measure time.
 /// </summary>
+[Slow]
 public sealed class TrioTests
 {
     private const int Timeout = 60_000;

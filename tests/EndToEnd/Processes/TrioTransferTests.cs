@@ -3,6 +3,7 @@ using Quorate.Tests.Transcripts;
 namespace Quorate.Tests.Processes;
 
 /// <summary>A leader is stopped during a change of members after which it is the only voter.</summary>
+[Slow]
 public sealed class TrioTransferTests
 {
     private const int Timeout = 60_000;

@@ -4,6 +4,7 @@ using System.Text;
 namespace Quorate.Tests.Processes;
 
 /// <summary>Clients whose list of servers begins with an isolated member. They must soon reach another one.</summary>
+[Slow]
 public sealed class UnreachableServerTests(UnreachableServerTests.CutOffMember ensemble)
     : IClassFixture<UnreachableServerTests.CutOffMember>
 {

@@ -7,6 +7,7 @@ namespace Quorate.Tests.Processes;
 /// pongs must not extend the lease of a master that is connected to it.
 /// </summary>
 [Collection("alone")]
+[Slow]
 public sealed class ZooKeeperFenceTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

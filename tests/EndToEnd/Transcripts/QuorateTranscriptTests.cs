@@ -3,6 +3,7 @@ using Quorate.Tests.Foreign;
 namespace Quorate.Tests.Transcripts;
 
 /// <summary>Replays all transcripts on the built server, over TCP and in real time.</summary>
+[Slow]
 public sealed class QuorateTranscriptTests(RecordedQuorateFixture fixture) : IClassFixture<RecordedQuorateFixture>
 {
     [Theory]

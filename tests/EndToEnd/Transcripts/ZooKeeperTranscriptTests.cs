@@ -6,6 +6,7 @@ namespace Quorate.Tests.Transcripts;
 /// Replays some transcripts on the ZooKeeper version that they were recorded from. A failure is an error of the replayer. Together the
 /// transcripts use all of its features.
 /// </summary>
+[Slow]
 public sealed class ZooKeeperTranscriptTests(RecordedZooKeeperFixture fixture) : IClassFixture<RecordedZooKeeperFixture>
 {
     [Theory]

@@ -6,6 +6,7 @@ using System.Text.RegularExpressions;
 namespace Quorate.Tests.Hosts;
 
 /// <summary>The command quorate ensemble, as a process with child processes.</summary>
+[Slow]
 public sealed partial class EnsembleCommandTests : IDisposable
 {
     private readonly TempFolder _folder = new();

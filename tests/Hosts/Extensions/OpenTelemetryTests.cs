@@ -10,6 +10,7 @@ using Quorate.Hosts.Memory;
 namespace Quorate.Tests.Extensions;
 
 /// <summary>What an exporter receives from an application that does not name the client's sources.</summary>
+[Slow]
 public sealed class OpenTelemetryTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -208,4 +208,5 @@ public abstract class CollectionTests : TwoServers
 
 public sealed class CollectionsAtQuorate(QuorateFixture fixture) : CollectionTests(fixture), IClassFixture<QuorateFixture>;
 
+[Slow]
 public sealed class CollectionsAtZooKeeper(ZooKeeperFixture fixture) : CollectionTests(fixture), IClassFixture<ZooKeeperFixture>;

@@ -10,6 +10,7 @@ using Quorate.Tests.ZooClients;
 namespace Quorate.Tests.Recipes;
 
 /// <summary>Instances that programs in other languages register and find.</summary>
+[Slow]
 public sealed class ServiceLayoutTests(QuorateFixture fixture) : TwoServers(fixture), IClassFixture<QuorateFixture>
 {
     [Fact]

@@ -136,4 +136,5 @@ public abstract class ServiceRegistryTests : TwoServers
 
 public sealed class ServiceRegistryAtQuorate(QuorateFixture fixture) : ServiceRegistryTests(fixture), IClassFixture<QuorateFixture>;
 
+[Slow]
 public sealed class ServiceRegistryAtZooKeeper(ZooKeeperFixture fixture) : ServiceRegistryTests(fixture), IClassFixture<ZooKeeperFixture>;

@@ -144,4 +144,5 @@ public abstract class TreeCacheTests : TwoServers
 
 public sealed class TreeCacheAtQuorate(QuorateFixture fixture) : TreeCacheTests(fixture), IClassFixture<QuorateFixture>;
 
+[Slow]
 public sealed class TreeCacheAtZooKeeper(ZooKeeperFixture fixture) : TreeCacheTests(fixture), IClassFixture<ZooKeeperFixture>;

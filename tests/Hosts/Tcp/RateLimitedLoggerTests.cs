@@ -7,6 +7,7 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.Hosts;
 
 /// <summary>Clients cannot fill the log.</summary>
+[Slow]
 public sealed class RateLimitedLoggerTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

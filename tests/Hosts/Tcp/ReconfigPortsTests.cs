@@ -7,6 +7,7 @@ namespace Quorate.Tests.Hosts;
 /// <summary>
 /// A reconfig changes the ports of a running server. After a restart, the server uses them again, whatever its configuration says.
 /// </summary>
+[Slow]
 public sealed class ReconfigPortsTests : IAsyncDisposable
 {
     private readonly ConfiguredMembers _members = new();

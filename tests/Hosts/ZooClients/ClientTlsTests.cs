@@ -60,6 +60,7 @@ public abstract class ClientTlsTests : IClassFixture<TlsAuthority>
     private protected abstract Task<SecureServer> Start(CancellationToken cancel);
 }
 
+[Slow]
 public sealed class ClientTlsAtQuorate(TlsAuthority authority) : ClientTlsTests(authority)
 {
     private protected override Task<SecureServer> Start(CancellationToken cancel) => SecureServer.Start(Authority, cancel);
@@ -76,6 +77,7 @@ public sealed class ClientTlsAtQuorate(TlsAuthority authority) : ClientTlsTests(
     }
 }
 
+[Slow]
 public sealed class ClientTlsAtZooKeeper(TlsAuthority authority) : ClientTlsTests(authority)
 {
     private protected override Task<SecureServer> Start(CancellationToken cancel)

@@ -3,6 +3,7 @@ using Quorate.Tests.Import;
 namespace Quorate.Tests.ZooClients;
 
 /// <summary>Recipes on paths whose sequence counter ends, with Quorate and with the real ZooKeeper.</summary>
+[Slow]
 public sealed class FullCounterTests
 {
     private const int Several = 6;

@@ -138,11 +138,13 @@ public abstract class OutageTests : IAsyncLifetime
     }
 }
 
+[Slow]
 public sealed class OutagesOfQuorate : OutageTests
 {
     private protected override ServerProcess NewServer() => new QuorateProcess(ServerSettings.LongSessions);
 }
 
+[Slow]
 public sealed class OutagesOfZooKeeper : OutageTests
 {
     private protected override ServerProcess NewServer()

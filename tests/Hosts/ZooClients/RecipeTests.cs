@@ -228,8 +228,10 @@ public abstract class RecipeTests : TwoServers
     }
 }
 
+[Slow]
 public sealed class RecipesAtQuorate(QuorateFixture fixture) : RecipeTests(fixture, pongsConfirm: true), IClassFixture<QuorateFixture>;
 
+[Slow]
 public sealed class RecipesAtZooKeeper(ZooKeeperFixture fixture)
     : RecipeTests(fixture, pongsConfirm: false), IClassFixture<ZooKeeperFixture>;
 

@@ -99,6 +99,8 @@ public abstract class SharedQueueTests : TwoServers
     }
 }
 
+[Slow]
 public sealed class SharedQueuesAtQuorate(QuorateFixture fixture) : SharedQueueTests(fixture), IClassFixture<QuorateFixture>;
 
+[Slow]
 public sealed class SharedQueuesAtZooKeeper(ZooKeeperFixture fixture) : SharedQueueTests(fixture), IClassFixture<ZooKeeperFixture>;

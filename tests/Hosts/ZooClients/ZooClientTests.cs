@@ -303,4 +303,5 @@ public abstract class ZooClientTests : TwoServers
 
 public sealed class ZooClientAtQuorate(QuorateFixture fixture) : ZooClientTests(fixture), IClassFixture<QuorateFixture>;
 
+[Slow]
 public sealed class ZooClientAtZooKeeper(ZooKeeperFixture fixture) : ZooClientTests(fixture), IClassFixture<ZooKeeperFixture>;

@@ -6,6 +6,7 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Tests.Clients;
 
 /// <summary>The client with the real server: all kinds of requests, and what survives a lost connection.</summary>
+[Slow]
 public sealed class RealServerTests : IDisposable
 {
     private readonly MemoryEnsemble _ensemble;

@@ -16,6 +16,7 @@ namespace Quorate.Tests.Consensus;
 /// contains only whether they have passed, and whether less than an election timeout ago. Each exploration names the conditions that it
 /// must reach, since one that is not deep enough would prove nothing without failing.
 /// </remarks>
+[Slow]
 public class StateSpaceTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using Quorate.Kernel.Fronts;
 
 namespace Quorate.Tests.Fronts;
 
+[Slow]
 public class WatchTableTests
 {
     private enum Do { Arm, Disarm, Forget, TakeOneShots }

@@ -6,6 +6,7 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Tests.Import;
 
 /// <summary>Quorate reads folders that the real server has written, and the real server reads folders that these tests create.</summary>
+[Slow]
 public sealed class RealServerTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("quorate-import-").FullName;

@@ -6,6 +6,7 @@ namespace Quorate.Tests.Servers;
 /// A session is silent for most of its timeout and then writes while the log is full. The reply tells the client that the session is alive,
 /// so the leader must keep it.
 /// </summary>
+[Slow]
 public class SilentSessionTests
 {
     [Theory]

@@ -4,6 +4,7 @@ using Quorate.Tests.Hosts;
 namespace Quorate.Tests.Documents;
 
 /// <summary>The first program of the README, and the Python program to which it links.</summary>
+[Slow]
 public sealed class PythonExampleTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

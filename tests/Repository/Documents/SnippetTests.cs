@@ -7,6 +7,7 @@ namespace Quorate.Tests.Documents;
 /// The C# examples in the documents compile. Those of the README, the package pages and the short guides also run: as programs that print
 /// what their comments say, or as parts of a sample with its own tests.
 /// </summary>
+[Slow]
 public sealed partial class SnippetTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

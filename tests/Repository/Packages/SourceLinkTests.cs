@@ -9,6 +9,7 @@ namespace Quorate.Tests.Packages;
 /// Symbols contain the location of the sources: a package from a repository with a remote leads a debugger to its commit.
 /// </summary>
 [Collection("builds")]
+[Slow]
 public sealed class SourceLinkTests
 {
     private const string Remote = "https://github.com/example/quorate";

@@ -6,6 +6,7 @@ namespace Quorate.Tests.Simulation.ChaosKit;
 /// Incidents of other services in recipes that are ordinary code of the client here. Each is a world of the chaos kit: it passes with the
 /// client's recipe, and fails with the mistake of the incident. The names begin with the number of the incident.
 /// </summary>
+[Slow]
 public class IncidentTests
 {
     private const int Seeds = 10, SeedsOfMistakes = 40;

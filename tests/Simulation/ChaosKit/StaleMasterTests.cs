@@ -3,6 +3,7 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation.ChaosKit;
 
 /// <summary>The naive job and the careful one under all faults.</summary>
+[Slow]
 public class StaleMasterTests
 {
     private static readonly TimeSpan Storm = TimeSpan.FromMinutes(5);

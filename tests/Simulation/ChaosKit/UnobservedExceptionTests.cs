@@ -3,6 +3,7 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation.ChaosKit;
 
 /// <summary>An exception in a task that the program does not await fails the run, but not if the program may still await it.</summary>
+[Slow]
 public class UnobservedExceptionTests
 {
     public static TheoryData<string> Ways => ["at once", "later", "in a factory's task", "in a task among others", "in a variable"];

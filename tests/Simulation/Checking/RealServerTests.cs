@@ -3,6 +3,7 @@ using CsCheck;
 namespace Quorate.Tests.Simulation.Checking;
 
 /// <summary>The real kernel with random requests of all kinds. No checker may report anything, unless one event is falsified.</summary>
+[Slow]
 public class RealServerTests
 {
     [Fact]

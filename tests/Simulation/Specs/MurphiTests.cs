@@ -1,6 +1,7 @@
 namespace Quorate.Tests.Specs;
 
 /// <summary>Searches of small worlds. simulation/docs/specification.md has the commands for larger worlds.</summary>
+[Slow]
 public class MurphiTests
 {
     private const string TwoLeaders = "election safety", LostEntry = "leader completeness", EarlyClose = "no close before the fence";

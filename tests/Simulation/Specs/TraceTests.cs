@@ -1,6 +1,7 @@
 namespace Quorate.Tests.Specs;
 
 /// <summary>Runs of complete servers in the simulator must be behaviours of the Murphi models.</summary>
+[Slow]
 public class TraceTests
 {
     private const string Changes = """

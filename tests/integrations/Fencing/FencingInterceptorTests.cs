@@ -5,6 +5,7 @@ using Microsoft.EntityFrameworkCore;
 namespace Quorate.Tests.Integrations.Fencing;
 
 /// <summary>Each write of Entity Framework Core is guarded or fails.</summary>
+[Slow]
 public sealed class FencingInterceptorTests(Databases databases)
 {
     private static readonly Func<Ledger, Task>[] Saves =

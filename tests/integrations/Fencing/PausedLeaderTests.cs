@@ -3,6 +3,7 @@ using System.Diagnostics;
 namespace Quorate.Tests.Integrations.Fencing;
 
 /// <summary>Two leaders in processes of their own, a server, a real PostgreSQL and a web service.</summary>
+[Slow]
 public sealed class PausedLeaderTests(Databases databases)
 {
     private const string Accepted = "database accepts, service accepts";

@@ -6,6 +6,7 @@ using IsolationLevel = System.Data.IsolationLevel;
 namespace Quorate.Tests.Integrations.Fencing;
 
 /// <summary>No transaction commits after a transaction with a higher token for the same resource.</summary>
+[Slow]
 public sealed class SqlFenceTests(Databases databases)
 {
     // A double cannot tell them apart.

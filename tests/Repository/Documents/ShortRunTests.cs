@@ -1,0 +1,24 @@
+namespace Quorate.Tests.Documents;
+
+/// <summary>The run of <c>dotnet test</c> without the slow tests.</summary>
+public sealed class ShortRunTests
+{
+    [Fact]
+    public void Each_folder_has_tests_that_are_not_slow() => Assert.Empty(
+        from source in MarkdownFile.Files("*.cs")
+        let text = File.ReadAllText(source)
+        where text.Contains("\n    [Fact", StringComparison.Ordinal) || text.Contains("\n    [Theory", StringComparison.Ordinal)
+        group text by Path.GetDirectoryName(source) into folder
+        where folder.All(static text => text.Contains("\n[Slow]", StringComparison.Ordinal))
+        select folder.Key);
+
+    /// <summary>Tells the reader of the output what a short run has left out. The runner prints the reason of a skip.</summary>
+    [Fact]
+    public void The_slow_tests_run() => Assert.SkipUnless(
+        Environment.GetEnvironmentVariable("CI") == "true" || Environment.GetEnvironmentVariable("QUORATE_ALL_TESTS") == "true",
+        """
+        This run leaves out the slow tests: the swarm and its planted bugs, most tests with server processes, and foreign clients.
+        To run them too: QUORATE_ALL_TESTS=true dotnet test Kernel.sln -c Release
+        On Debian, .ci/run first installs the programs that they need.
+        """);
+}
