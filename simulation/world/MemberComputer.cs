@@ -204,6 +204,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Disk.Revert();
         World.Counts.Fired(FaultClass.Wipe);
         World.Checkers.Wiped(Id);
+        if (_failedStarts > World.Scenario.FailedStartsMax)
+            BecomeHealthy();   // the starts that failed were those of the disk before
         AllowUp();
     }
 
