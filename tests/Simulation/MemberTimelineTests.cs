@@ -1,7 +1,7 @@
 using Quorate.Kernel;
 using Quorate.Simulation.Incidents;
 
-namespace Quorate.Tests.Simulations;
+namespace Quorate.Tests.Simulation;
 
 /// <summary>What the replay of a recording tells.</summary>
 public sealed class MemberTimelineTests

@@ -4,7 +4,7 @@ using Quorate.Kernel;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Incidents;
 
-namespace Quorate.Tests.Simulations;
+namespace Quorate.Tests.Simulation;
 
 /// <summary>A redacted copy does not depend on what clients store.</summary>
 public sealed class RedactedCopyTests

@@ -2,7 +2,7 @@ using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Simulation;
 
-namespace Quorate.Tests.Simulations;
+namespace Quorate.Tests.Simulation;
 
 /// <summary>An image of the kernel's state is complete: a server that continues from its image does the same as the original.</summary>
 public sealed class StateImageTests
