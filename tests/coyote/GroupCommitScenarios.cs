@@ -8,6 +8,7 @@ namespace Quorate.Tests.Coyote;
 /// Group commit: clients send entries, the kernel writes them with one flush at a time, and the disk thread reports completions.
 /// </summary>
 [Collection("coyote")]
+[Slow]
 public class GroupCommitScenarios
 {
     private static readonly DiskFile Journal = new(DiskFileKind.Journal, 1);

@@ -6,6 +6,7 @@ namespace Quorate.Tests.Coyote;
 
 /// <summary>The kernel thread, and threads that run its batches inline.</summary>
 [Collection("coyote")]
+[Slow]
 public class InlineBatchScenarios
 {
     private const int Producers = 2, InputsEach = 2;

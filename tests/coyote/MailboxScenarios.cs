@@ -4,6 +4,7 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.Coyote;
 
 [Collection("coyote")]
+[Slow]
 public class MailboxScenarios
 {
     private readonly record struct Item(int Number) : IQueueItem

@@ -8,6 +8,7 @@ namespace Quorate.Tests.Coyote;
 
 /// <summary>Connections under load while their server stops, and connections that are throttled and released while they send.</summary>
 [Collection("coyote")]
+[Slow]
 public class StopScenarios
 {
     [Fact]

@@ -5,6 +5,7 @@ namespace Quorate.Tests.Coyote;
 
 /// <summary>The output of a connection: the kernel thread appends and flushes, while a continuation sends the rest.</summary>
 [Collection("coyote")]
+[Slow]
 public class WriterScenarios
 {
     [Fact]
