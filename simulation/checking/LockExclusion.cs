@@ -61,7 +61,8 @@ internal sealed class LockExclusion(Func<TrueTime> now, bool isWithinBound) : Ch
                 if (AreAtOnce(_held[i], _held[j]))
                     Overlap(_held[i], _held[j]);
         foreach (var held in _held)
-            if (held.Sharing == LockSharing.Counted && _held.Count(other => Counts(held, other)) is var count && count > held.Places)
+            if (held.Sharing == LockSharing.Counted && Acts(held)
+                && _held.Count(other => Counts(held, other)) is var count && count > held.Places)
                 Overlap(held, $"{count} clients hold {held.Queue} at {now()}, including {held.Owner}, but only {held.Places} may.");
     }
 
