@@ -274,22 +274,24 @@ internal static class SpecialWorlds
     }
 
     /// <summary>Cuts off the leader of two before it appends its own removal. Only that member can be elected afterwards.</summary>
-    private static Scenario WithInterruptedRemovalOfLeader(Scenario scenario) => WithOperator(scenario with
+    private static Scenario WithInterruptedRemovalOfLeader(Scenario scenario) => WithOperator(scenario) with
     {
         Members = 2,
-        Settings = scenario.Settings with { StandaloneEnabled = false },
+        Spares = 0,
+        Settings = scenario.Settings with { StandaloneEnabled = false, ReconfigEnabled = true },
         Network = new() { Datagrams = true },
         Faults = [Parse("at 2.5s enable 1,2 for 1s stayJoint"), Parse("at 2.6s reconfig leader remove"), Parse("at 3.4s cut 1 | 2 for 2s")],
-    }) with { Spares = 0 };
+    };
 
     /// <summary>Removes all voters but the first, which keeps a single snapshot, and adds further faults.</summary>
-    private static Scenario WithSingleVoter(Scenario scenario, params string[] faults) => WithOperator(scenario with
+    private static Scenario WithSingleVoter(Scenario scenario, params string[] faults) => WithOperator(scenario) with
     {
         Members = 3,
-        Settings = scenario.Settings with { StandaloneEnabled = false, SnapshotsKept = 1 },
+        Core = [new(2), new(3)],
+        Settings = scenario.Settings with { StandaloneEnabled = false, SnapshotsKept = 1, ReconfigEnabled = true },
         Storm = TimeSpan.FromSeconds(7),
         Faults = [.. faults.Append("at 2.5s reconfig 1 only").Select(Parse).OrderBy(static fault => fault.At)],
-    }) with { Core = [new(2), new(3)] };
+    };
 
     /// <summary>
     /// Damages a leader that is cut off with entries that no other member has. A later term repairs it, and does not contain them.
