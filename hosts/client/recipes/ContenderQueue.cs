@@ -7,6 +7,8 @@ internal sealed class ContenderQueue(SessionSource sessions, string path, QueueO
 
     public string Path { get; } = Checked(path);
 
+    public SessionSource Sessions => sessions;
+
     public QueueLayout Layout => _options.Layout;
 
     /// <summary>Joins the queue and waits for the lease. Returns null if others held it until the timeout.</summary>

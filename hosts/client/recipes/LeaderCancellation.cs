@@ -43,7 +43,7 @@ internal sealed class LeaderCancellation : IAsyncDisposable
         Cancel();
     }
 
-    private void Cancel()
+    public void Cancel()
     {
         try
         {

@@ -5,7 +5,7 @@ namespace Quorate;
 /// An election from <see cref="QuorateConnection.Election"/> continues in new sessions. An election from <see cref="ZooClient.Election"/>
 /// ends with the session of its client.
 /// </remarks>
-public sealed class LeaderElection : IAsyncDisposable
+public sealed partial class LeaderElection : IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private readonly ContenderQueue _queue;
@@ -38,7 +38,7 @@ public sealed class LeaderElection : IAsyncDisposable
 
     /// <summary>
     /// Runs <paramref name="lead"/> each time this candidate becomes the leader, until you cancel. The leadership is released only after
-    /// the function has ended, and its calls never overlap.
+    /// the function has ended, unless the leader resigns (<see cref="Leadership.Resign"/>). The calls of the function never overlap.
     /// </summary>
     /// <param name="lead">
     /// The work of the leader. Its token is cancelled a tenth of the session timeout before the deadline of the lease, when the lease ends
@@ -127,10 +127,12 @@ public sealed class LeaderElection : IAsyncDisposable
         await using var releasing = leadership.ConfigureAwait(IsSimulated);
         var cancellation = new LeaderCancellation(leadership.Handle, stopping);
         await using var cancelling = cancellation.ConfigureAwait(IsSimulated);
+        leadership.Resigned = cancellation.Cancel;
         try
         {
             cancellation.Token.ThrowIfCancellationRequested();
             await lead(leadership, cancellation.Token).ConfigureAwait(IsSimulated);
+            leadership.ResignAfter(Timeout.InfiniteTimeSpan);   // work that is done makes no more progress
             await Task.Delay(Timeout.InfiniteTimeSpan, leadership.Handle.Client.Time, cancellation.Token).ConfigureAwait(IsSimulated);
         }
         catch (Exception end) when (
@@ -138,5 +140,7 @@ public sealed class LeaderElection : IAsyncDisposable
         {
             // These are the usual ways in which work learns that its leadership is over.
         }
+        if (leadership.Resignation is { } reason && !stopping.IsCancellationRequested)
+            throw reason;
     }
 }

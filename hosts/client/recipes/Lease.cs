@@ -63,13 +63,6 @@ public abstract class Lease : IAsyncDisposable
     }
 }
 
-/// <summary>A leadership won in a <see cref="LeaderElection"/>.</summary>
-public sealed class Leadership : Lease
-{
-    internal Leadership(ContenderHandle handle)
-        : base(handle) { }
-}
-
 /// <summary>A lock or a permit of a semaphore that this client holds.</summary>
 public sealed class LockLease : Lease
 {

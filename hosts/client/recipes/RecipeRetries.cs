@@ -20,6 +20,24 @@ internal static class RecipeRetries
             }
     }
 
+    /// <summary>Returns the children of a znode that need not exist, and watches for their first change.</summary>
+    public static async Task<Watched<IReadOnlyList<string>>> WatchChildrenOrCreation(
+        this ZooClient client, string path, CancellationToken cancellationToken)
+    {
+        while (true)
+            try
+            {
+                var (children, changed) = await client.WatchChildrenAsync(path, cancellationToken).ConfigureAwait(IsSimulated);
+                return new(children.Names, changed);
+            }
+            catch (NoNodeException)
+            {
+                var (stat, created) = await client.WatchExistsAsync(path, cancellationToken).ConfigureAwait(IsSimulated);
+                if (stat is null)
+                    return new([], created);
+            }
+    }
+
     /// <summary>Deletes a znode that only this session deletes. It may be gone already.</summary>
     public static async Task Remove(this ZooClient client, string path, CancellationToken cancellationToken)
     {

@@ -14,6 +14,8 @@ internal sealed class SessionSource
 
     public TimeProvider Time => _client?.Time ?? Connection!.Time;
 
+    public TimeSpan SessionTimeout => _client?.SessionTimeout ?? Connection!.Options.SessionTimeout;
+
     /// <summary>Runs an operation of a recipe. On a connection, it starts again in the next session if its session ends.</summary>
     /// <param name="operation">The operation. If it fails because its session has ended, it must have left no lasting change.</param>
     /// <param name="cancellationToken">Cancels the wait for a session.</param>

@@ -34,7 +34,7 @@ internal sealed record ConnectionRegistration(string? Key)
             ? "The application has no connection to Quorate. Call builder.AddQuorateClient(\"quorate\")."
             : $"The application has no connection to Quorate with the key '{Key}'. Call builder.AddKeyedQuorateClient(\"{Key}\").");
 
-    private QuorateClientOptions Options(IServiceProvider provider) =>
+    public QuorateClientOptions Options(IServiceProvider provider) =>
         provider.GetRequiredService<IOptionsMonitor<QuorateClientOptions>>().Get(Key);
 
     private void AddConnection(IServiceCollection services)

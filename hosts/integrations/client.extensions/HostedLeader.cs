@@ -1,24 +1,47 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Quorate;
 
-/// <summary>The hosted service that runs an <see cref="ILeaderService"/>, in a new scope for each leadership.</summary>
+/// <summary>The hosted service that runs an <see cref="ILeaderService"/>, in a new scope for each leadership, and its health.</summary>
 internal sealed partial class HostedLeader(
-    Type service, LeaderElection election, TimeProvider time, IServiceProvider services, ILogger<LeaderElection> logger) : BackgroundService
+    Type service, LeaderElection election, HealthProbe? probe, TimeSpan probePeriod, TimeProvider time, IServiceProvider services,
+    ILogger<LeaderElection> logger) : BackgroundService, IHealthCheck
 {
+    private const int FailuresOfALoop = 3;
+
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(32);
+
+    private volatile Failure? _failure;
+    private volatile Leadership? _running;
+
+    /// <summary>The last of some failures in a row.</summary>
+    private sealed record Failure(Exception Problem, int Count, long At)
+    {
+        public TimeSpan Pause => TimeSpan.FromTicks(Math.Min(FirstPause.Ticks << Math.Min(Count - 1, 16), LongestPause.Ticks));
+    }
+
+    /// <summary>The last failure, until the candidate has led or waited for a while without another.</summary>
+    private Failure? RecentFailure => _failure is { } last && time.GetElapsedTime(last.At) < last.Pause + LongestPause ? last : null;
+
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
+        Task.FromResult(
+            _running is { Resignation: { } reason }
+                ? HealthCheckResult.Unhealthy($"{service.Name} has resigned from {election.Path}, and still runs. {reason.Message}", reason)
+            : RecentFailure is { } last
+                ? new(last.Count < FailuresOfALoop ? HealthStatus.Degraded : HealthStatus.Unhealthy,
+                    $"{service.Name} failed as the leader of {election.Path} ({last.Count} in a row): {last.Problem.Message}", last.Problem)
+            : HealthCheckResult.Healthy($"{service.Name} leads {election.Path}, or is a candidate."));
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         await using var withdrawing = election.ConfigureAwait(false);
         Waits(service.Name, election.Path);
-        var pause = TimeSpan.Zero;
         while (!stoppingToken.IsCancellationRequested)
         {
-            var begun = time.GetTimestamp();
             try
             {
                 await election.RunAsync((leadership, ending) => Lead(leadership, ending, stoppingToken), stoppingToken)
@@ -31,10 +54,9 @@ internal sealed partial class HostedLeader(
             }
             catch (Exception problem)
             {
-                var isRepeated = pause > TimeSpan.Zero && time.GetElapsedTime(begun) < LongestPause;
-                pause = !isRepeated ? FirstPause : pause < LongestPause ? pause * 2 : LongestPause;
-                var pausing = Task.Delay(pause, time, stoppingToken);
-                Failed(service.Name, election.Path, pause.TotalSeconds, problem);
+                var failure = _failure = new(problem, (RecentFailure?.Count ?? 0) + 1, time.GetTimestamp());
+                var pausing = Task.Delay(failure.Pause, time, stoppingToken);
+                Failed(service.Name, election.Path, failure.Pause.TotalSeconds, problem);
                 await pausing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
@@ -42,26 +64,46 @@ internal sealed partial class HostedLeader(
 
     private async ValueTask Lead(Leadership leadership, CancellationToken ending, CancellationToken stopping)
     {
+        if (probe is not null)
+        {
+            if (await probe.FaultAsync(ending).ConfigureAwait(false) is { } fault)
+                throw new InvalidOperationException(fault);
+            _ = ResignWhenUnhealthy(probe, leadership, ending);
+        }
         Leads(service.Name, election.Path, leadership.FencingToken);
         try
         {
             await RunService(leadership, ending).ConfigureAwait(false);
+            leadership.ResignAfter(Timeout.InfiniteTimeSpan);
             await Task.Delay(Timeout.InfiniteTimeSpan, ending).ConfigureAwait(false);   // to log the end of the leadership
         }
         finally
         {
+            _running = null;
             if (stopping.IsCancellationRequested)
                 Stops(service.Name, election.Path);
-            else if (ending.IsCancellationRequested || !leadership.MayAct)
+            else if (leadership.Resignation is null && (ending.IsCancellationRequested || !leadership.MayAct))
                 Lost(service.Name, election.Path, Describe(leadership.Ending));
         }
     }
 
+    private async Task ResignWhenUnhealthy(HealthProbe health, Leadership leadership, CancellationToken ending)
+    {
+        string? fault;
+        do
+            await Task.Delay(probePeriod, time, ending).ConfigureAwait(false);
+        while ((fault = await health.FaultAsync(ending).ConfigureAwait(false)) is null);
+        leadership.Resign(new InvalidOperationException(fault));
+    }
+
     private async Task RunService(Leadership leadership, CancellationToken ending)
     {
+        _running = leadership;
         using var overrun = leadership.Ended.Register(() =>
         {
-            if (leadership.Ending == Ending.Fenced)
+            if (leadership.Resignation is { } reason)
+                Hangs(service.Name, election.Path, reason.Message);
+            else if (leadership.Ending == Ending.Fenced)
                 Overran(service.Name, election.Path);
         });
         var scope = services.CreateAsyncScope();
@@ -97,4 +139,8 @@ internal sealed partial class HostedLeader(
         "{Service} still runs after the deadline of {Path}, and another instance may lead. The process was paused, or the service " +
         "ignores its cancellation token. Pass the token to every call that waits.")]
     private partial void Overran(string service, string path);
+
+    [LoggerMessage(47, LogLevel.Error,
+        "{Service} has resigned from {Path}, but ignores its cancellation token. It is no candidate until it ends. {Reason}")]
+    private partial void Hangs(string service, string path, string reason);
 }

@@ -36,13 +36,16 @@ public sealed class QuorateClientOptions
     /// </summary>
     public Uri? ServiceEndpoint { get; set; }
 
+    /// <summary>How often the health checks run on which a registration or a leader service depends.</summary>
+    public TimeSpan HealthCheckPeriod { get; set; } = TimeSpan.FromSeconds(2);
+
     /// <summary>An identity for every session, in the scheme digest: <c>user:password</c>. Null for none.</summary>
     public string? Credential { get; set; }
 
     /// <summary>Whether to use TLS. The system must trust the servers' certificates.</summary>
     public bool UseTls { get; set; }
 
-    /// <summary>Whether to leave the connection out of the application's health checks.</summary>
+    /// <summary>Whether to leave the connection and its leader services out of the application's health checks.</summary>
     public bool DisableHealthChecks { get; set; }
 
     /// <summary>Whether to leave the client's spans out of OpenTelemetry. All connections share them, so set it for all.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -31,21 +32,35 @@ public static class QuorateClientServices
     /// <param name="path">The znode of the election, the same for all instances. If it is invalid, the application does not start.</param>
     /// <param name="connectionKey">The key of a keyed connection; null for the default connection.</param>
     /// <param name="options">The options of the election's queue.</param>
+    /// <param name="healthCheck">
+    /// The name of a health check of the application. While it is unhealthy, the instance does not lead, and a leader resigns.
+    /// </param>
     public static IServiceCollection AddLeaderService<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TService>(
-        this IServiceCollection services, string path, string? connectionKey = null, QueueOptions? options = null)
+        this IServiceCollection services, string path, string? connectionKey = null, QueueOptions? options = null,
+        string? healthCheck = null)
         where TService : class, ILeaderService
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(path);
         services.TryAddScoped<TService>();
-        return services.AddSingleton<IHostedService>(provider =>
+        var (key, registration) = (new object(), new ConnectionRegistration(connectionKey));
+        services.AddKeyedSingleton(key, (provider, _) =>
         {
-            var connection = new ConnectionRegistration(connectionKey).Connection(provider);
+            var connection = registration.Connection(provider);
             return new HostedLeader(
-                typeof(TService), connection.Election(path, options), connection.Time, provider,
+                typeof(TService), connection.Election(path, options),
+                healthCheck is null ? null : HealthProbe.Named(healthCheck, provider, connection.Time),
+                registration.Options(provider).HealthCheckPeriod, connection.Time, provider,
                 provider.GetRequiredService<ILogger<LeaderElection>>());
         });
+        services.AddOptions<HealthCheckServiceOptions>().Configure<IServiceProvider>((health, provider) =>
+        {
+            var name = $"quorate_leader:{connectionKey}{path}";
+            if (!registration.Options(provider).DisableHealthChecks && health.Registrations.All(check => check.Name != name))
+                health.Registrations.Add(new(name, scope => scope.GetRequiredKeyedService<HostedLeader>(key), null, tags: null));
+        });
+        return services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<HostedLeader>(key));
     }
 
     /// <summary>

@@ -11,6 +11,7 @@ internal sealed class QuorateClientValidation : IValidateOptions<QuorateClientOp
         CheckConnectionString($"ConnectionStrings:{options.ConnectionName}", options.ConnectionString, faults);
         CheckSpan(nameof(options.SessionTimeout), options.SessionTimeout, "00:00:10", faults);
         CheckSpan(nameof(options.ConnectTimeout), options.ConnectTimeout, "00:00:30", faults);
+        CheckSpan(nameof(options.HealthCheckPeriod), options.HealthCheckPeriod, "00:00:02", faults);
         if (options.ServicesRoot is not ("/" or ['/', .., not '/']))
             faults.Add(
                 $"{Key(nameof(options.ServicesRoot))} is '{options.ServicesRoot}': " +

@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Quorate.Hosts.Memory;
@@ -13,6 +14,7 @@ public sealed class LeaderServiceTests : IDisposable
     private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
     private readonly Channel<Call> _calls = Channel.CreateUnbounded<Call>();
     private readonly LogLines _log = new();
+    private volatile HealthStatus _database = HealthStatus.Healthy;
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -82,19 +84,77 @@ public sealed class LeaderServiceTests : IDisposable
         await AdvanceToNextCall();
     }
 
-    private async Task<Call> AdvanceToNextCall()
+    [Fact]
+    public async Task A_leader_that_hangs_resigns_at_its_deadline_for_progress_and_is_unhealthy()
     {
-        var next = _calls.Reader.ReadAsync(Cancel).AsTask().WaitAsync(TimeSpan.FromMinutes(2), Cancel);
+        using var first = await Start();
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        using var second = await Start();
+        for (var step = 0; step < 3; step++)
+        {
+            call.Leadership.ResignAfter(TimeSpan.FromSeconds(2));
+            _ensemble.Advance(TimeSpan.FromSeconds(1.5));
+        }
+        Assert.False(call.Token.IsCancellationRequested);
+        _ensemble.Advance(TimeSpan.FromSeconds(0.6));
+        Assert.True(call.Token.IsCancellationRequested && call.Leadership.MayAct);
+        await AdvanceToNextCall();
+        Assert.False(call.Leadership.MayAct);
+        Assert.Contains("no progress for 2 s", await _log.Has("Error: Job has resigned from /job", Cancel), StringComparison.Ordinal);
+        Assert.Equal((HealthStatus.Unhealthy, HealthStatus.Healthy), (await HealthOf(first), await HealthOf(second)));
+    }
+
+    [Fact]
+    public async Task A_leader_resigns_when_its_health_check_fails_and_leads_only_after_it_has_recovered()
+    {
+        using var host = await Start(healthCheck: "database");
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        call.Token.Register(() => call.End.SetCanceled(call.Token));
+        _database = HealthStatus.Unhealthy;
+        await AdvanceUntil(_log.Has("It is a candidate again in 2 s", Cancel));
+        Assert.Contains("'database' is unhealthy", await _log.Has("Error: Job failed", Cancel), StringComparison.Ordinal);
+        Assert.False(call.Leadership.MayAct || _calls.Reader.TryPeek(out _));
+        _database = HealthStatus.Degraded;
+        await AdvanceToNextCall();
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Start(healthCheck: "misspelt"));
+    }
+
+    [Fact]
+    public async Task A_candidate_that_fails_in_a_loop_is_unhealthy_until_it_has_led_for_a_while()
+    {
+        using var host = await Start();
+        foreach (var (pause, health) in new[] { (1, HealthStatus.Degraded), (2, HealthStatus.Degraded), (4, HealthStatus.Unhealthy) })
+        {
+            (await AdvanceToNextCall()).End.SetException(new InvalidDataException());
+            await _log.Has($"It is a candidate again in {pause} s", Cancel);
+            Assert.Equal(health, await HealthOf(host));
+        }
+        await AdvanceToNextCall();
+        Assert.Equal(HealthStatus.Unhealthy, await HealthOf(host));
+        _ensemble.Advance(TimeSpan.FromSeconds(33));
+        Assert.Equal(HealthStatus.Healthy, await HealthOf(host));
+    }
+
+    private static async Task<HealthStatus> HealthOf(IHost host) =>
+        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Cancel)).Entries["quorate_leader:/job"].Status;
+
+    private Task<Call> AdvanceToNextCall() => AdvanceUntil(_calls.Reader.ReadAsync(Cancel).AsTask());
+
+    private async Task<T> AdvanceUntil<T>(Task<T> happening)
+    {
+        var next = happening.WaitAsync(TimeSpan.FromMinutes(2), Cancel);
         while (await Task.WhenAny(next, Task.Delay(1, Cancel)) != next)
             _ensemble.Advance(TimeSpan.FromMilliseconds(50));
         return await next;
     }
 
-    private async Task<IHost> Start(MemoryTransport? network = null)
+    private async Task<IHost> Start(MemoryTransport? network = null, string? healthCheck = null)
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Logging.AddProvider(new LogLinesProvider(_log));
-        builder.Services.AddSingleton<ClientTransport>(network ?? new(_ensemble)).AddSingleton(_calls).AddLeaderService<Job>("/job");
+        builder.Services.AddSingleton<ClientTransport>(network ?? new(_ensemble)).AddSingleton(_calls);
+        builder.Services.AddLeaderService<Job>("/job", healthCheck: healthCheck);
+        builder.Services.AddHealthChecks().AddCheck("database", () => new(_database));
         builder.AddQuorateClient("quorate", static options => options.ConnectionString = "member-1");
         var host = builder.Build();
         await host.StartAsync(Cancel);

@@ -1,0 +1,145 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+
+namespace Quorate;
+
+/// <summary>Who leads. These methods do not make the caller a candidate.</summary>
+public sealed partial class LeaderElection
+{
+    private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// Returns the leader; null if nobody leads. A majority confirms the answer, so it was true at some moment during the call. A leader
+    /// that has crashed is the answer until its session ends.
+    /// </summary>
+    /// <exception cref="ConnectionLossException">No majority answered within a third of the session timeout.</exception>
+    /// <exception cref="ZooException">The session of a <see cref="ZooClient"/> has ended, or the service refused a request.</exception>
+    public async ValueTask<ElectedLeader?> GetLeaderAsync(CancellationToken cancellationToken = default)
+    {
+        using var late = new CancellationTokenSource(_queue.Sessions.SessionTimeout / 3, _queue.Sessions.Time);
+        using var givenUp = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        try
+        {
+            return await _queue.Sessions.Run(client => RecipeRetries.Retry(() => ReadLeader(client, givenUp.Token)), givenUp.Token)
+                .ConfigureAwait(IsSimulated);
+        }
+        catch (OperationCanceledException) when (late.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        {
+            throw new ConnectionLossException(OpCode.Sync, Path,
+                $"Cannot tell who leads {Path}: no majority of the servers answered in time. Check that they run, and ask again.");
+        }
+    }
+
+    /// <summary>
+    /// Returns the leader as soon as a majority confirms it, and then each change. A slow reader may miss leaders in between. The status
+    /// is unconfirmed from when the client notices a lost connection, which can take two thirds of the session timeout.
+    /// </summary>
+    /// <exception cref="ZooException">The session of a <see cref="ZooClient"/> has ended, or the service refused a request.</exception>
+    public async IAsyncEnumerable<LeaderStatus> WatchLeaderAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        while (true)
+        {
+            var (client, leader, changed) = await _queue.Sessions.Run(Confirm, cancellationToken).ConfigureAwait(IsSimulated);
+            yield return new(leader, IsConfirmed: true);
+            while (await NextWhileConnected(client, changed, cancellationToken).ConfigureAwait(IsSimulated) is { } next)
+            {
+                changed = next.Changed;
+                if (next.Value?.FencingToken != leader?.FencingToken)
+                    yield return new(leader = next.Value, IsConfirmed: true);
+            }
+            yield return new(leader, IsConfirmed: false);
+        }
+
+        async Task<(ZooClient, ElectedLeader?, Task)> Confirm(ZooClient client)
+        {
+            while (true)
+                try
+                {
+                    var (leader, changed) = await WatchLeader(client, cancellationToken).ConfigureAwait(IsSimulated);
+                    return (client, leader, changed);
+                }
+                catch (ZooException passing) when (IsPassing(passing))
+                {
+                    await Task.Delay(RefusalPause, client.Time, cancellationToken).ConfigureAwait(IsSimulated);
+                }
+        }
+    }
+
+    private static bool IsPassing(ZooException problem) =>
+        problem.Code is ErrorCode.ConnectionLoss or ErrorCode.NotReadOnly or ErrorCode.ThrottledOp;
+
+    /// <summary>Waits for a change of the queue, and reads the leader again. Returns null if the connection is lost first.</summary>
+    private async Task<Watched<ElectedLeader?>?> NextWhileConnected(ZooClient client, Task changed, CancellationToken cancellationToken)
+    {
+        var lost = new TaskCompletionSource();
+        void Lose(SessionState state)
+        {
+            if (state != SessionState.Connected)
+                lost.TrySetResult();
+        }
+        using var leaving = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        client.StateChanged += Lose;
+        try
+        {
+            Lose(client.State);
+            var reading = Read();
+            if (await Task.WhenAny(lost.Task, reading).ConfigureAwait(IsSimulated) != reading)
+                leaving.Cancel();
+            return await reading.ConfigureAwait(IsSimulated);
+        }
+        catch (Exception end) when (!cancellationToken.IsCancellationRequested && (
+            end is OperationCanceledException or SessionExpiredException || (end is ZooException problem && IsPassing(problem))))
+        {
+            return null;
+        }
+        finally
+        {
+            client.StateChanged -= Lose;
+        }
+
+        async Task<Watched<ElectedLeader?>> Read()
+        {
+            await changed.WaitForChange(leaving.Token).ConfigureAwait(IsSimulated);
+            return await WatchLeader(client, leaving.Token).ConfigureAwait(IsSimulated);
+        }
+    }
+
+    private async Task<Watched<ElectedLeader?>> WatchLeader(ZooClient client, CancellationToken cancellationToken)
+    {
+        var (_, changed) = await client.WatchChildrenOrCreation(Path, cancellationToken).ConfigureAwait(IsSimulated);
+        return new(await ReadLeader(client, cancellationToken).ConfigureAwait(IsSimulated), changed);
+    }
+
+    private async ValueTask<ElectedLeader?> ReadLeader(ZooClient client, CancellationToken cancellationToken)
+    {
+        await client.SyncAsync(cancellationToken).ConfigureAwait(IsSimulated);
+        while (true)
+        {
+            IReadOnlyList<string>? names = null;
+            try
+            {
+                names = (await client.GetChildrenAsync(Path, cancellationToken).ConfigureAwait(IsSimulated)).Names;
+                ElectedLeader? first = null;
+                foreach (var name in FirstInQueue(names))
+                {
+                    var path = ZnodePath.Child(Path, name);
+                    var (data, stat) = await client.GetDataAsync(path, cancellationToken).ConfigureAwait(IsSimulated);
+                    if (first is null || stat.Czxid.Value < first.FencingToken)
+                        first = new(path, stat.Czxid.Value, data);
+                }
+                return first is not null && LockMode.IsLockOrElection(Encoding.UTF8.GetBytes(ZnodePath.Name(first.Path))) ? first : null;
+            }
+            catch (NoNodeException)
+            {
+                if (names is null)
+                    return null;
+            }
+        }
+    }
+
+    /// <summary>Returns the contender with the lowest number, or all whose numbers do not tell their order.</summary>
+    private static IEnumerable<string> FirstInQueue(IReadOnlyList<string> names) => names
+        .GroupBy(static name => !LockMode.TryParseNumber(Encoding.UTF8.GetBytes(name), out var number) ? (int?)null
+            : SequenceNumbers.TellsOrder(number) ? number : int.MaxValue)
+        .Where(static same => same.Key is not null).MinBy(static same => same.Key) ?? Enumerable.Empty<string>();
+}

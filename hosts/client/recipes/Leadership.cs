@@ -1,0 +1,63 @@
+namespace Quorate;
+
+/// <summary>A leadership won in a <see cref="LeaderElection"/>.</summary>
+public sealed class Leadership : Lease
+{
+    private readonly Lock _gate = new();
+    private ITimer? _progress;
+    private TimeSpan _progressTimeout;
+    private Exception? _resignation;
+
+    internal Leadership(ContenderHandle handle)
+        : base(handle) { }
+
+    /// <summary>Why this leader has resigned; null if it has not.</summary>
+    public Exception? Resignation => Volatile.Read(ref _resignation);
+
+    /// <summary>Cancels the work of <see cref="LeaderElection.RunAsync"/>.</summary>
+    internal Action? Resigned { get; set; }
+
+    /// <summary>
+    /// Sets a deadline for progress: the leader resigns with a <see cref="TimeoutException"/> unless you call this again within
+    /// <paramref name="timeout"/>. Call it before each step of the work. <see cref="Timeout.InfiniteTimeSpan"/> removes the deadline.
+    /// </summary>
+    public void ResignAfter(TimeSpan timeout)
+    {
+        lock (_gate)
+        {
+            if (Ended.IsCancellationRequested)
+                return;
+            if (_progress is null)
+            {
+                _progress = Handle.Client.Time.CreateTimer(_ => Overdue(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+                Ended.UnsafeRegister(static timer => ((ITimer)timer!).Dispose(), _progress);
+            }
+            _progressTimeout = timeout;
+            _progress.Change(timeout, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    /// <summary>
+    /// Gives up the leadership although its work may hang. <see cref="LeaderElection.RunAsync"/> cancels the work, and throws
+    /// <paramref name="reason"/> when it has ended. After a tenth of the session timeout the lease is released, even if the work goes on.
+    /// </summary>
+    public void Resign(Exception reason)
+    {
+        ArgumentNullException.ThrowIfNull(reason);
+        if (Ended.IsCancellationRequested || Interlocked.CompareExchange(ref _resignation, reason, null) is not null)
+            return;
+        _ = ReleaseSoon();
+        Resigned?.Invoke();
+    }
+
+    private void Overdue() => Resign(new TimeoutException(
+        $"The leader of {ZnodePath.Parent(Path)} made no progress for {_progressTimeout.TotalSeconds:0.###} s. " +
+        "Find out what its work waits for, or pass a longer time to ResignAfter."));
+
+    private async Task ReleaseSoon()
+    {
+        await Task.Delay(Handle.Client.SessionTimeout / 10, Handle.Client.Time).ConfigureAwait(IsSimulated);
+        if (!Ended.IsCancellationRequested)
+            await Handle.Release().ConfigureAwait(IsSimulated);
+    }
+}

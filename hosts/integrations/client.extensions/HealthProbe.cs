@@ -1,0 +1,43 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Options;
+
+namespace Quorate;
+
+/// <summary>Some of the application's health checks, on which a registration or a leadership depends.</summary>
+internal sealed class HealthProbe(HealthCheckService health, Func<HealthCheckRegistration, bool> isIncluded, TimeProvider time)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Returns the probe of a single check.</summary>
+    /// <exception cref="InvalidOperationException">The application has no check with this name.</exception>
+    public static HealthProbe Named(string name, IServiceProvider services, TimeProvider time)
+    {
+        bool IsNamed(HealthCheckRegistration check) => string.Equals(check.Name, name, StringComparison.OrdinalIgnoreCase);
+        return services.GetRequiredService<IOptions<HealthCheckServiceOptions>>().Value.Registrations.Any(IsNamed)
+            ? new(services.GetRequiredService<HealthCheckService>(), IsNamed, time)
+            : throw new InvalidOperationException($"The application has no health check '{name}'. Add it with AddHealthChecks().AddCheck.");
+    }
+
+    /// <summary>Runs the checks. Returns why they fail; null if they are healthy or degraded.</summary>
+    public async Task<string?> FaultAsync(CancellationToken cancellationToken)
+    {
+        using var late = new CancellationTokenSource(Timeout, time);
+        using var givenUp = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        try
+        {
+            // A check may block its thread, or ignore its token.
+            var token = givenUp.Token;
+            var report = await Task.Run(() => health.CheckHealthAsync(isIncluded, token), token).WaitAsync(token).ConfigureAwait(false);
+            return report.Entries.Where(static entry => entry.Value.Status == HealthStatus.Unhealthy)
+                .Select(static entry => $"The health check '{entry.Key}' is unhealthy. {entry.Value.Description}".TrimEnd())
+                .FirstOrDefault();
+        }
+        catch (Exception problem) when (!cancellationToken.IsCancellationRequested)
+        {
+            return late.IsCancellationRequested
+                ? $"A health check did not answer within {Timeout.TotalSeconds} s."
+                : $"A health check cannot run: {problem.Message}";
+        }
+    }
+}
