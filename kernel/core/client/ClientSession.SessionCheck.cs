@@ -33,7 +33,7 @@ internal sealed partial class ClientSession
     {
         if (_sessionCheck == SessionCheck.OldSession)
             End(SessionState.Expired, ErrorCode.SessionExpired, effects);
-        else if (_sessionCheck == SessionCheck.None && Session != SessionId.None && _now - _lostAt >= Timeout)
+        else if (_sessionCheck == SessionCheck.None && Session != SessionId.None && !_onlyCloses && _now - _lostAt >= Timeout)
             StartSessionCheck(SessionCheck.NewSession);
         else
             _sessionCheck = SessionCheck.None;

@@ -169,7 +169,7 @@ internal sealed partial class ClientSession
         if (_sessionCheck == SessionCheck.NewSession)
             AskForNewSession(effects);
         else
-            ConnectRequest.Write(effects.Writer, LastZxidSeen, (int)_settings.SessionTimeout.TotalMilliseconds, Session, _password);
+            ConnectRequest.Write(effects.Writer, LastZxidSeen, RequestedMilliseconds, Session, _password);
         effects.Send(_link, start);
     }
 
@@ -291,6 +291,8 @@ internal sealed partial class ClientSession
         _timers.Attached(_connectSentAt, Timeout, isNew, answer.ConfirmsPongs, _now);
         SetState(SessionState.Connected, effects);
         Resume(effects);
+        if (_onlyCloses)
+            Send(Requests.NoTicket, OpCode.CloseSession, [], effects);
         return LinkFault.None;
     }
 
@@ -393,7 +395,7 @@ internal sealed partial class ClientSession
         _requests.Remove();
         if (isClosed)
             End(SessionState.Closed, ErrorCode.SessionExpired, effects);
-        return LinkFault.None;
+        return _onlyCloses && !isClosed ? CloseRefused(header.Error, effects) : LinkFault.None;
     }
 
     private void Disconnect(LinkFault fault, ClientEffects effects)
@@ -423,6 +425,7 @@ internal sealed partial class ClientSession
             _sizeLimit.ConnectionLost(_requests.LongestSent);
         SetState(SessionState.Suspended, effects);
         FailOutstanding(ErrorCode.ConnectionLoss, effects);
+        _isClosing &= !_onlyCloses;
         if (_isClosing)
             End(SessionState.Closed, ErrorCode.SessionExpired, effects);
     }

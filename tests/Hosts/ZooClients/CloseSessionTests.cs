@@ -1,0 +1,68 @@
+using Quorate.Kernel.Wire;
+using Quorate.Tests.Hosts;
+
+namespace Quorate.Tests.ZooClients;
+
+/// <summary>A session that another client closes with its id and its password.</summary>
+public sealed class CloseSessionTests : IDisposable
+{
+    private readonly TempFolder _folder = new();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact(Timeout = 120_000)]
+    public async Task Only_the_right_password_closes_a_session_and_only_once()
+    {
+        await using var server = await RunningServer.Start(_folder.Path, Cancel);
+        var options = new ZooClientOptions { ConnectionString = $"127.0.0.1:{server.Port}", SessionTimeout = TimeSpan.FromSeconds(40) };
+        await using var owner = await ZooClient.ConnectAsync(options, Cancel);
+        await using var other = await ZooClient.ConnectAsync(options, Cancel);
+        await owner.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
+        Assert.False(await ZooClient.CloseSessionAsync(options, owner.Session, other.SessionPassword, null, Cancel));
+        Assert.NotNull(await other.ExistsAsync("/mine", Cancel));
+        // The owner connects again at once. If it wins, the reply to the close may be lost, and the second attempt finds no session.
+        await ZooClient.CloseSessionAsync(options, owner.Session, owner.SessionPassword, null, Cancel);
+        Assert.Null(await other.ExistsAsync("/mine", Cancel));
+        Assert.False(await ZooClient.CloseSessionAsync(options, owner.Session, owner.SessionPassword, null, Cancel));
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task A_server_that_demands_an_identity_closes_a_session_only_with_one()
+    {
+        await using var server = await RunningServer.Start(
+            _folder.Path, Cancel, static options => options with { Settings = options.Settings with { RequiredSchemes = ["digest"] } });
+        var options = new ZooClientOptions { ConnectionString = $"127.0.0.1:{server.Port}", SessionTimeout = TimeSpan.FromSeconds(40) };
+        var cable = new Recipes.BreakableTransport(new TcpTransport());
+        await using var owner = await ZooClient.ConnectAsync(options with { Transport = cable }, Cancel);
+        cable.Cut();
+        (string, byte[])[] identities = [("digest", "user:secret"u8.ToArray())];
+        Assert.True(await ZooClient.CloseSessionAsync(options, owner.Session, owner.SessionPassword, identities, Cancel));
+
+        cable.Heal();
+        await using var second = await ZooClient.ConnectAsync(options with { Transport = cable }, Cancel);
+        cable.Cut();
+        await Assert.ThrowsAsync<AuthFailedException>(
+            () => ZooClient.CloseSessionAsync(options, second.Session, second.SessionPassword, null, Cancel));
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task A_close_is_repeated_after_the_session_has_moved_and_ends_at_the_connect_timeout()
+    {
+        var closes = 0;
+        var server = new ScriptedServer
+        {
+            Answer = (xid, _) => ScriptedServer.Reply(xid, ++closes < 3 ? (int)ErrorCode.SessionMoved : 0).ToArray(),
+        };
+        var options = new ZooClientOptions { ConnectionString = "scripted", Transport = server };
+        var session = new SessionId(Clients.ScriptedClient.SessionNumber);
+        Assert.True(await ZooClient.CloseSessionAsync(options, session, new byte[ConnectResponse.PasswordLength], null, Cancel));
+        Assert.Equal(3, closes);
+
+        server.Answer = static (_, _) => null;
+        var lost = await Assert.ThrowsAsync<ConnectionLossException>(() => ZooClient.CloseSessionAsync(
+            options with { ConnectTimeout = TimeSpan.FromMilliseconds(50) }, session, new byte[16], null, Cancel));
+        Assert.Contains("ends by its timeout", lost.Message, StringComparison.Ordinal);
+    }
+}
