@@ -20,7 +20,7 @@ public sealed partial class ZooClient
     /// <exception cref="ArgumentException">An option, the id or the length of the password is invalid.</exception>
     /// <exception cref="ConnectionLossException">No server confirmed the end in time. The session ends by its timeout.</exception>
     /// <exception cref="AuthFailedException">A server refused an identity, or demands one. The session ends by its timeout.</exception>
-    public static async Task<bool> CloseSessionAsync(
+    public static async ValueTask<bool> CloseSessionAsync(
         ZooClientOptions options, SessionId session, ReadOnlyMemory<byte> password,
         IEnumerable<(string Scheme, byte[] Credential)>? identities = null, CancellationToken cancellationToken = default)
     {

@@ -44,7 +44,7 @@ public sealed class CloseSessionTests : IDisposable
         await using var second = await ZooClient.ConnectAsync(options with { Transport = cable }, Cancel);
         cable.Cut();
         await Assert.ThrowsAsync<AuthFailedException>(
-            () => ZooClient.CloseSessionAsync(options, second.Session, second.SessionPassword, null, Cancel));
+            async () => await ZooClient.CloseSessionAsync(options, second.Session, second.SessionPassword, null, Cancel));
     }
 
     [Fact(Timeout = 120_000)]
@@ -61,7 +61,7 @@ public sealed class CloseSessionTests : IDisposable
         Assert.Equal(3, closes);
 
         server.Answer = static (_, _) => null;
-        var lost = await Assert.ThrowsAsync<ConnectionLossException>(() => ZooClient.CloseSessionAsync(
+        var lost = await Assert.ThrowsAsync<ConnectionLossException>(async () => await ZooClient.CloseSessionAsync(
             options with { ConnectTimeout = TimeSpan.FromMilliseconds(50) }, session, new byte[16], null, Cancel));
         Assert.Contains("ends by its timeout", lost.Message, StringComparison.Ordinal);
     }
