@@ -22,6 +22,7 @@ internal static class FolderDependencies
         ["core/ground"] = [],
         ["core/wire"] = ["core/ground"],
         ["core/client"] = ["core/ground", "core/wire"],
+        ["core/discovery"] = ["core/ground"],
         ["core/recipes"] = ["core/ground", "core/wire", "core/client"],
         ["server/storage"] = ["core/ground", Server],
         ["server/consensus"] = ["core/ground", "core/wire", "server/storage", Server],

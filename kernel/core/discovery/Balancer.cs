@@ -1,0 +1,139 @@
+namespace Quorate.Kernel.Discovery;
+
+/// <summary>A call that has begun.</summary>
+/// <param name="Callee">The instance.</param>
+/// <param name="Number">The position among all calls of the service.</param>
+internal readonly record struct Call<T>(Callee<T> Callee, long Number);
+
+/// <summary>The choice of an instance for each call, and the ejection of instances whose calls fail.</summary>
+/// <remarks>
+/// The candidates are the instances of the best <see cref="Rank"/> that has any. So an ejection or a status moves calls to better
+/// instances, and never leaves a call without one.
+/// </remarks>
+internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings settings, SeededRandom random)
+{
+    public const int FailuresToEject = 3;
+
+    /// <summary>The longest ejection, in multiples of the first.</summary>
+    public const int EjectionFactorMax = 6;
+
+    private readonly List<Callee<T>> _candidates = [];
+    private long _calls;
+
+    private enum Rank
+    {
+        ReadyInZone,
+        Ready,
+        NotReady,
+        Ejected,
+    }
+
+    /// <summary>Chooses an instance and counts the call as outstanding. Returns null if no instance passes the filters.</summary>
+    /// <param name="now">The time.</param>
+    /// <param name="filter">Which instances can take the call; null for all.</param>
+    /// <param name="suspectFilter">Which suspects may take it; null for none.</param>
+    public Call<T>? Begin(Instant now, Func<T, bool>? filter, Func<T, bool>? suspectFilter)
+    {
+        _candidates.Clear();
+        var best = Rank.Ejected;
+        for (var i = 0; i < table.Callees.Count; i++)
+        {
+            var callee = table.Callees[i];
+            var rank = RankOf(callee, now);
+            if (rank > best || callee.Presence == Presence.Vanished || filter?.Invoke(callee.Listing.Value) == false
+                || (callee.Presence == Presence.Suspect && suspectFilter?.Invoke(callee.Listing.Value) != true))
+                continue;
+            if (rank < best)
+                _candidates.Clear();
+            best = rank;
+            _candidates.Add(callee);
+        }
+        if (_candidates.Count == 0)
+            return null;
+        var chosen = best == Rank.Ejected ? LeastRecentlyCalled() : LessLoadedOfTwo();
+        if (chosen.IsEjected)
+            PostponeTrial(chosen, now);   // only one call finds out
+        chosen.Outstanding++;
+        return new(chosen, chosen.LastCall = ++_calls);
+    }
+
+    /// <summary>Judges the instance by the outcome of a call. Returns whether an ejection has begun or ended.</summary>
+    public bool Report(Call<T> call, CallOutcome outcome, Instant now)
+    {
+        var (callee, wasEjected) = (call.Callee, call.Callee.IsEjected);
+        if (call.Number <= callee.JudgedThrough)
+            return false;   // a hundred calls that hang together are one failure
+        if (outcome == CallOutcome.Succeeded)
+        {
+            callee.IsConfirmed = true;
+            callee.Restore();
+        }
+        else if (outcome == CallOutcome.Unreachable || wasEjected || (++callee.Failures >= FailuresToEject && MayEjectForErrors(callee)))
+        {
+            (callee.Ejections, callee.JudgedThrough) = (Math.Min(callee.Ejections + 1, EjectionFactorMax), callee.LastCall);
+            PostponeTrial(callee, now);
+        }
+        if (callee.IsEjected == wasEjected)
+            return false;
+        table.Review(now);
+        return true;
+    }
+
+    /// <summary>Ends a call, with or without a report.</summary>
+    public void End(Call<T> call) => call.Callee.Outstanding--;
+
+    // Only the registry's word earns an instance a trial: a suspect that has failed is taken for dead while there are others.
+    private Rank RankOf(Callee<T> callee, Instant now) =>
+        callee.IsEjected && (now < callee.TrialAt || callee.Presence != Presence.Listed) ? Rank.Ejected
+        : callee.Listing.Status != ServiceStatus.Ready ? Rank.NotReady
+        : settings.Zone is not null && callee.Listing.Zone == settings.Zone ? Rank.ReadyInZone
+        : Rank.Ready;
+
+    private void PostponeTrial(Callee<T> callee, Instant now) =>
+        callee.TrialAt = now + new TimeSpan(settings.EjectionTime.Ticks * callee.Ejections);
+
+    /// <summary>Whether half of an instance's peers remain without it. Errors of more have a common cause, such as the requests.</summary>
+    private bool MayEjectForErrors(Callee<T> failing)
+    {
+        var spare = 0;
+        foreach (var callee in table.Callees)
+            if (callee.Listing.Status == failing.Listing.Status
+                && callee is { Presence: Presence.Listed } or { Presence: Presence.Suspect, IsEjected: false })
+                spare += callee.IsEjected || callee == failing ? -1 : 1;
+        return spare >= 0;
+    }
+
+    /// <summary>Takes the candidates in turn, so that one round finds any that works again.</summary>
+    private Callee<T> LeastRecentlyCalled()
+    {
+        var oldest = _candidates[0];
+        foreach (var callee in _candidates)
+            if (callee.LastCall < oldest.LastCall)
+                oldest = callee;
+        return oldest;
+    }
+
+    /// <summary>
+    /// Draws two candidates by weight. The second wins if, even with this call, it has no more calls for its weight than the first. So the
+    /// weights alone decide while the load is low.
+    /// </summary>
+    private Callee<T> LessLoadedOfTwo()
+    {
+        var first = Draw(except: null);
+        if (first.Outstanding == 0 || _candidates.Count == 1)
+            return first;
+        var second = Draw(except: first);
+        return (second.Outstanding + 1L) * first.Listing.Weight <= (long)first.Outstanding * second.Listing.Weight ? second : first;
+    }
+
+    private Callee<T> Draw(Callee<T>? except)
+    {
+        var total = 0L;
+        foreach (var callee in _candidates)
+            total += callee == except ? 0 : callee.Listing.Weight;
+        var rest = (long)random.Below((ulong)total);
+        for (var i = 0; ; i++)
+            if (_candidates[i] != except && (rest -= _candidates[i].Listing.Weight) < 0)
+                return _candidates[i];
+    }
+}

@@ -1,0 +1,12 @@
+namespace Quorate;
+
+/// <summary>What a call says about the instance that got it.</summary>
+public enum CallOutcome
+{
+    /// <summary>The instance answered, even if it refused the request. This ends an ejection.</summary>
+    Succeeded,
+    /// <summary>The instance reported an error of its own, or the connection broke. Three in a row eject it.</summary>
+    Failed,
+    /// <summary>The caller could not connect, or the call timed out. This ejects the instance at once.</summary>
+    Unreachable,
+}

@@ -1,0 +1,57 @@
+namespace Quorate.Kernel.Discovery;
+
+/// <summary>An instance as the registry lists it.</summary>
+/// <param name="Id">The name of its znode.</param>
+/// <param name="Created">The zxid that created the znode; zero if unknown.</param>
+/// <param name="Addresses">Host and port of each endpoint.</param>
+/// <param name="Status">Its status.</param>
+/// <param name="Weight">Its share of the calls, at least 1.</param>
+/// <param name="Zone">Its zone, or null.</param>
+/// <param name="Value">What the host needs for a call.</param>
+internal sealed record Listing<T>(string Id, Zxid Created, string[] Addresses, ServiceStatus Status, int Weight, string? Zone, T Value);
+
+/// <summary>Whether the registry still lists an instance.</summary>
+internal enum Presence : byte
+{
+    Listed,
+    /// <summary>It is gone without draining, and gets no calls. It becomes a suspect if enough others follow.</summary>
+    Vanished,
+    /// <summary>It is gone, but the fault may be the registry's.</summary>
+    Suspect,
+}
+
+/// <summary>What a caller knows about an instance: from the registry, and from its own calls.</summary>
+internal sealed class Callee<T>(Listing<T> listing)
+{
+    public Listing<T> Listing { get; set; } = listing;
+
+    public Presence Presence { get; set; }
+
+    public Instant VanishedAt { get; set; }
+
+    /// <summary>Whether a majority has listed the instance, or it has answered. If not, it may be long gone.</summary>
+    public bool IsConfirmed { get; set; }
+
+    /// <summary>The number of calls that have begun and not ended.</summary>
+    public int Outstanding { get; set; }
+
+    /// <summary>The number of failures in a row.</summary>
+    public int Failures { get; set; }
+
+    /// <summary>The number of ejections without a success in between.</summary>
+    public int Ejections { get; set; }
+
+    public bool IsEjected => Ejections > 0;
+
+    /// <summary>When an ejected instance is tried again.</summary>
+    public Instant TrialAt { get; set; }
+
+    /// <summary>The number of the newest call of this instance.</summary>
+    public long LastCall { get; set; }
+
+    /// <summary>The number of the newest call that began before the last ejection, or before its end.</summary>
+    public long JudgedThrough { get; set; }
+
+    /// <summary>Ends an ejection.</summary>
+    public void Restore() => (Failures, Ejections, JudgedThrough) = (0, 0, IsEjected ? LastCall : JudgedThrough);
+}

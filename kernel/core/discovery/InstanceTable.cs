@@ -1,0 +1,92 @@
+namespace Quorate.Kernel.Discovery;
+
+/// <summary>The instances of a service that a caller may use: those that the registry lists, and the suspects.</summary>
+/// <remarks>
+/// A znode vanishes when its instance dies, but also when the instance only loses the ensemble. The caller cannot tell which. So it
+/// believes the registry while that costs little: as long as the vanished instances are at most a third of those that it could call.
+/// Beyond that they become suspects, and the caller's own calls decide.
+/// </remarks>
+internal sealed class InstanceTable<T>(DiscoverySettings settings)
+{
+    /// <summary>The most unlisted instances that are kept. A program that crashes in a loop leaves a new id each time.</summary>
+    public const int UnlistedMax = 10_000;
+
+    private List<Callee<T>> _callees = [];
+
+    /// <summary>The listed instances in the order of their list, then the others, newest first. None of them drains.</summary>
+    public IReadOnlyList<Callee<T>> Callees => _callees;
+
+    /// <summary>When <see cref="Review"/> is due.</summary>
+    public Instant NextDeadline { get; private set; } = Instant.Never;
+
+    /// <summary>Replaces the list. Returns the addresses of the instances that are new.</summary>
+    /// <param name="listings">All instances, including those that drain.</param>
+    /// <param name="isConfirmed">False for a list from the disk or from a read-only member.</param>
+    /// <param name="now">The time.</param>
+    public List<string> Update(IReadOnlyList<Listing<T>> listings, bool isConfirmed, Instant now)
+    {
+        var (former, unlisted) = (_callees, new Dictionary<string, Callee<T>>());
+        var (taken, added) = (new HashSet<string>(), new List<string>());
+        foreach (var callee in former)
+            unlisted.Add(callee.Listing.Id, callee);
+        _callees = new(listings.Count);
+        foreach (var listing in listings)
+        {
+            taken.UnionWith(listing.Addresses);
+            unlisted.Remove(listing.Id, out var callee);
+            if (listing.Status == ServiceStatus.Draining)
+                continue;
+            if (callee is null)
+                added.AddRange(listing.Addresses);
+            else if (callee.Listing.Created != listing.Created)
+                callee.Restore();   // it may be a new process
+            callee ??= new(listing);
+            (callee.Listing, callee.Presence, callee.IsConfirmed) = (listing, Presence.Listed, callee.IsConfirmed || isConfirmed);
+            _callees.Add(callee);
+        }
+        var listed = _callees.Count;
+        foreach (var callee in former)
+            if (unlisted.ContainsKey(callee.Listing.Id) && !taken.Overlaps(callee.Listing.Addresses)
+                && (callee.IsConfirmed || listed == 0) && _callees.Count - listed < UnlistedMax)
+            {
+                if (callee.Presence == Presence.Listed)
+                    (callee.Presence, callee.VanishedAt) = (Presence.Vanished, now);
+                _callees.Add(callee);
+            }
+        Review(now);
+        return added;
+    }
+
+    /// <summary>Forgets an instance that has stopped in order, although no list has shown it as draining.</summary>
+    public void Drained(string id) => _callees.RemoveAll(callee => callee.Listing.Id == id);
+
+    /// <summary>Forgets the unlisted instances at addresses that another service has registered. Returns whether there were any.</summary>
+    public bool Reused(HashSet<string> addresses) =>
+        _callees.RemoveAll(callee => callee.Presence != Presence.Listed && addresses.Overlaps(callee.Listing.Addresses)) > 0;
+
+    /// <summary>Forgets the instances whose time is over, and decides which ones are suspects. It is also due after an ejection.</summary>
+    public void Review(Instant now)
+    {
+        _callees.RemoveAll(callee => EndOf(callee) <= now);
+        var (gone, working) = (0, 0);
+        foreach (var callee in _callees)
+            if (callee is { Presence: Presence.Vanished } or { Presence: Presence.Suspect, IsEjected: false })
+                gone++;
+            else if (callee is { IsEjected: false, Listing.Status: ServiceStatus.Ready })
+                working++;
+        NextDeadline = Instant.Never;
+        foreach (var callee in _callees)
+        {
+            if (callee.Presence == Presence.Vanished && 2 * gone > working)
+                callee.Presence = Presence.Suspect;
+            NextDeadline = Instant.Earlier(NextDeadline, EndOf(callee));
+        }
+    }
+
+    private Instant EndOf(Callee<T> callee) => callee.Presence switch
+    {
+        Presence.Listed => Instant.Never,
+        Presence.Vanished when settings.VanishWindow < settings.SuspectTimeout => callee.VanishedAt + settings.VanishWindow,
+        _ => callee.VanishedAt + settings.SuspectTimeout,
+    };
+}
