@@ -1,5 +1,6 @@
 global using Quorate.Kernel;
 global using Quorate.Kernel.Clients;
+global using Quorate.Kernel.Discovery;
 global using Quorate.Kernel.Ground;
 global using Quorate.Kernel.Recipes;
 global using Quorate.Kernel.Wire;

@@ -161,6 +161,9 @@ public sealed partial class QuorateConnection : IAsyncDisposable
             return new(_random.Next());
     }
 
+    /// <summary>Creates another connection with the same identity, which also accepts a read-only member.</summary>
+    internal QuorateConnection AcceptingReadOnly() => new(_options with { AcceptsReadOnly = true, Seed = NewRandom().Next() }, _prepare);
+
     private async Task RunLoop(CancellationToken stopping)
     {
         // Do not start the work inside the caller's lock.

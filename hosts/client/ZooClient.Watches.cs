@@ -129,6 +129,24 @@ public sealed partial class ZooClient
     }
 
     /// <summary>
+    /// Asks for an event for each of these znodes that was changed or deleted after a zxid. A persistent watch on them has the events when
+    /// this returns. The server keeps a data watch on each of the others, until it changes or the connection ends.
+    /// </summary>
+    internal ValueTask ReportChangesAsync(string[] paths, Zxid since, CancellationToken cancellationToken)
+    {
+        Check(paths[0]);
+        var operation = _plainOperations.Rent(OpCode.SetWatches, paths[0], static (in _, ref _) => default);
+        var writer = new JuteWriter(operation.Record);
+        writer.Long(since.Value);
+        writer.Int(paths.Length);
+        foreach (var path in paths)
+            ZnodePath.Write(writer, _servers.Chroot, path);
+        writer.Int(0);   // exist watches
+        writer.Int(0);   // child watches
+        return BeginPlain(operation, cancellationToken);
+    }
+
+    /// <summary>
     /// Removes a persistent watch. The last of its kind on a path is removed from the server too. The wait for the server is limited; if no
     /// server can be reached, the request is sent after the reconnect.
     /// </summary>

@@ -66,6 +66,7 @@ public sealed partial class ZooClient : IAsyncDisposable
         {
             Servers = _servers.Servers.Count,
             SessionTimeout = options.SessionTimeout,
+            AcceptsReadOnly = options.AcceptsReadOnly,
             ClockDrift = options.ClockDrift,
             OutstandingMax = options.OutstandingMax,
             FrameBytes = options.FrameBytes,
@@ -153,14 +154,7 @@ public sealed partial class ZooClient : IAsyncDisposable
     public bool ArePongsConfirmed => Ask(static client => client.ArePongsConfirmed);
 
     /// <summary>The current time of the client's clock, which continues while the computer is suspended.</summary>
-    public Instant Now
-    {
-        get
-        {
-            var time = _transport.Time;
-            return new((long)(time.GetTimestamp() * ((double)TimeSpan.TicksPerSecond / time.TimestampFrequency)));
-        }
-    }
+    public Instant Now => NowOf(_transport.Time);
 
     /// <summary>The clock and timers of the client's transport.</summary>
     public TimeProvider Time => _transport.Time;
@@ -262,6 +256,9 @@ public sealed partial class ZooClient : IAsyncDisposable
                 $"The chroot {_servers.Chroot} of '{_servers}' does not exist. Create it, or let the client do it: CreateChroot = true.");
         await CreateAncestors("", _servers.Chroot, cancellationToken).ConfigureAwait(IsSimulated);
     }
+
+    internal static Instant NowOf(TimeProvider time) =>
+        new((long)(time.GetTimestamp() * ((double)TimeSpan.TicksPerSecond / time.TimestampFrequency)));
 
     private string LastFault => _lastFault.Length == 0 ? "" : $" The last attempt: {_lastFault.TrimEnd('.')}.";
 

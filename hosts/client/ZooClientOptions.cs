@@ -64,6 +64,9 @@ public sealed record ZooClientOptions
     /// </summary>
     public ulong? Seed { get; init; }
 
+    /// <inheritdoc cref="ClientSettings.AcceptsReadOnly"/>
+    internal bool AcceptsReadOnly { get; init; }
+
     /// <summary>The longest time that a timer supports, seven weeks. Longer timeouts count as infinite.</summary>
     private static readonly TimeSpan LongestTimer = TimeSpan.FromMilliseconds(uint.MaxValue - 1);
 

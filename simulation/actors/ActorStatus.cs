@@ -49,6 +49,9 @@ internal sealed record ActorStatus(Activity Activity)
     /// <summary>The numbers of the clients in a caller's list.</summary>
     public IReadOnlyList<int>? Instances { get; init; }
 
+    /// <summary>The numbers of the clients that a caller has ejected.</summary>
+    public IReadOnlyList<int>? Ejected { get; init; }
+
     /// <summary>All calls of a caller since its start, oldest first.</summary>
-    public IReadOnlyList<ServiceCall>? Calls { get; init; }
+    public IReadOnlyList<PastCall>? Calls { get; init; }
 }

@@ -1,21 +1,22 @@
 using System.Globalization;
+using System.Text;
 using Quorate.Kernel.Clients;
+using Quorate.Kernel.Discovery;
 using Quorate.Kernel.Wire;
+using Quorate.Simulation.Checking;
 using Quorate.Simulation.Times;
 using Request = Quorate.Simulation.Histories.Request;
 
 namespace Quorate.Simulation.Actors;
 
 /// <summary>A call of the instance on the client with the given number.</summary>
-internal readonly record struct ServiceCall(TrueTime At, int Callee, bool IsAnswered);
+internal readonly record struct PastCall(TrueTime At, int Callee, bool IsAnswered);
 
-/// <summary>A client that watches the instances of a service and calls them in turn. Without a connection it keeps its list.</summary>
-/// <param name="plan">The plan of the client.</param>
-/// <param name="ports">The ports of the program.</param>
-/// <param name="settings">The settings of the real client.</param>
-/// <param name="call">Calls the client with a number, and returns whether it answered.</param>
-internal sealed class Caller(ClientPlan plan, IActorPorts ports, ClientSettings settings, Func<int, bool> call)
-    : PeriodicClient(plan, ports, settings)
+/// <summary>
+/// A client that watches the instances of a service, and calls them with the real table and balancer. A call that finds no instance goes to
+/// another one at once.
+/// </summary>
+internal sealed class Caller : PeriodicClient
 {
     /// <summary>The name of the workload.</summary>
     public const string Name = "caller";
@@ -23,45 +24,144 @@ internal sealed class Caller(ClientPlan plan, IActorPorts ports, ClientSettings 
     /// <summary>The path under which the instances are registered.</summary>
     public const string Service = "/services/orders";
 
-    private readonly List<ServiceCall> _calls = [];
-    private List<int> _instances = [];
-    private bool _isWatching;
-    private int _callee;
+    private const int CallsOutstanding = 2;
 
-    public override ActorStatus StatusAt(Instant now) =>
-        new(IsConnected ? Activity.Working : Activity.Connecting) { Instances = _instances, Calls = _calls };
+    private readonly Func<int, bool> _call;
+    private readonly InstanceTable<int> _table;
+    private readonly Balancer<int> _balancer;
+    private readonly CallContinuity _checker;
+    private readonly List<PastCall> _calls = [];
+    private readonly Queue<Call<int>> _outstanding = [];
+    private readonly HashSet<string> _watched = [], _rewritten = [];
+    private SortedDictionary<string, Listing<int>?> _children = [];
+    private SessionId _session;
+
+    /// <param name="plan">The plan of the client.</param>
+    /// <param name="ports">The ports of the program.</param>
+    /// <param name="settings">The settings of the real client.</param>
+    /// <param name="checkers">The checkers of the run.</param>
+    /// <param name="call">Calls the client with a number, and returns whether it answers.</param>
+    public Caller(ClientPlan plan, IActorPorts ports, ClientSettings settings, Checkers checkers, Func<int, bool> call)
+        : base(plan, ports, settings)
+    {
+        // A call in 400 ms gives the times that ship. A faster caller gets shorter ones, so that they end within a run.
+        var discovery = new DiscoverySettings
+        {
+            Zone = plan.Number % 2 == 1 ? ZoneOf(plan.Number) : null,
+            EjectionTime = 25 * plan.ThinkTime,
+            VanishWindow = 150 * plan.ThinkTime,
+            SuspectTimeout = 1500 * plan.ThinkTime,
+        };
+        (_call, _table) = (call, new(discovery));
+        _balancer = new(_table, discovery, ports.Random.Split());
+        _checker = new(discovery, call, text => checkers.Report(nameof(CallContinuity), $"Client {plan.Number} {text}"));
+    }
+
+    public override ActorStatus StatusAt(Instant now) => new(IsConnected ? Activity.Working : Activity.Connecting)
+    {
+        Instances = [.. _table.Callees.Where(static callee => callee.Presence == Presence.Listed).Select(NumberOf)],
+        Ejected = [.. _table.Callees.Where(static callee => callee.IsEjected).Select(NumberOf)],
+        Calls = _calls,
+    };
 
     protected override void Step()
     {
         Watch();
-        if (_instances.Count == 0)
-            return;
-        _callee = _instances.FirstOrDefault(instance => instance > _callee, _instances[0]);
-        _calls.Add(new(Ports.TrueNow, _callee, call(_callee)));
+        if (_table.NextDeadline <= Now)
+            _table.Review(Now);
+        List<int> tried = [];
+        var isAnswered = false;
+        while (!isAnswered && _balancer.Begin(Now, number => !tried.Contains(number), static _ => true) is { } call)
+        {
+            tried.Add(NumberOf(call.Callee));
+            isAnswered = _call(tried[^1]);
+            _calls.Add(new(Ports.TrueNow, tried[^1], isAnswered));
+            _balancer.Report(call, isAnswered ? CallOutcome.Succeeded : CallOutcome.Unreachable, Now);
+            _outstanding.Enqueue(call);
+            if (_outstanding.Count > CallsOutstanding)
+                _balancer.End(_outstanding.Dequeue());
+        }
+        _checker.Called(tried, isAnswered, Now);
     }
 
     protected override void Notified(ClientNotification notification)
     {
-        _isWatching = false;
+        var path = Encoding.UTF8.GetString(notification.Bytes);
+        _watched.Remove(path);
+        if (notification is { Kind: ClientEffectKind.Event, Event: WatchEvent.NodeDataChanged })
+            _rewritten.Add(path);
         Watch();
     }
 
     protected override void Answered(Request request, ClientNotification notification)
     {
-        if (notification.Outcome != RequestOutcome.Answered)
+        if (notification.Outcome != RequestOutcome.Answered || notification.Error is not (ErrorCode.Ok or ErrorCode.NoNode))
             return;
-        (_instances, _isWatching) = ([], notification.Error == ErrorCode.Ok);
-        if (!_isWatching)
-            return;
+        var (path, exists) = (request.Path, notification.Error == ErrorCode.Ok);
         var reader = new JuteReader(notification.Bytes);
-        foreach (var name in ChildrenReply.Read(ref reader, OpCode.GetChildren).Children)
-            _instances.Add(int.Parse(name, CultureInfo.InvariantCulture));
-        _instances.Sort();
+        if (exists)
+            _watched.Add(path);
+        if (path == Service)
+            Listed(exists ? ChildrenReply.Read(ref reader, OpCode.GetChildren).Children : default);
+        else if (exists)
+            Read(path, DataReply.Read(ref reader));
+        else
+            _children.Remove(path);
+        if (Unanswered == 0 && !_children.ContainsValue(null))
+        {
+            foreach (var gone in _rewritten.Where(child => !_children.ContainsKey(child)).ToList())
+                Drained(gone);
+            _table.Update([.. _children.Values!], isConfirmed: true, Now);
+            _checker.Listed([.. _children.Values!], Now);
+        }
+        if (exists)
+            Watch();
+    }
+
+    private static int NumberOf(Callee<int> callee) => callee.Listing.Value;
+
+    private static int NumberOf(string path) => int.Parse(path.AsSpan(Service.Length + 1), CultureInfo.InvariantCulture);
+
+    private static string ZoneOf(int number) => number % 3 == 0 ? "a" : "b";
+
+    private void Listed(PathList names)
+    {
+        var former = _children;
+        _children = new(StringComparer.Ordinal);
+        foreach (var name in names)
+        {
+            var path = $"{Service}/{Encoding.UTF8.GetString(name)}";
+            _children[path] = former.GetValueOrDefault(path);
+            if (_children[path] is null)
+                _watched.Remove(path);
+        }
+    }
+
+    private void Read(string path, DataReply reply)
+    {
+        var (number, status) = (NumberOf(path), reply.Data is [var code] ? (ServiceStatus)code : ServiceStatus.Ready);
+        _children[path] = new(path, reply.Stat.Czxid, [path], status, Weight: 1 + number / 5, ZoneOf(number), number);
+        _rewritten.Remove(path);
+    }
+
+    private void Drained(string path)
+    {
+        _rewritten.Remove(path);
+        _table.Drained(path);
+        _checker.Drained(NumberOf(path));
     }
 
     private void Watch()
     {
-        if (!_isWatching && IsConnected && Unanswered == 0)
+        if (!IsConnected || Unanswered > 0)
+            return;
+        if (_session != Driver.Client!.Session)
+            _watched.Clear();
+        _session = Driver.Client.Session;
+        if (!_watched.Contains(Service))
             Ask(new Request.Read(OpCode.GetChildren, Service, Watch: true));
+        else
+            foreach (var path in _children.Keys.Where(child => !_watched.Contains(child)).ToList())
+                Ask(new Request.Read(OpCode.GetData, path, Watch: true));
     }
 }

@@ -25,11 +25,14 @@ internal sealed class Registrant : ClientActor
     /// <summary>The name of the workload that often releases its registration, and then registers again.</summary>
     public const string LeavingName = "leaver";
 
+    /// <summary>The name of the workload that registers there too, and now and then changes its status, or drains and returns.</summary>
+    public const string ChangingName = "deployed";
+
     private readonly RegistrationConsistency _registrations;
     private readonly ClientSettings _settings;
     private readonly ClientPlan _plan;
     private readonly string _service, _path;
-    private readonly byte[] _data;
+    private byte[] _data;
     private Registration? _registration;
     private Request? _awaited;
     private Instant _nextBreak;
@@ -38,9 +41,9 @@ internal sealed class Registrant : ClientActor
         : base(ports)
     {
         (_plan, _registrations, _settings) = (plan, registrations, settings);
-        _service = plan.Workload == SteadyName ? Caller.Service : Service;
+        _service = plan.Workload is SteadyName or ChangingName ? Caller.Service : Service;
         _path = string.Create(CultureInfo.InvariantCulture, $"{_service}/{plan.Number}");
-        _data = Encoding.UTF8.GetBytes(_path);
+        _data = _service == Service ? Encoding.UTF8.GetBytes(_path) : [(byte)ServiceStatus.Ready];
     }
 
     public override Instant NextDeadline => Instant.Earlier(Driver.NextDeadline, IsFinishing ? Instant.Never : _nextBreak);
@@ -49,6 +52,8 @@ internal sealed class Registrant : ClientActor
 
     public override bool IsFinished =>
         IsFinishing && _registration is { State: RegistrationState.Registered, Request: RegistrationRequest.None };
+
+    private bool IsDraining => _data is [(byte)ServiceStatus.Draining];
 
     public override ActorStatus StatusAt(Instant now) =>
         new(IsConnected && _registration is { State: RegistrationState.Registered } ? Activity.Registered : Activity.Connecting);
@@ -66,8 +71,13 @@ internal sealed class Registrant : ClientActor
         if (!IsFinishing && _nextBreak <= Now)
         {
             _nextBreak = Now + Ports.Random.Between(TimeSpan.Zero, 100 * _plan.ThinkTime);
-            Driver.Disconnect();
+            if (_plan.Workload == ChangingName)
+                Change((ServiceStatus)Ports.Random.Below(3));
+            else
+                Driver.Disconnect();
         }
+        if (IsFinishing && IsDraining)
+            Change(ServiceStatus.Ready);
         Continue();
     }
 
@@ -83,7 +93,7 @@ internal sealed class Registrant : ClientActor
     {
         switch (notification.Kind)
         {
-            case ClientEffectKind.State when notification.State == SessionState.Connected && _registration is null:
+            case ClientEffectKind.State when notification.State == SessionState.Connected && _registration is null && !IsDraining:
                 _registration = new(Driver.Client!.Session, _data);
                 AskNext();
                 break;
@@ -111,7 +121,18 @@ internal sealed class Registrant : ClientActor
             || (registration.State == RegistrationState.Registered && was != RegistrationState.Registered))
             _registrations.BelievedRegistered(_path, Driver.Client!.Session, notification.Zxid);
         if (registration.State == RegistrationState.Released)
-            _registration = new(Driver.Client!.Session, _data);
+            _registration = IsDraining ? null : new(Driver.Client!.Session, _data);
+        AskNext();
+    }
+
+    private void Change(ServiceStatus status)
+    {
+        _data = [(byte)status];
+        _registration?.Update(_data);
+        if (IsDraining)
+            _registration?.Release();
+        else if (IsConnected)
+            _registration ??= new(Driver.Client!.Session, _data);
         AskNext();
     }
 
@@ -136,6 +157,9 @@ internal sealed class Registrant : ClientActor
                 break;
             case RegistrationRequest.Replace:
                 Await(new Request.Multi([new Request.Delete(_path, _registration.Version), Instance]));
+                break;
+            case RegistrationRequest.SetData:
+                Await(new Request.SetData(_path, _data, _registration.Version));
                 break;
             case RegistrationRequest.Delete:
                 Await(new Request.Delete(_path, _registration.Version));

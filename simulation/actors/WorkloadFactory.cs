@@ -12,7 +12,7 @@ internal static class WorkloadFactory
         "probe", RawClient.Name, Obstructor.Name, Operator.Name, .. Workload.Names, .. Workload.Special, .. LockWorkload.Names,
         Registrant.Name, Evictor.Name, TimeoutNegotiator.Name, SlowReaderClient.Name, ReadOnlyClient.Name,
         .. LockWorkload.Special.Select(static workload => workload.Name), Registrant.SteadyName, Caller.Name, NaiveJob.Name, Writer.Name,
-        LatePinger.Name, Flooder.Name, TtlRenewer.Name, Intruder.Name, Registrant.LeavingName,
+        LatePinger.Name, Flooder.Name, TtlRenewer.Name, Intruder.Name, Registrant.LeavingName, Registrant.ChangingName,
     ];
 
     /// <summary>Creates the program of a client, with the progress that it had before its computer crashed.</summary>
@@ -24,13 +24,13 @@ internal static class WorkloadFactory
                 instant => world.Actors[plan.Number - 1].Clock.When(instant));
         return plan.Workload switch
         {
-            Registrant.Name or Registrant.SteadyName or Registrant.LeavingName =>
+            Registrant.Name or Registrant.SteadyName or Registrant.LeavingName or Registrant.ChangingName =>
                 new Registrant(plan, ports, world.HistoryCheckers.Registry, SettingsOf(plan, world)),
             LatePinger.Name => new LatePinger(plan, ports),
             Flooder.Name => new Flooder(plan, ports, world),
             TtlRenewer.Name => new TtlRenewer(plan, ports),
             Intruder.Name => new Intruder(plan, ports, world.HistoryCheckers.Expiry),
-            Caller.Name => new Caller(plan, ports, SettingsOf(plan, world), callee => Answers(world, plan.Number, callee)),
+            Caller.Name => new Caller(plan, ports, SettingsOf(plan, world), world.Checkers, callee => Answers(world, plan.Number, callee)),
             NaiveJob.Name => new NaiveJob(plan, ports, SettingsOf(plan, world), world.LockHistory.Unprotected),
             Writer.Name => new Writer(plan, ports, SettingsOf(plan, world), progress),
             Evictor.Name => new Evictor(plan, ports, world.LockHistory, SettingsOf(plan, world)),

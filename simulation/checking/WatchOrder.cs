@@ -212,7 +212,10 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
         if (!rules.RestoresWatches(operation.Client))
             connection.Seen = replay.Seen;
         foreach (var path in replay.Data)
-            Replay(connection, operation, path, WatchModel.Kinds.Data, MissedData(path, connection.Seen, at));
+            if (operation.Request.Op == OpCode.SetWatches && rules.RestoresWatches(operation.Client))
+                Query(connection, operation, path, MissedData(path, replay.Seen, at));
+            else
+                Replay(connection, operation, path, WatchModel.Kinds.Data, MissedData(path, connection.Seen, at));
         foreach (var path in replay.Exist)
             Replay(connection, operation, path, WatchModel.Kinds.Exist,
                 CommittedHistory.Model.Find(path, at) is null ? null : WatchEvent.NodeCreated);
@@ -229,6 +232,22 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
         if ((connection.Inherited.On(path) & kind) == 0 && rules.RestoresWatches(operation.Client))
             Report($"{operation} contains {kind} {path}, which was not armed.");
         connection.Inherited.Remove(path, kind);
+        CatchUp(connection, operation, path, kind, missed);
+    }
+
+    /// <summary>
+    /// Checks a path of the older form of setWatches. The real client restores nothing with it: a view asks what has changed since a zxid
+    /// of its choice, and does not keep the watches.
+    /// </summary>
+    private void Query(WatchingConnection connection, Operation operation, string path, WatchEvent? missed)
+    {
+        if ((connection.Table.On(path) & (WatchModel.Kinds.Data | WatchModel.Kinds.Exist)) == 0)
+            connection.Forgotten.Add(path, WatchModel.Kinds.Data);
+        CatchUp(connection, operation, path, WatchModel.Kinds.Data, missed);
+    }
+
+    private void CatchUp(WatchingConnection connection, Operation operation, string path, WatchModel.Kinds kind, WatchEvent? missed)
+    {
         if (missed is null || path == PathRules.Config || IsHidden(operation, path))
             connection.Table.Add(path, kind);
         else if (connection.CaughtUp.FirstOrDefault() is { } seen && seen.What == missed && seen.Path == path)

@@ -11,6 +11,7 @@ internal static class SpecialWorlds
     /// <summary>Returns a special world with the members of a scenario without faults. Returns null for most seeds.</summary>
     public static Scenario? Draw(Scenario scenario) => scenario.Choice("swarm special").Below(3000) switch
     {
+        _ when scenario.Seed % 32 == 31 => DiscoveryWorld.Draw(scenario),
         0 => WithShippedLimits(scenario),
         <= 25 => WithFullLog(scenario),
         >= 2985 when scenario.Members <= 3 => WithBusyMembers(Quiet(scenario)),

@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using static Quorate.ServiceEntry;
@@ -10,12 +9,9 @@ internal static class CuratorEntries
 {
     private const string JavaClass = "@class";
 
-    /// <inheritdoc cref="ServiceInstance.Encode"/>
+    /// <inheritdoc cref="ServiceInstance.Encode()"/>
     public static byte[] Encode(ServiceInstance instance)
     {
-        var payload = new JsonObject { [JavaClass] = "java.util.LinkedHashMap" };
-        foreach (var (key, value) in instance.Metadata.OrderBy(static pair => pair.Key, StringComparer.Ordinal))
-            payload[key] = value;
         var endpoint = instance.Endpoint;
         var document = new JsonObject
         {
@@ -24,7 +20,7 @@ internal static class CuratorEntries
             ["address"] = endpoint.DnsSafeHost,
             [endpoint.Scheme == Uri.UriSchemeHttps ? "sslPort" : "port"] = endpoint.Port < 0 ? null : endpoint.Port,
             // Curator casts the payload to the class that its caller expects. Only null fits all classes.
-            ["payload"] = instance.Metadata.Count == 0 ? null : payload,
+            ["payload"] = instance.Metadata.Count == 0 ? null : instance.WithMetadata(new() { [JavaClass] = "java.util.LinkedHashMap" }),
             ["registrationTimeUTC"] = 0,
             ["serviceType"] = "DYNAMIC",
             ["uriSpec"] = new JsonObject
@@ -32,7 +28,9 @@ internal static class CuratorEntries
                 ["parts"] = new JsonArray(new JsonObject { ["value"] = endpoint.OriginalString, ["variable"] = false }),
             },
         };
-        return Encoding.UTF8.GetBytes(document.ToJsonString());
+        if (instance.Status != ServiceStatus.Ready)
+            document["enabled"] = false;
+        return instance.Encode(document);
     }
 
     public static ServiceEntry Decode(JsonElement document)

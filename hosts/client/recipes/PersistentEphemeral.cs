@@ -10,18 +10,25 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
     private static readonly TimeSpan OverloadPause = TimeSpan.FromMilliseconds(100);
 
     private readonly QuorateConnection _connection;
-    private readonly byte[] _data;
+    private readonly Lock _gate = new();
     private readonly CancellationTokenSource _leaving = new();
     private readonly TaskCompletionSource _created = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _loop;
     private Task _changed = Task.CompletedTask;
     private ZooException? _refusal;
+    private volatile Revision _newest;
+
+    /// <summary>Data for the znode. Revisions that follow each other before any is written share <paramref name="Written"/>.</summary>
+    private sealed record Revision(byte[] Data, TaskCompletionSource Written)
+    {
+        public CancellationTokenSource Replaced { get; } = new();
+    }
 
     public PersistentEphemeral(QuorateConnection connection, string path, byte[] data)
     {
         if (ZnodePath.Fault(path) is { } fault)
             throw new ArgumentException($"'{path}' is not a path of a znode: it {fault}.", nameof(path));
-        (_connection, Path, _data) = (connection, path, data);
+        (_connection, Path, _newest) = (connection, path, new(data, _created));
         _loop = RunLoop();
     }
 
@@ -35,6 +42,22 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
 
     /// <summary>Completes when the znode is created for the first time. Fails if a server refuses it.</summary>
     public Task Created => _created.Task;
+
+    /// <summary>Changes the data. The task completes when the znode has these data or newer ones.</summary>
+    public Task Update(byte[] data)
+    {
+        Revision former, next;
+        lock (_gate)
+        {
+            former = _newest;
+            _newest = next = new(
+                data, former.Written.Task.IsCompleted ? new(TaskCreationOptions.RunContinuationsAsynchronously) : former.Written);
+        }
+        former.Replaced.Cancel();
+        if (State == RegistrationState.Released)
+            Fail(new ObjectDisposedException(Path));
+        return next.Written.Task;
+    }
 
     /// <summary>
     /// Deletes the znode. Returns when it is deleted, or after two seconds without a server. Then it is deleted after the reconnect, or
@@ -73,19 +96,24 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
         finally
         {
             Become(RegistrationState.Released);
+            Fail(new ObjectDisposedException(Path));
         }
     }
 
     /// <summary>Keeps the znode registered in one session, until that has ended or this is disposed.</summary>
     private async Task Keep(ZooClient client)
     {
-        var registration = new Registration(client.Session, _data);
+        var revision = _newest;
+        var registration = new Registration(client.Session, revision.Data);
         var isReleased = false;
         try
         {
             while (registration.State is not RegistrationState.Released)
             {
-                if (_leaving.IsCancellationRequested && !isReleased)
+                var isLeaving = _leaving.IsCancellationRequested;   // read first, so that the last data precede the release
+                if (!ReferenceEquals(revision, _newest))
+                    registration.Update((revision = _newest).Data);
+                if (isLeaving && !isReleased)
                 {
                     isReleased = true;
                     registration.Release();
@@ -95,12 +123,14 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
                 else if (registration.State == RegistrationState.Refused && (isReleased || client.Ended.IsCompleted))
                     return;
                 else if (registration.State == RegistrationState.Refused)
-                    await WaitFor(client.Ended).ConfigureAwait(IsSimulated);
-                else if (await WaitFor(_changed).ConfigureAwait(IsSimulated))
+                    await WaitFor(client.Ended, revision).ConfigureAwait(IsSimulated);
+                else if (await WaitFor(_changed, revision).ConfigureAwait(IsSimulated))
                     registration.Changed();
                 Become(registration.State);
                 if (registration.State == RegistrationState.Refused)
                     Fail(_refusal!);
+                else if (registration.IsSettled)
+                    Settle(revision, registration.Refusal == ErrorCode.Ok ? null : _refusal);
             }
         }
         catch (Exception problem) when (problem is SessionExpiredException or AuthFailedException or ObjectDisposedException)
@@ -109,17 +139,18 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits for an event. Returns false if this was disposed.</summary>
-    private async Task<bool> WaitFor(Task happening)
+    /// <summary>Waits for an event. Returns false if this was disposed or has newer data.</summary>
+    private async Task<bool> WaitFor(Task happening, Revision revision)
     {
+        using var interrupted = CancellationTokenSource.CreateLinkedTokenSource(_leaving.Token, revision.Replaced.Token);
         try
         {
-            await happening.WaitAsync(_leaving.Token).ConfigureAwait(IsSimulated);
+            await happening.WaitAsync(interrupted.Token).ConfigureAwait(IsSimulated);
             return true;
         }
         catch (OperationCanceledException)
         {
-            return !_leaving.IsCancellationRequested;   // the watch was removed
+            return !interrupted.IsCancellationRequested;   // the watch was removed
         }
     }
 
@@ -156,14 +187,16 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
                 var read = await client.GetDataAsync(Path).ConfigureAwait(IsSimulated);
                 return (read.Stat, read.Data);
             case RegistrationRequest.Create:
-                return ((await client.CreateAsync(Path, _data, ZnodeKind.Ephemeral).ConfigureAwait(IsSimulated)).Stat, null);
+                return ((await client.CreateAsync(Path, registration.Data, ZnodeKind.Ephemeral).ConfigureAwait(IsSimulated)).Stat, null);
             case RegistrationRequest.CreateParents:
                 await client.EnsureContainers(ZnodePath.Parent(Path), CancellationToken.None).ConfigureAwait(IsSimulated);
                 return (default(Stat), null);
             case RegistrationRequest.Replace:
-                await client.Transaction().Delete(Path, registration.Version).Create(Path, _data, ZnodeKind.Ephemeral).CommitAsync()
-                    .ConfigureAwait(IsSimulated);
+                await client.Transaction().Delete(Path, registration.Version).Create(Path, registration.Data, ZnodeKind.Ephemeral)
+                    .CommitAsync().ConfigureAwait(IsSimulated);
                 return (default(Stat), null);
+            case RegistrationRequest.SetData:
+                return (await client.SetDataAsync(Path, registration.Data, registration.Version).ConfigureAwait(IsSimulated), null);
             default:
                 await client.DeleteAsync(Path, registration.Version).ConfigureAwait(IsSimulated);
                 return (default(Stat), null);
@@ -180,9 +213,17 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
             _created.TrySetResult();   // after the state change: a caller that then subscribes gets only later changes
     }
 
-    private void Fail(Exception problem)
+    private void Fail(Exception problem) => Settle(revision: null, problem);
+
+    /// <summary>Completes the wait for the newest data, if they are those of the given revision, or none is given.</summary>
+    private void Settle(Revision? revision, Exception? problem)
     {
-        _created.TrySetException(problem);
-        _ = _created.Task.Exception;   // mark the exception as observed
+        lock (_gate)
+        {
+            if (revision is not null && !ReferenceEquals(revision, _newest))
+                return;
+            _ = problem is null ? _newest.Written.TrySetResult() : _newest.Written.TrySetException(problem);
+            _ = _newest.Written.Task.Exception;   // mark the exception as observed
+        }
     }
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Text;
 using System.Text.Json;
@@ -10,19 +11,40 @@ namespace Quorate;
 /// <param name="IsEnabled">False if the instance has asked not to be called.</param>
 internal readonly record struct ServiceEntry(string Endpoint, Dictionary<string, string> Metadata, bool IsEnabled = true)
 {
-    /// <summary>Decodes a znode. Returns the instance, or why the znode is unreadable, or neither for a disabled instance.</summary>
-    public static (ServiceInstance? Instance, string? Fault) Decode(ServiceLayout layout, string service, string path, byte[] data)
+    private const int DubboWeight = 100;
+
+    /// <summary>Decodes a znode. Returns the instance, or why the znode is unreadable. A disabled instance counts as draining.</summary>
+    public static (ServiceInstance? Instance, string? Fault) Decode(ServiceLayout layout, string service, string id, byte[] data)
     {
         try
         {
-            var id = ZnodePath.Name(path);
-            var (text, metadata, isEnabled) = layout == ServiceLayout.Dubbo ? OfDubboName(id) : OfData(data);
-            if (!isEnabled)
-                return default;
-            var uri = text.Contains("://", StringComparison.Ordinal) ? text : $"tcp://{text}";
-            return Uri.TryCreate(uri, UriKind.Absolute, out var endpoint) && endpoint is not { Scheme: "tcp", Port: < 0 }
-                ? (new() { Service = service, Id = id, Endpoint = endpoint, Metadata = metadata }, null)
-                : (null, "It has no endpoint such as http://10.0.0.7:8080 or 10.0.0.7:8080.");
+            var text = Encoding.UTF8.GetString(data).Trim();
+            JsonElement? document = layout != ServiceLayout.Dubbo && text.StartsWith('{') ? JsonElement.Parse(text) : null;
+            var (address, metadata, isEnabled) = layout == ServiceLayout.Dubbo ? OfDubboName(id)
+                : document is { } members ? OfDocument(members)
+                : new(text, []);
+            if (UriOf(address) is not { } endpoint)
+                return (null, "It has no endpoint such as http://10.0.0.7:8080 or 10.0.0.7:8080.");
+            return (new()
+            {
+                Service = service,
+                Id = id,
+                Endpoint = endpoint,
+                Metadata = metadata,
+                OtherEndpoints = Member(document, "otherEndpoints") is { } others ? [.. others.EnumerateArray().Select(NamedOf)] : [],
+                Status = Text("status") switch
+                {
+                    "notReady" => ServiceStatus.NotReady,
+                    "draining" => ServiceStatus.Draining,
+                    _ => isEnabled ? ServiceStatus.Ready : ServiceStatus.Draining,
+                },
+                Weight = int.TryParse(Text("weight") ?? metadata.GetValueOrDefault("weight"), CultureInfo.InvariantCulture, out var weight)
+                    ? Math.Clamp(weight, 1, ServiceInstance.WeightMax)
+                    : layout == ServiceLayout.Dubbo ? DubboWeight : 1,
+                Zone = Text("zone") ?? metadata.GetValueOrDefault("zone"),
+            }, null);
+
+            string? Text(string name) => Member(document, name) is { } member ? TextOf(member) : null;
         }
         // JsonElement throws the other two exceptions for a value of another type, and for a missing member.
         catch (Exception invalid) when (invalid is JsonException or InvalidOperationException or KeyNotFoundException)
@@ -48,16 +70,17 @@ internal readonly record struct ServiceEntry(string Endpoint, Dictionary<string,
 
     public static string TextOf(JsonElement value) => value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText();
 
-    private static ServiceEntry OfData(byte[] data)
-    {
-        var text = Encoding.UTF8.GetString(data).Trim();
-        if (!text.StartsWith('{'))
-            return new(text, []);
-        var document = JsonElement.Parse(text);
-        return Member(document, "endpoint") is { } endpoint
-            ? new(endpoint.GetString()!, MetadataOf(Member(document, "metadata")))
-            : CuratorEntries.Decode(document);
-    }
+    private static Uri? UriOf(string text) =>
+        Uri.TryCreate(text.Contains("://", StringComparison.Ordinal) ? text : $"tcp://{text}", UriKind.Absolute, out var uri)
+        && uri is not { Scheme: "tcp", Port: < 0 } ? uri : null;
+
+    private static NamedEndpoint NamedOf(JsonElement other) => new(
+        Member(other, "name")?.GetString() ?? "",
+        UriOf(Member(other, "uri")?.GetString() ?? "") ?? throw new JsonException("One of its otherEndpoints has no uri."));
+
+    private static ServiceEntry OfDocument(JsonElement document) => Member(document, "endpoint") is { } endpoint
+        ? new(endpoint.GetString()!, MetadataOf(Member(document, "metadata")))
+        : CuratorEntries.Decode(document);
 
     /// <summary>Reads a URL that Java's URLEncoder has encoded as a whole. Its parameters are not encoded a second time.</summary>
     private static ServiceEntry OfDubboName(string name)

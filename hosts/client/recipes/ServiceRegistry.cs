@@ -7,9 +7,10 @@ namespace Quorate;
 /// A service registry: programs register their instances, and clients find the instances that are alive. An instance is an ephemeral znode
 /// <c>/services/NAME/ID</c>. Its ancestors are containers, which the servers delete some time after the last instance.
 /// </summary>
+/// <remarks>Keep one registry for as long as the connection: it has one view of each service, which all its users share.</remarks>
 /// <param name="connection">The connection to use. It is not disposed with the registry, and can have other uses.</param>
 /// <param name="root">The znode below which services are registered; <c>/</c> for the root.</param>
-public sealed class ServiceRegistry(QuorateConnection connection, string root = ServiceRegistry.DefaultRoot)
+public sealed partial class ServiceRegistry(QuorateConnection connection, string root = ServiceRegistry.DefaultRoot)
 {
     /// <summary>The default znode below which services are registered.</summary>
     public const string DefaultRoot = "/services";
@@ -18,7 +19,7 @@ public sealed class ServiceRegistry(QuorateConnection connection, string root = 
     public ServiceLayout Layout { get; init; }
 
     /// <summary>
-    /// The callback for a znode that a view ignores because it cannot read it. It gets the path and the reason, again after a reconnect.
+    /// The callback for a znode that a view ignores because it cannot read it. It gets the path and the reason at each read.
     /// It must be quick and thread-safe. The default writes to the standard error stream; the generic host logs a warning.
     /// </summary>
     public Action<string, string> EntryUnreadable { get; init; } = static (path, reason) =>
@@ -31,8 +32,8 @@ public sealed class ServiceRegistry(QuorateConnection connection, string root = 
     /// <param name="instance">The instance to register.</param>
     /// <param name="cancellationToken">Cancels the registration.</param>
     /// <exception cref="ArgumentException">
-    /// The service name or the id cannot be the name of a znode, or clients cannot use the endpoint: it is relative, or it has an
-    /// unspecified address (0.0.0.0), or a loopback address (localhost) while the servers are on other computers.
+    /// The service name or the id cannot be the name of a znode, the weight is out of range, or clients cannot use an endpoint: it is
+    /// relative, or it has an unspecified address (0.0.0.0), or a loopback address (localhost) while the servers are on other computers.
     /// </exception>
     /// <exception cref="ZooException">A server refused a request; the message says why.</exception>
     /// <exception cref="NotSupportedException">The layout is <see cref="ServiceLayout.Dubbo"/>.</exception>
@@ -42,16 +43,14 @@ public sealed class ServiceRegistry(QuorateConnection connection, string root = 
         if (Layout == ServiceLayout.Dubbo)
             throw new NotSupportedException(
                 $"Cannot register {instance.Service} below {root}: the layout Dubbo is only for discovery. Use another layout.");
-        if (await FaultOf(instance.Endpoint, cancellationToken).ConfigureAwait(IsSimulated) is { } fault)
-            throw new ArgumentException(
-                $"Callers cannot reach '{instance.Endpoint.OriginalString}': {fault}. Name an address of this computer, such as "
-                + "http://10.0.0.7:8080.",
-                nameof(instance));
+        if (instance.AllEndpoints.Any(static endpoint => endpoint.Uri is { IsAbsoluteUri: true, IsLoopback: true }))
+            await foreach (var _ in connection.GetSessionsAsync(cancellationToken).ConfigureAwait(IsSimulated))
+                break;   // only a session shows whether the servers run on this computer
+        Check(instance);
         if (instance.Id.Length == 0)
             instance = instance with { Id = connection.NewRandom().Next().ToString("x16", CultureInfo.InvariantCulture) };
-        var data = Layout == ServiceLayout.Curator ? CuratorEntries.Encode(instance) : instance.Encode();
-        var node = new PersistentEphemeral(connection, ZnodePath.Child(PathOf(instance.Service), Named(instance.Id)), data);
-        var registration = new ServiceRegistration(instance, node);
+        var node = new PersistentEphemeral(connection, ZnodePath.Child(PathOf(instance.Service), Named(instance.Id)), Encode(instance));
+        var registration = new ServiceRegistration(this, instance, node);
         try
         {
             await node.Created.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
@@ -64,60 +63,33 @@ public sealed class ServiceRegistry(QuorateConnection connection, string root = 
         }
     }
 
-    /// <summary>
-    /// Follows the live instances of a service. There may be none yet. When the call returns, the current instances are known.
-    /// </summary>
-    /// <exception cref="ArgumentException">The service name cannot be the name of a znode.</exception>
-    /// <exception cref="ZooException">A server refused a request; the message says why.</exception>
-    public async ValueTask<ServiceView> DiscoverAsync(string service, CancellationToken cancellationToken = default)
-    {
-        var parent = Layout == ServiceLayout.Dubbo ? ZnodePath.Child(PathOf(service), "providers") : PathOf(service);
-        var cache = await TreeCache.Open(connection, parent, depth: 1, ReportIfUnreadable, cancellationToken).ConfigureAwait(IsSimulated);
-        return new(service, Layout, cache, connection.NewRandom());
+    internal byte[] Encode(ServiceInstance instance) =>
+        Layout == ServiceLayout.Curator ? CuratorEntries.Encode(instance) : instance.Encode();
 
-        void ReportIfUnreadable(string path, byte[]? data)
-        {
-            var fault = data is null ? "Its ACL does not let this client read it." : ServiceEntry.Decode(Layout, service, path, data).Fault;
-            if (path != parent && fault is not null)
-                connection.Callbacks.Call(reason => EntryUnreadable(path, reason), fault);
-        }
-    }
-
-    /// <summary>
-    /// Returns the names of the services, and watches for their first change. The list may include a service whose last instance has just
-    /// ended.
-    /// </summary>
-    /// <exception cref="ZooException">A server refused a request, or the session has ended; the message says why.</exception>
-    public async ValueTask<Watched<IReadOnlyList<string>>> WatchServicesAsync(CancellationToken cancellationToken = default)
+    /// <summary>Throws if clients cannot use an instance.</summary>
+    internal void Check(ServiceInstance instance)
     {
-        var client = await connection.GetAsync(cancellationToken).ConfigureAwait(IsSimulated);
-        while (true)
-            try
-            {
-                var (children, changed) = await client.WatchChildrenAsync(root, cancellationToken).ConfigureAwait(IsSimulated);
-                return new(children.Names, changed);
-            }
-            catch (NoNodeException)
-            {
-                var (stat, created) = await client.WatchExistsAsync(root, cancellationToken).ConfigureAwait(IsSimulated);
-                if (stat is null)
-                    return new([], created);
-            }
+        if (instance.Weight is < 1 or > ServiceInstance.WeightMax)
+            throw new ArgumentException(
+                $"{instance.Service} cannot have the weight {instance.Weight}. Use 1 to {ServiceInstance.WeightMax}.", nameof(instance));
+        foreach (var (_, endpoint) in instance.AllEndpoints)
+            if (FaultOf(endpoint) is { } fault)
+                throw new ArgumentException(
+                    $"Callers cannot reach '{endpoint.OriginalString}': {fault}. Name an address of this computer, such as "
+                    + "http://10.0.0.7:8080.",
+                    nameof(instance));
     }
 
     /// <summary>Returns why clients cannot use an endpoint; null if they can.</summary>
-    private async ValueTask<string?> FaultOf(Uri endpoint, CancellationToken cancellationToken)
+    private string? FaultOf(Uri endpoint)
     {
         if (!endpoint.IsAbsoluteUri)
             return "it is relative";
         if (IPAddress.TryParse(endpoint.DnsSafeHost, out var address) && IsUnspecified(address))
             return $"{address} stands for all addresses of a computer";
-        if (endpoint.IsLoopback)
-            await foreach (var client in connection.GetSessionsAsync(cancellationToken).ConfigureAwait(IsSimulated))
-                return client.LocalAddress is { } local && !IPAddress.IsLoopback(local)
-                    ? $"{endpoint.Host} is a loopback address, and the servers run on another computer (they see this one as {local})"
-                    : null;
-        return null;
+        return endpoint.IsLoopback && connection.Current?.LocalAddress is { } local && !IPAddress.IsLoopback(local)
+            ? $"{endpoint.Host} is a loopback address, and the servers run on another computer (they see this one as {local})"
+            : null;
     }
 
     private static bool IsUnspecified(IPAddress address) =>

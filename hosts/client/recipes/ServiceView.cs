@@ -2,88 +2,103 @@ using System.Runtime.CompilerServices;
 
 namespace Quorate;
 
-/// <summary>The live instances of a service, updated by watches. While the connection is lost, it has the last known instances.</summary>
+/// <summary>The instances of a service, updated by watches. While no server answers, it has the last known instances.</summary>
+/// <remarks>All views of a service from one registry share their lists, suspects, ejections and counts of outstanding calls.</remarks>
 public sealed class ServiceView : IAsyncDisposable
 {
-    private readonly ServiceLayout _layout;
-    private readonly TreeCache _cache;
-    private readonly SeededRandom _random;
-    private readonly Lock _gate = new();
-    private (TreeSnapshot Snapshot, IReadOnlyList<ServiceInstance> Instances) _read;
+    private readonly ServiceRegistry _registry;
+    private readonly SharedView _shared;
+    private readonly CancellationTokenSource _disposing = new();
     private ulong _nextIndex;
+    private bool _isDisposed;
 
-    internal ServiceView(string service, ServiceLayout layout, TreeCache cache, SeededRandom random)
-    {
-        (Service, _layout, _cache, _random) = (service, layout, cache, random);
-        _read = (TreeSnapshot.Empty, []);
-        _nextIndex = random.Below(1 << 16);
-    }
+    internal ServiceView(ServiceRegistry registry, SharedView shared) =>
+        (_registry, _shared, _nextIndex) = (registry, shared, (ulong)shared.Draw(1 << 16));
 
     /// <summary>The name of the service.</summary>
-    public string Service { get; }
+    public string Service => _shared.Service;
 
-    /// <summary>Whether the view is up to date and follows changes.</summary>
-    public bool IsCurrent => _cache.IsCurrent;
+    /// <summary>Whether the view has a list: from a majority, from a read-only member, or from the disk.</summary>
+    public bool IsKnown => Lists.IsKnown;
 
-    /// <summary>The registered instances, sorted by id.</summary>
-    public IReadOnlyList<ServiceInstance> Instances
-    {
-        get
-        {
-            lock (_gate)
-            {
-                if (_cache.Snapshot is var snapshot && snapshot != _read.Snapshot)
-                    _read = (snapshot, Read(snapshot));
-                return _read.Instances;
-            }
-        }
-    }
+    /// <summary>Whether the list is from a majority, is up to date, and follows changes.</summary>
+    public bool IsCurrent => _shared.IsCurrent;
 
-    /// <summary>Returns the next instance, round robin; null if there is none.</summary>
-    public ServiceInstance? Pick()
-    {
-        var instances = Instances;
-        return instances.Count == 0 ? null : instances[(int)(Interlocked.Increment(ref _nextIndex) % (ulong)instances.Count)];
-    }
-
-    /// <summary>Returns a random instance; null if there is none.</summary>
-    public ServiceInstance? PickRandom()
-    {
-        var instances = Instances;
-        if (instances.Count == 0)
-            return null;
-        lock (_gate)
-            return instances[(int)_random.Below((ulong)instances.Count)];
-    }
+    /// <summary>The registered instances that do not drain, sorted by id.</summary>
+    public IReadOnlyList<ServiceInstance> Instances => Lists.Instances;
 
     /// <summary>
-    /// Returns the current instances, then the new list after each change. A slow reader may miss intermediate lists, but always gets the
-    /// latest.
+    /// The instances that may have lost only the ensemble: more than a third have vanished within a minute, without draining. A suspect
+    /// goes when it is ejected, when another instance registers its address, or after <see cref="ServiceRegistry.SuspectTimeout"/>.
     /// </summary>
+    public IReadOnlyList<ServiceInstance> Suspects => Lists.Suspects;
+
+    private ServiceLists Lists => _shared.Latest.Value;
+
+    /// <summary>Returns the instances that are ready; if none is, those that are not.</summary>
+    public IReadOnlyList<ServiceInstance> GetUsable(bool includeSuspects = false) =>
+        Lists is var lists && includeSuspects ? ServiceLists.UsableOf([.. lists.Instances, .. lists.Suspects]) : lists.Usable;
+
+    /// <summary>Returns the next usable instance, round robin; null if there is none. It ignores suspects and ejections.</summary>
+    public ServiceInstance? Pick() =>
+        Lists.Usable is [_, ..] usable ? usable[(int)(Interlocked.Increment(ref _nextIndex) % (ulong)usable.Length)] : null;
+
+    /// <summary>Like <see cref="Pick"/>, but returns a random instance.</summary>
+    public ServiceInstance? PickRandom() => Lists.Usable is [_, ..] usable ? usable[_shared.Draw(usable.Length)] : null;
+
+    /// <summary>
+    /// Chooses the instance for a call: by ejection, status and zone, then the less loaded of two that are drawn by weight. Returns null
+    /// only if no instance passes the filters. Report the outcome to the call, and dispose it. The filters run under a lock.
+    /// </summary>
+    /// <param name="filter">Which instances can take the call, for example those not tried yet; null for all.</param>
+    /// <param name="suspectFilter">Which suspects may take it; null for none. See <see cref="ServiceCall.IsSuspect"/>.</param>
+    public ServiceCall? BeginCall(Func<ServiceInstance, bool>? filter = null, Func<ServiceInstance, bool>? suspectFilter = null) =>
+        _shared.Begin(filter, suspectFilter);
+
+    /// <summary>
+    /// Returns the current instances, then the list after each change, also of the suspects. A slow reader may miss intermediate lists, but
+    /// always gets the latest.
+    /// </summary>
+    /// <exception cref="ZooException">The view can no longer follow the service; the message says why.</exception>
     public async IAsyncEnumerable<IReadOnlyList<ServiceInstance>> ReadChangesAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        await foreach (var snapshot in _cache.ReadSnapshotsAsync(cancellationToken).ConfigureAwait(IsSimulated))
-            yield return Read(snapshot);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _disposing.Token);
+        do
+        {
+            var latest = _shared.Latest;
+            if (latest.Value.IsKnown)
+                yield return latest.Value.Instances;
+            try
+            {
+                await latest.Changed.WaitFor(ending.Token).ConfigureAwait(IsSimulated);
+            }
+            catch (OperationCanceledException) when (_disposing.IsCancellationRequested)
+            {
+                // Disposed, which ends the loop.
+            }
+        }
+        while (!_disposing.IsCancellationRequested);
     }
 
-    /// <summary>Returns the current instances, and a task that completes when they may have changed or the view has ended.</summary>
+    /// <summary>
+    /// Returns the current instances, and a task that completes when they or the suspects may have changed. The task fails if the view can
+    /// no longer follow the service; then ask the registry for a new view.
+    /// </summary>
     public (IReadOnlyList<ServiceInstance> Instances, Task Changed) Watch()
     {
-        var (snapshot, changed) = _cache.Watch();
-        return (Read(snapshot), changed);
+        var latest = _shared.Latest;
+        return (latest.Value.Instances, latest.Changed);
     }
 
-    /// <summary>Ends the view.</summary>
-    public ValueTask DisposeAsync() => _cache.DisposeAsync();
-
-    private List<ServiceInstance> Read(TreeSnapshot snapshot)
+    /// <summary>Ends the loops that read changes. The registry follows the service for as long as it has instances.</summary>
+    public ValueTask DisposeAsync()
     {
-        var instances = new List<ServiceInstance>();
-        foreach (var path in snapshot.Paths)
-            if (path != _cache.Path && snapshot.TryGet(path, out var node)
-                && ServiceEntry.Decode(_layout, Service, path, node.Data).Instance is { } instance)
-                instances.Add(instance);
-        return instances;
+        if (!Interlocked.Exchange(ref _isDisposed, true))
+        {
+            _disposing.Cancel();
+            _registry.Review(_shared, handlesEnded: 1);
+        }
+        return default;
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 
 namespace Quorate;
@@ -10,7 +11,8 @@ namespace Quorate;
 /// <remarks>
 /// After each event the changed znode is read again. A snapshot is made when no events and no reads are pending. Since a server sends an
 /// event before any reply that includes the change, the snapshot is the exact state at the time of the last of these replies. After a
-/// reconnect everything is read again under the watch (S-55), since some servers do not report what was missed.
+/// reconnect everything is read again under the watch (S-55), since some servers do not report what was missed. The view of a service
+/// reads only what has changed.
 /// </remarks>
 public sealed class TreeCache : IAsyncDisposable
 {
@@ -23,19 +25,34 @@ public sealed class TreeCache : IAsyncDisposable
 
     private readonly QuorateConnection _connection;
     private readonly int _depth;
-    private readonly ReadObserver? _observer;
+    private readonly IObserver? _observer;
     private readonly CancellationTokenSource _disposing = new();
     private readonly TaskCompletionSource<SnapshotNode> _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _loop;
     private readonly SortedSet<string> _due = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _rewritten = [];   // due because their data have changed
     private ImmutableSortedDictionary<string, ZnodeData>.Builder _nodes =
         ImmutableSortedDictionary.CreateBuilder<string, ZnodeData>(StringComparer.Ordinal);
     private SnapshotNode _latest = new(TreeSnapshot.Empty);
     private ZooClient? _followed;   // null while everything must be read again
     private bool _isAllDue;
+    private bool _mayCatchUp;   // false after an attempt has failed: the server may not allow that many watches
 
-    /// <summary>A callback for each znode that the cache has read. The data are null if the ACL has refused the read.</summary>
-    internal delegate void ReadObserver(string path, byte[]? data);
+    /// <summary>The owner of a cache of depth 1. Calls do not overlap, except those of <see cref="Read"/>.</summary>
+    internal interface IObserver
+    {
+        /// <summary>A znode was read. The data are null if the ACL has refused the read.</summary>
+        void Read(string path, byte[]? data);
+
+        /// <summary>A znode has got new data, and was deleted before they could be read.</summary>
+        void Missed(string path);
+
+        /// <summary>There is a new snapshot.</summary>
+        void Published(TreeSnapshot snapshot);
+
+        /// <summary>The cache can no longer follow the subtree.</summary>
+        void Failed(Exception problem);
+    }
 
     /// <summary>A snapshot, and the link to the next one.</summary>
     private sealed class SnapshotNode(TreeSnapshot snapshot)
@@ -45,7 +62,7 @@ public sealed class TreeCache : IAsyncDisposable
         public TaskCompletionSource<SnapshotNode> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
-    private TreeCache(QuorateConnection connection, string path, int depth, ReadObserver? observer)
+    internal TreeCache(QuorateConnection connection, string path, int depth, IObserver? observer)
     {
         (_connection, Path, _depth, _observer) = (connection, path, depth, observer);
         _loop = RunLoop();
@@ -58,19 +75,15 @@ public sealed class TreeCache : IAsyncDisposable
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="ArgumentException">The path is invalid.</exception>
     /// <exception cref="ZooException">A server refused a request; the message says why.</exception>
-    public static ValueTask<TreeCache> OpenAsync(
-        QuorateConnection connection, string path, int depth = int.MaxValue, CancellationToken cancellationToken = default) =>
-        Open(connection, path, depth, observer: null, cancellationToken);
-
-    internal static async ValueTask<TreeCache> Open(
-        QuorateConnection connection, string path, int depth, ReadObserver? observer, CancellationToken cancellationToken)
+    public static async ValueTask<TreeCache> OpenAsync(
+        QuorateConnection connection, string path, int depth = int.MaxValue, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(connection);
         ArgumentNullException.ThrowIfNull(path);
         ArgumentOutOfRangeException.ThrowIfNegative(depth);
         if (ZnodePath.Fault(path) is { } fault)
             throw new ArgumentException($"'{path}' is not a path of a znode: it {fault}.", nameof(path));
-        var cache = new TreeCache(connection, path, depth, observer);
+        var cache = new TreeCache(connection, path, depth, observer: null);
         try
         {
             await cache._first.Task.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
@@ -119,13 +132,6 @@ public sealed class TreeCache : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the latest snapshot, and a task that completes when there is a new one or the cache has ended.</summary>
-    internal (TreeSnapshot Snapshot, Task Changed) Watch()
-    {
-        var page = Volatile.Read(ref _latest);
-        return (page.Snapshot, page.Next.Task);
-    }
-
     /// <summary>Ends the cache. Loops that read snapshots or changes end.</summary>
     public async ValueTask DisposeAsync()
     {
@@ -149,6 +155,7 @@ public sealed class TreeCache : IAsyncDisposable
 
     private async Task RunLoop()
     {
+        Activity.Current = null;   // the cache outlives the operation that opened it
         try
         {
             await foreach (var client in _connection.GetSessionsAsync(_disposing.Token).ConfigureAwait(IsSimulated))
@@ -163,6 +170,7 @@ public sealed class TreeCache : IAsyncDisposable
         {
             Fail(_first, problem);
             Fail(_latest.Next, problem);
+            _observer?.Failed(problem);
         }
         _followed = null;
     }
@@ -220,7 +228,7 @@ public sealed class TreeCache : IAsyncDisposable
             Collect(watch);
             var isAtRest = !_isAllDue && _due.Count == 0;
             if (rounds > 0 && (isAtRest || (!_isAllDue && rounds % RoundsMax == 0)))
-                Publish(isAtRest);
+                Publish(isAtRest ? client : null);
             if (isAtRest)
             {
                 Volatile.Write(ref _followed, client);
@@ -240,7 +248,11 @@ public sealed class TreeCache : IAsyncDisposable
             if (what == ZnodeWatch.Resumption)
                 (_isAllDue, _followed) = (true, null);
             else if (DepthOf(what.Path) <= _depth)
+            {
                 _due.Add(what.Path);
+                if (what.Kind == WatchEvent.NodeDataChanged && _observer is not null)
+                    _rewritten.Add(what.Path);
+            }
     }
 
     private int DepthOf(string path) => path.Length == Path.Length ? 0 : path.AsSpan(Path.Length == 1 ? 0 : Path.Length).Count('/');
@@ -251,10 +263,11 @@ public sealed class TreeCache : IAsyncDisposable
         _isAllDue = false;
         try
         {
-            if (isAll)
-                await ReadAll(client).ConfigureAwait(IsSimulated);
-            else
+            if (!isAll)
                 await ReadChanged(client).ConfigureAwait(IsSimulated);
+            else if (!_mayCatchUp || !Snapshot.IsConsistent || !await TryCatchUp(client).ConfigureAwait(IsSimulated))
+                await ReadAll(client).ConfigureAwait(IsSimulated);
+            _mayCatchUp = _observer is not null;
         }
         catch (ConnectionLossException)
         {
@@ -268,16 +281,74 @@ public sealed class TreeCache : IAsyncDisposable
         _due.ExceptWith(paths);
         var reads = paths.Select(path => Read(client, path, hasChildren: false)).ToArray();
         foreach (var (path, node, _) in await Task.WhenAll(reads).ConfigureAwait(IsSimulated))
-            if (node is { } present)
-                _nodes[path] = present;
+        {
+            if (_rewritten.Remove(path) && node is null)
+                _observer!.Missed(path);
+            Put(path, node);
+        }
+    }
+
+    private void Put(string path, ZnodeData? node)
+    {
+        if (node is { } present)
+            _nodes[path] = present;
+        else
+            _nodes.Remove(path);
+    }
+
+    /// <summary>Lists the children, and lets the server say which of the known ones have changed. Returns false if it cannot.</summary>
+    /// <remarks>
+    /// Zxids can be compared only within one history, and the ensemble may have been restored from a backup. So the known children are
+    /// read, newest first, until one is unchanged. The histories agree up to its zxid, and at that zxid the older children were as known.
+    /// </remarks>
+    private async Task<bool> TryCatchUp(ZooClient client)
+    {
+        var (_, root, names) = await Read(client, Path, hasChildren: true).ConfigureAwait(IsSimulated);
+        _due.Clear();
+        _rewritten.Clear();
+        _nodes.Clear();
+        Put(Path, root);
+        foreach (var path in names.Select(name => ZnodePath.Child(Path, name)))
+            if (Snapshot.TryGet(path, out var node))
+                _nodes[path] = node;
             else
-                _nodes.Remove(path);
+                _due.Add(path);
+        var known = _nodes.Where(pair => pair.Key != Path).OrderByDescending(static pair => pair.Value.Stat.Mzxid.Value).ToArray();
+        for (var (done, batch) = (0, 1); done < known.Length; batch = Math.Min(2 * batch, ReadsAtOnce))
+        {
+            var reads = await Task.WhenAll(known.Skip(done).Take(batch).Select(pair => Read(client, pair.Key, hasChildren: false)))
+                .ConfigureAwait(IsSimulated);
+            foreach (var (path, node, _) in reads)
+                Put(path, node);
+            done += reads.Length;
+            var before = known[done - 1].Value.Stat;
+            if (reads[^1].Node is { Stat: var now } && (now.Mzxid, now.Mtime) == (before.Mzxid, before.Mtime))
+                return await TryReportChanges(client, known.Skip(done).Select(static pair => pair.Key), now.Mzxid)
+                    .ConfigureAwait(IsSimulated);
+        }
+        return true;
+    }
+
+    private async Task<bool> TryReportChanges(ZooClient client, IEnumerable<string> paths, Zxid since)
+    {
+        _mayCatchUp = false;
+        try
+        {
+            foreach (var chunk in paths.Chunk(ReadsAtOnce))
+                await client.ReportChangesAsync(chunk, since, _disposing.Token).ConfigureAwait(IsSimulated);
+            return true;
+        }
+        catch (ZooException refusal) when (refusal.Code is ErrorCode.BadArguments or ErrorCode.Unimplemented)
+        {
+            return false;
+        }
     }
 
     /// <summary>Reads the subtree, level by level from the root.</summary>
     private async Task ReadAll(ZooClient client)
     {
         _due.Clear();
+        _rewritten.Clear();
         var nodes = ImmutableSortedDictionary.CreateBuilder<string, ZnodeData>(StringComparer.Ordinal);
         List<string> level = [Path], next = [];
         for (var depth = 0; level.Count > 0; depth++)
@@ -304,7 +375,7 @@ public sealed class TreeCache : IAsyncDisposable
         {
             await Task.WhenAll(data, children).ConfigureAwait(IsSimulated);
             var node = await data.ConfigureAwait(IsSimulated);
-            _observer?.Invoke(path, node.Data);
+            _observer?.Read(path, node.Data);
             return (path, node, (await children.ConfigureAwait(IsSimulated)).Names);
         }
         catch (NoNodeException)
@@ -313,17 +384,21 @@ public sealed class TreeCache : IAsyncDisposable
         }
         catch (NoAuthException) when (path != Path)
         {
-            _observer?.Invoke(path, null);
+            _observer?.Read(path, null);
             return (path, null, []);   // the session may not read this znode
         }
     }
 
-    private void Publish(bool isConsistent)
+    /// <param name="followed">The client, if nothing is due, so that the snapshot is consistent.</param>
+    private void Publish(ZooClient? followed)
     {
+        var isConsistent = followed is not null;
         var (page, snapshot) = (_latest, new TreeSnapshot(_nodes.ToImmutable(), isConsistent));
         if (_first.Task.IsCompleted && page.Snapshot.IsConsistent == isConsistent && snapshot.Since(page.Snapshot).Count == 0)
             return;
         Volatile.Write(ref _latest, new(snapshot));
+        Volatile.Write(ref _followed, followed ?? _followed);
+        _observer?.Published(snapshot);
         page.Next.TrySetResult(_latest);
         _first.TrySetResult(_latest);
     }

@@ -53,7 +53,8 @@ public sealed class TreeSnapshot
                 changes.Add(new(TreeChangeKind.Removed, before.Current.Key, before.Current.Value));
             else if (order > 0)
                 changes.Add(new(TreeChangeKind.Added, after.Current.Key, after.Current.Value));
-            else if (before.Current.Value.Stat.Mzxid != after.Current.Value.Stat.Mzxid)
+            else if (before.Current.Value.Stat.Mzxid != after.Current.Value.Stat.Mzxid
+                || before.Current.Value.Stat.Mtime != after.Current.Value.Stat.Mtime)   // a restored ensemble uses zxids again
                 changes.Add(new(TreeChangeKind.Changed, after.Current.Key, after.Current.Value));
             if (order <= 0)
                 hasBefore = before.MoveNext();

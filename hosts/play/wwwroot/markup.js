@@ -44,7 +44,7 @@ const letterOf = (world, node) => ({ member: '12345', naive: 'XYZ' }[world.machi
 
 export const nameOf = (world, node) => text(`name.${world.machines[node].kind}`, letterOf(world, node));
 
-export const badge = (world, node) => `<b class="badge tone${indexOf(world, node)}">${letterOf(world, node)}</b>`;
+export const badge = (world, node, state = '') => `<b class="badge tone${indexOf(world, node)} ${state}">${letterOf(world, node)}</b>`;
 
 export const activityOf = ({ kind, activity }) => text(has(`${kind}.${activity}`) ? `${kind}.${activity}` : `activity.${activity}`);
 

@@ -56,7 +56,8 @@ function details(world, machine) {
     case 'member':
       return line(text('applied'), machine.applied);
     case 'caller':
-      return line(text('list'), (machine.instances ?? []).map(node => badge(world, node)).join(''))
+      return line(text('list'), (machine.instances ?? [])
+        .map(node => badge(world, node, machine.ejected.includes(node) ? 'ejected' : '')).join(''))
         + line(text('calls'), (machine.calls ?? []).map(call => call.isAnswered ? '<i class="call">✓</i>' : '<i class="call bad">✕</i>')
           .join(''));
     case 'writer':

@@ -169,7 +169,7 @@ internal sealed partial class ClientSession
         if (_sessionCheck == SessionCheck.NewSession)
             AskForNewSession(effects);
         else
-            ConnectRequest.Write(effects.Writer, LastZxidSeen, RequestedMilliseconds, Session, _password);
+            ConnectRequest.Write(effects.Writer, LastZxidSeen, RequestedMilliseconds, Session, _password, _settings.AcceptsReadOnly);
         effects.Send(_link, start);
     }
 

@@ -14,6 +14,9 @@ internal sealed record ClientSettings
     /// </summary>
     public int ClockDrift { get; init; } = 1000;
 
+    /// <summary>Whether a member without a leader may serve the session. Such a session is only good for reads of any age.</summary>
+    public bool AcceptsReadOnly { get; init; }
+
     /// <summary>The longest pause before a reconnect in the first round of servers. It doubles with each round.</summary>
     public TimeSpan Backoff { get; init; } = TimeSpan.FromMilliseconds(100);
 

@@ -17,6 +17,8 @@ internal enum RegistrationRequest : byte
     CreateParents,
     /// <summary>Delete the znode with the version <see cref="Registration.Version"/> and create it again, in one transaction.</summary>
     Replace,
+    /// <summary>Write the registration's data to the znode with the version <see cref="Registration.Version"/>.</summary>
+    SetData,
     /// <summary>Delete the znode with the version <see cref="Registration.Version"/>.</summary>
     Delete,
 }
@@ -39,14 +41,13 @@ internal enum RegistrationRequest : byte
 internal sealed class Registration
 {
     private readonly SessionId _session;
-    private readonly byte[] _data;
-    private bool _wasRegistered, _hasChanged, _isLeaving;
+    private bool _wasRegistered, _hasChanged, _isLeaving, _isOutdated;
 
     /// <summary>Creates a registration for <paramref name="session"/> with <paramref name="data"/>.</summary>
     public Registration(SessionId session, byte[] data)
     {
         Invariant.Holds(session != SessionId.None);
-        (_session, _data) = (session, data);
+        (_session, Data) = (session, data);
         Request = RegistrationRequest.Exists;
     }
 
@@ -56,16 +57,29 @@ internal sealed class Registration
     /// <summary>The state of the registration.</summary>
     public RegistrationState State { get; private set; }
 
-    /// <summary>The version of the znode to delete or replace.</summary>
+    /// <summary>The data that the znode should have.</summary>
+    public byte[] Data { get; private set; }
+
+    /// <summary>Whether the znode is registered, and the newest data are written or were refused.</summary>
+    public bool IsSettled => State == RegistrationState.Registered && !_isOutdated && Request != RegistrationRequest.SetData;
+
+    /// <summary>The version of the znode to write, delete or replace.</summary>
     public int Version { get; private set; }
 
-    /// <summary>The error code of a refused registration.</summary>
+    /// <summary>The error code of a refused registration, or of the newest data if only they were refused.</summary>
     public ErrorCode Refusal { get; private set; }
 
     /// <summary>Handles a triggered watch. May be called while a request is outstanding.</summary>
     public void Changed()
     {
         _hasChanged = true;
+        Continue();
+    }
+
+    /// <summary>Changes the data. They are written before the znode is deleted. May be called while a request is outstanding.</summary>
+    public void Update(byte[] data)
+    {
+        (Data, _isOutdated, _hasChanged) = (data, true, true);
         Continue();
     }
 
@@ -88,11 +102,23 @@ internal sealed class Registration
     {
         var asked = Request;
         Invariant.Holds(asked != RegistrationRequest.None);
-        if (outcome != RequestOutcome.Answered)
+        if (asked == RegistrationRequest.SetData)
+            HandleWrite(outcome, error);
+        else if (outcome != RequestOutcome.Answered)
             Recheck();
         else
             HandleReply(asked, error, stat, data);
         Continue();
+    }
+
+    /// <summary>Handles the outcome of setData. Refused data, such as those beyond a quota, do not end the registration.</summary>
+    private void HandleWrite(RequestOutcome outcome, ErrorCode error)
+    {
+        if (outcome != RequestOutcome.Answered || error is ErrorCode.NoNode or ErrorCode.BadVersion or ErrorCode.ThrottledOp)
+            _isOutdated = true;
+        else
+            Refusal = error;
+        Recheck();
     }
 
     private void HandleReply(RegistrationRequest asked, ErrorCode error, in Stat stat, ReadOnlySpan<byte> data)
@@ -130,7 +156,12 @@ internal sealed class Registration
     {
         Version = stat.Version;
         var isOurs = stat.EphemeralOwner == _session;
-        if (_isLeaving)
+        if (isOurs && _isOutdated)
+        {
+            (_wasRegistered, _isOutdated) = (true, false);
+            SetState(RegistrationState.Registered, RegistrationRequest.SetData);
+        }
+        else if (_isLeaving)
             SetState(isOurs ? RegistrationState.Seeking : RegistrationState.Released,
                 isOurs ? RegistrationRequest.Delete : RegistrationRequest.None);
         else if (isOurs)
@@ -142,7 +173,7 @@ internal sealed class Registration
             SetState(RegistrationState.Blocked, MayReplace(stat) ? RegistrationRequest.GetData : RegistrationRequest.None);
         else
             SetState(RegistrationState.Blocked,
-                MayReplace(stat) && data.SequenceEqual(_data) ? RegistrationRequest.Replace : RegistrationRequest.None);
+                MayReplace(stat) && data.SequenceEqual(Data) ? RegistrationRequest.Replace : RegistrationRequest.None);
     }
 
     private bool MayReplace(in Stat stat) => !_wasRegistered && stat.EphemeralOwner != SessionId.None;

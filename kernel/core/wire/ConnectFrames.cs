@@ -60,8 +60,10 @@ internal readonly ref struct ConnectRequest
         return !reader.Failed;
     }
 
-    /// <summary>Writes a whole frame that asks for confirmed pongs, without the optional last byte.</summary>
-    public static void Write(JuteWriter writer, Zxid lastZxidSeen, int timeoutMilliseconds, SessionId session, ReadOnlySpan<byte> password)
+    /// <summary>Writes a whole frame that asks for confirmed pongs. It has the optional last byte only if that is true.</summary>
+    public static void Write(
+        JuteWriter writer, Zxid lastZxidSeen, int timeoutMilliseconds, SessionId session, ReadOnlySpan<byte> password,
+        bool acceptsReadOnly = false)
     {
         Invariant.Holds(password.Length == ConnectResponse.PasswordLength);
         var frame = writer.BeginFrame();
@@ -70,6 +72,8 @@ internal readonly ref struct ConnectRequest
         writer.Int(timeoutMilliseconds);
         writer.Long(session.Value);
         writer.Buffer(password);
+        if (acceptsReadOnly)
+            writer.Bool(true);
         writer.EndFrame(frame);
     }
 }

@@ -150,8 +150,7 @@ internal static class Operations
     public static bool Changes(OpCode op) => Of(op).Kind is OperationKind.Write or OperationKind.Membership;
 
     /// <summary>Whether a client sends the request by itself. Callers cannot send it.</summary>
-    internal static bool IsInternal(OpCode op) =>
-        op is OpCode.Ping or OpCode.SetWatches or OpCode.SetWatches2 || Of(op).Kind == OperationKind.None;
+    internal static bool IsInternal(OpCode op) => op is OpCode.Ping or OpCode.SetWatches2 || Of(op).Kind == OperationKind.None;
 
     /// <summary>
     /// Whether a reply proves that a leader has heard from the session. The reply to a write proves it if it was created when the write was

@@ -80,11 +80,12 @@ internal sealed class WorldObserver
             Token = status.Token?.Value,
             Confirmed = status.Confirmed,
             Instances = status.Instances?.Select(NodeOfClient).ToArray(),
+            Ejected = status.Ejected?.Select(NodeOfClient).ToArray(),
             Calls = status.Calls is { } calls ? Newest(calls) : null,
         };
     }
 
-    private CallView[] Newest(IReadOnlyList<ServiceCall> calls)
+    private CallView[] Newest(IReadOnlyList<PastCall> calls)
     {
         var views = new List<CallView>();
         for (var i = Math.Max(0, calls.Count - CallsShown); i < calls.Count; i++)

@@ -50,6 +50,9 @@ internal sealed record MachineView(int Node, string Kind, Activity Activity, int
     /// <summary>The nodes in a caller's list.</summary>
     public int[]? Instances { get; init; }
 
+    /// <summary>The nodes that a caller has ejected.</summary>
+    public int[]? Ejected { get; init; }
+
     /// <summary>The newest calls of a caller, oldest first.</summary>
     public CallView[]? Calls { get; init; }
 }

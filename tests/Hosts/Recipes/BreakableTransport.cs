@@ -9,6 +9,16 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
 
     public override TimeProvider Time => inner.Time;
 
+    /// <summary>The bytes that the servers have sent since the last <see cref="Cut"/>.</summary>
+    public long BytesReceived
+    {
+        get
+        {
+            lock (_gate)
+                return _links.Sum(static link => link.BytesReceived);
+        }
+    }
+
     public override IClientLink Connect(ServerAddress server, ILinkOwner owner)
     {
         lock (_gate)
@@ -58,6 +68,8 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
 
         public IClientLink? Inner { get; set; }
 
+        public long BytesReceived { get; private set; }
+
         public void Break()
         {
             _isBroken = true;
@@ -81,6 +93,7 @@ internal sealed class BreakableTransport(ClientTransport inner) : ClientTranspor
 
         public void Received(ReadOnlySpan<byte> bytes)
         {
+            BytesReceived += bytes.Length;
             if (!_isBroken)
                 owner.Received(bytes);
         }

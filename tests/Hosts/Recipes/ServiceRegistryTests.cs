@@ -56,6 +56,58 @@ public abstract class ServiceRegistryTests : TwoServers
         await Until(view, instances => instances.Count == 0);
     }
 
+    [Theory]
+    [InlineData(ServiceLayout.Quorate)]
+    [InlineData(ServiceLayout.Curator)]
+    public async Task Callers_see_updates_and_keep_no_instance_that_has_stopped_in_order(ServiceLayout layout)
+    {
+        await using var callers = Connection();
+        await using var view = await new ServiceRegistry(callers).DiscoverAsync("orderService", Cancel);
+        await using var connection = Connection();
+        var registry = new ServiceRegistry(connection) { Layout = layout };
+        NamedEndpoint admin = new("admin", new("https://10.0.0.7:9"));
+        for (var round = 0; round < 10; round++)
+        {
+            var registration = await registry.RegisterAsync(Order(1), Cancel);
+            await registration.UpdateAsync(
+                Order(1) with { Status = ServiceStatus.NotReady, Weight = 7, Zone = "b", OtherEndpoints = [admin] }, Cancel);
+            var seen = Assert.Single(await Until(view, instances => instances is [{ Status: ServiceStatus.NotReady }]));
+            Assert.Equal((7, "b", admin), (seen.Weight, seen.Zone, Assert.Single(seen.OtherEndpoints)));
+            Assert.Same(seen, view.Pick());
+            await Assert.ThrowsAsync<ArgumentException>(async () => await registration.UpdateAsync(Order(1) with { Weight = 0 }, Cancel));
+            await registration.DisposeAsync();
+            await Until(view, instances => instances.Count == 0);
+            Assert.Empty(view.Suspects);
+        }
+    }
+
+    [Fact]
+    public async Task After_a_reconnect_a_view_reads_only_what_has_changed()
+    {
+        await using var connection = Connection();
+        var registry = new ServiceRegistry(connection);
+        var registrations = await Task.WhenAll(Enumerable.Range(1, 300).Select(port =>
+            registry.RegisterAsync(Order(port, $"{port:000}") with { Zone = new('z', 1000) }, Cancel).AsTask()));
+        var wire = new BreakableTransport(new TcpTransport(null));
+        await using var callers = new QuorateConnection(Options with { Transport = wire });
+        await using var view = await new ServiceRegistry(callers).DiscoverAsync("orderService", Cancel);
+        var whole = wire.BytesReceived;
+        for (var round = 0; round < 2; round++)
+        {
+            wire.Cut();
+            if (round == 1)
+                await callers.Current!.DisposeAsync();   // the view continues with a new session
+            await registrations[round].UpdateAsync(Order(1000 + round), Cancel);
+            await registrations[10 + round].DisposeAsync();
+            await registry.RegisterAsync(Order(2000 + round, $"new{round}"), Cancel);
+            wire.Heal();
+            var instances = await Until(view, instances => instances[^1].Id == $"new{round}");
+            Assert.Equal((300, 1000 + round), (instances.Count, instances[round].Endpoint.Port));
+            Assert.DoesNotContain(instances, instance => instance.Id == registrations[10 + round].Instance.Id);
+            Assert.InRange(wire.BytesReceived, 0, whole / 20);
+        }
+    }
+
     [Fact]
     public async Task A_deleted_instance_is_registered_again()
     {

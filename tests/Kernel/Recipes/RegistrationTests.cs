@@ -36,7 +36,7 @@ public class RegistrationTests
         }
 
         /// <summary>Carries out the pending request. Returns the reply, which the test may deliver.</summary>
-        public (ErrorCode Error, Stat Stat, byte[] Data) Do(Registration registration, SessionId session, byte[] words)
+        public (ErrorCode Error, Stat Stat, byte[] Data) Do(Registration registration, SessionId session)
         {
             switch (registration.Request)
             {
@@ -52,15 +52,20 @@ public class RegistrationTests
                 case RegistrationRequest.CreateParents:
                     HasParent = true;
                     return (ErrorCode.Ok, default, []);
-                case RegistrationRequest.Replace or RegistrationRequest.Delete when Owner is null:
+                case RegistrationRequest.Replace or RegistrationRequest.Delete or RegistrationRequest.SetData when Owner is null:
                     return (ErrorCode.NoNode, default, []);
                 case RegistrationRequest.Replace or RegistrationRequest.Delete when Version != registration.Version:
                     return (ErrorCode.BadVersion, default, []);
+                case RegistrationRequest.SetData when Version != registration.Version:
+                    return (ErrorCode.BadVersion, default, []);
+                case RegistrationRequest.SetData:
+                    Put(Owner!.Value, registration.Data, Version + 1);
+                    return (ErrorCode.Ok, Stat(session), []);
                 case RegistrationRequest.Delete:
                     Remove();
                     return (ErrorCode.Ok, default, []);
                 default:
-                    Put(session, words);
+                    Put(session, registration.Data);
                     return (ErrorCode.Ok, Stat(session), []);
             }
         }
@@ -93,7 +98,7 @@ public class RegistrationTests
         for (; registration.Request != RegistrationRequest.None; steps--)
         {
             Assert.True(steps > 0, "it never comes to rest");
-            var (error, stat, data) = node.Do(registration, Ours, Words);
+            var (error, stat, data) = node.Do(registration, Ours);
             registration.Answered(RequestOutcome.Answered, error, stat, data);
         }
     }
@@ -156,6 +161,37 @@ public class RegistrationTests
     }
 
     [Fact]
+    public void After_any_events_the_znode_has_the_newest_data_and_gets_the_last_before_it_is_deleted() =>
+        Gen.Int[-2, 9].Where(static what => what is not (1 or 2)).Array[0, 40].Sample(events =>
+        {
+            var (node, registration) = (new OneZnode(), new Registration(Ours, Words));
+            foreach (var (index, what) in events.Index())
+                if (what < 0)
+                    registration.Update([(byte)index]);
+                else
+                    Happen(what, node, registration);
+            Run(registration, node);
+            Assert.True(registration.IsSettled);
+            Assert.Equal(registration.Data, node.Data);
+            registration.Update(Others);
+            registration.Release();
+            Run(registration, node);
+            Assert.Equal((null, Others), (node.Owner, node.Data));
+        });
+
+    [Fact]
+    public void Refused_data_end_no_registration()
+    {
+        var (node, registration) = (new OneZnode(), new Registration(Ours, Words));
+        Run(registration, node);
+        registration.Update(Others);
+        Happen(9, node, registration);
+        registration.Answered(RequestOutcome.Answered, ErrorCode.NoAuth, default, []);
+        Run(registration, node);
+        Assert.Equal((true, ErrorCode.NoAuth), (registration.IsSettled, registration.Refusal));
+    }
+
+    [Fact]
     public void A_refusal_is_remembered()
     {
         var registration = new Registration(Ours, Words);
@@ -206,14 +242,14 @@ public class RegistrationTests
                 node.HasParent = node.Owner is not null;
                 break;
             case 4 when registration.Request != RegistrationRequest.None:
-                node.Do(registration, Ours, Words);
+                node.Do(registration, Ours);
                 registration.Answered(RequestOutcome.Unknown, ErrorCode.ConnectionLoss, default, []);
                 break;
             case 5 when registration.Request != RegistrationRequest.None:
                 registration.Answered(RequestOutcome.NotExecuted, ErrorCode.ConnectionLoss, default, []);
                 break;
             case > 5 when registration.Request != RegistrationRequest.None:
-                var (error, stat, data) = node.Do(registration, Ours, Words);
+                var (error, stat, data) = node.Do(registration, Ours);
                 registration.Answered(RequestOutcome.Answered, error, stat, data);
                 break;
         }

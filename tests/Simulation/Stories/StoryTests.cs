@@ -23,18 +23,16 @@ public sealed class StoryTests
     }
 
     [Fact]
-    public void No_copy_is_called_that_has_been_gone_for_longer_than_its_session_and_the_time_to_tell_the_caller()
+    public void A_copy_that_is_gone_is_tried_once_before_its_session_ends_and_another_copy_answers()
     {
-        // The last ping can wait 400 ms for a heartbeat. With it, the commit, the event and the new list take nine messages of 63 ms.
-        const int Session = 5000, Telling = 1000;
         foreach (var frames in Hesitations.Select(static hesitation => Play("services", hesitation)))
         {
             Assert.Equal([3, 4, 5, 6], frames[0].World.Machines[^1].Instances!);
-            var failed = frames.SelectMany(static frame => frame.World.Machines[^1].Calls!).Where(static call => !call.IsAnswered).ToList();
-            Assert.Equal([4, 5], failed.Select(static call => call.Node).Distinct());
-            foreach (var call in failed)
-                Assert.InRange(call.At - frames[frames.FindIndex(frame => frame.Guide.Subjects.Contains(call.Node)) - 1].World.Time,
-                    0, Session + Telling);
+            var calls = frames.SelectMany(static frame => frame.World.Machines[^1].Calls!).Distinct().ToList();
+            var failed = calls.FindAll(static call => !call.IsAnswered);
+            Assert.Equal([4, 5], failed.Select(static call => call.Node));
+            Assert.All(failed, call => Assert.Contains(calls, next => next.At == call.At && next.IsAnswered));
+            Assert.Contains(frames, static frame => frame.World.Machines[^1] is { Instances: [3, 4, 5, 6], Ejected: [4] });
         }
     }
 

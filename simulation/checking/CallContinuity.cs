@@ -1,0 +1,84 @@
+using Quorate.Kernel.Discovery;
+
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of one caller: a caller and an instance that can reach each other keep talking, whatever happens to the registry. It sees
+/// the caller's lists and calls, and whether each instance would answer. It sees nothing of the caller's decisions.
+/// </summary>
+/// <param name="settings">The settings of the caller. All times are by its clock.</param>
+/// <param name="answers">Returns whether the instance with a number would answer now.</param>
+/// <param name="report">Reports a violation.</param>
+internal sealed class CallContinuity(DiscoverySettings settings, Func<int, bool> answers, Action<string> report)
+{
+    /// <summary>More calls than the longest ejection lasts, and then so many that chance skips no instance in all of them.</summary>
+    private const int PassesMax = 400;
+
+    private readonly SortedDictionary<int, Known> _known = [];
+
+    private sealed class Known
+    {
+        public required Listing<int> Listing { get; set; }
+
+        public Instant VanishedAt { get; set; } = Instant.Never;
+
+        public bool IsListed => VanishedAt == Instant.Never;
+
+        /// <summary>Whether the caller has had to rely on it since it vanished.</summary>
+        public bool IsNeeded { get; set; }
+
+        /// <summary>When its last call failed; null if that was answered.</summary>
+        public Instant? FailedAt { get; set; }
+
+        public int Passes { get; set; }
+    }
+
+    /// <summary>Handles a list that the caller has read.</summary>
+    public void Listed(IReadOnlyList<Listing<int>> listings, Instant now)
+    {
+        foreach (var (number, known) in _known)
+            if (known.IsListed && listings.All(listing => listing.Value != number))
+                (known.VanishedAt, known.IsNeeded) = (now, listings.Count == 0);
+        foreach (var listing in listings)
+            if (listing.Status == ServiceStatus.Draining)
+                Drained(listing.Value);
+            else if (_known.TryGetValue(listing.Value, out var known) && known.IsListed && known.Listing.Created == listing.Created)
+                known.Listing = listing;
+            else
+                _known[listing.Value] = new() { Listing = listing };
+    }
+
+    /// <summary>Handles an instance of which the caller has learned that it stopped in order.</summary>
+    public void Drained(int number) => _known.Remove(number);
+
+    /// <summary>Checks a call, with the instances that it has tried in order.</summary>
+    public void Called(List<int> tried, bool isAnswered, Instant now)
+    {
+        foreach (var (number, known) in _known)
+        {
+            var isOwed = now < known.VanishedAt + (known.IsNeeded ? settings.SuspectTimeout : settings.VanishWindow);
+            if (!isAnswered && isOwed && answers(number))
+                report($"failed a call, although client {number} would have answered.");
+            known.Passes = IsPreferred(known) && answers(number) && !tried.Contains(number) ? known.Passes + 1 : 0;
+            if (known.Passes > PassesMax)
+                report($"has passed over client {number} in {PassesMax} calls, although it is listed and would have answered.");
+        }
+        foreach (var number in tried)
+            if (!_known.TryGetValue(number, out var known) || now >= known.VanishedAt + settings.SuspectTimeout)
+                report($"called client {number}, which has drained or vanished long ago.");
+            else
+            {
+                if (number == tried[0] && IsAvoided(known, now)
+                    && _known.Values.Any(static other => IsReady(other) && other.FailedAt is null))
+                    report($"called client {number}, which is not ready or has just failed, although another one works.");
+                (known.FailedAt, known.IsNeeded) = (isAnswered && number == tried[^1] ? null : now, !known.IsListed);
+            }
+    }
+
+    private static bool IsReady(Known known) => known is { IsListed: true, Listing.Status: ServiceStatus.Ready };
+
+    private bool IsPreferred(Known known) => IsReady(known) && (settings.Zone is null || settings.Zone == known.Listing.Zone);
+
+    private bool IsAvoided(Known known, Instant now) =>
+        known.Listing.Status != ServiceStatus.Ready || now < known.FailedAt + settings.EjectionTime;
+}
