@@ -264,6 +264,24 @@ internal enum Mutants
 
     [Planted("S-58", 3, "A client does not register again after a new session.")]
     NeverRegisteredAgain,
+    [Planted("Discovery", 3, "A caller believes a registry that has lost all instances.")]
+    NoSuspects,
+    [Planted("Discovery", 3, "A caller forgets an instance that vanishes alone, although others fail soon after.")]
+    VanishedForgotten,
+    [Planted("Discovery", 3, "A caller needs no suspects while enough instances are listed, even ejected ones.")]
+    EjectedCountAsWorking,
+    [Planted("Discovery", 3, "A caller keeps a suspect for ever.")]
+    SuspectsStay,
+    [Planted("Discovery", 3, "An instance that has drained becomes a suspect.")]
+    DrainedKept,
+    [Planted("Discovery", 3, "A caller goes on calling an instance that is dead and still listed.")]
+    NeverEjected,
+    [Planted("Discovery", 3, "A caller makes no call while all instances are ejected.")]
+    AllEjected,
+    [Planted("Discovery", 3, "An ejected instance is not tried again.")]
+    NoTrial,
+    [Planted("Discovery", 3, "An instance that is not ready gets calls like the others.")]
+    StatusIgnored,
 
     [Planted("S-57", 3, "A request that was prepared in one session is sent in the next.")]
     SentInNextSession,
