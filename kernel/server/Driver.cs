@@ -23,6 +23,9 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     /// <summary>The server.</summary>
     public Server Server => server;
 
+    /// <summary>The bytes of the effects that have collected, until all of them are performed.</summary>
+    internal int EffectBytes => _effects.Arena.Length;
+
     /// <summary>Passes one input of the batch to the server.</summary>
     /// <remarks>
     /// Effects that take megabytes are performed at once: a batch has hundreds of inputs, and four letters can ask for a long listing.

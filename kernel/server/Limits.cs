@@ -103,7 +103,7 @@ public sealed record Limits
 
     /// <summary>
     /// Bytes of read replies per connection and batch; the last reply may exceed it. Further reads wait for the next batch. While the
-    /// client does not read its replies, no further read is answered.
+    /// client does not read its replies, no further read is answered. Syncs of all connections beyond these bytes are answered as reads.
     /// </summary>
     public int AnswerBytesPerBatch { get; init; } = 128 << 10;
 

@@ -26,6 +26,7 @@ internal static class MemoryBasedLimits
 
             Connections = (int)Share(100_000, 100, limits.Connections),
             WatchBytes = Share(32, frame, limits.WatchBytes),
+            RequestsOutstanding = (int)Share(2000, limits.RequestsPerConnection, limits.RequestsOutstanding),
             RequestBytesPerConnection = (int)perConnection,
             RequestBufferBytes = Share(8, 8 * perConnection, limits.RequestBufferBytes),
             QueuedRequestBytes = Share(32, 0, limits.QueuedRequestBytes),

@@ -186,7 +186,7 @@ internal enum RequestKind : byte
     Read,
     /// <summary>Proposed; answered when applied.</summary>
     Write,
-    /// <summary>Answered when a read index requested after its arrival is confirmed.</summary>
+    /// <summary>Answered when a read index requested after its arrival is confirmed. In a full batch it becomes a read then.</summary>
     Sync,
 }
 

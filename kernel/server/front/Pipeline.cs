@@ -220,8 +220,8 @@ internal sealed class Pipeline(
             request.Position = connection.Records.Append(record);
             return;
         }
-        request.Position = ready.Keep(record);
-        request.InBatch = true;
+        request.InBatch = ready.HasRoom(record.Length);
+        request.Position = request.InBatch ? ready.Keep(record) : connection.Records.Append(record);
         connection.Ready++;
         ready.Add(connection, request);
     }
@@ -287,20 +287,22 @@ internal sealed class Pipeline(
             }
             if (connection.Ready > 0 || connection.Requests.Count == 0)
                 return;
-            ref readonly var first = ref connection.Requests[0];
+            ref var first = ref connection.Requests[0];
             if (first.Kind != RequestKind.Sync || !touches.IsConfirmed(first.Number))
                 return;
-            AnswerSync(connection, first, effects);
+            if (_readWindow.TryChargeSync(first.Length))
+                AnswerSync(connection, first, effects);
+            else
+                first.Kind = RequestKind.Read;   // a confirmed read, whose answer is its path
         }
     }
 
     private void AnswerSync(Connection connection, in Request request, Effects effects)
     {
         var reader = new JuteReader(connection.Records.Read(request.Position, request.Length));
-        var sync = PathRequest.Read(ref reader);
         var start = effects.Writer.BeginFrame();
         ReplyHeader.Write(effects.Writer, request.Xid, context.Machine.Zxid, ErrorCode.Ok);
-        EchoedText.Write(effects.Writer, sync.Path, sync.PathIsNull);
+        Reads.Sync(ref reader, effects.Writer);
         effects.Writer.EndFrame(start);
         connections.Reply(connection, start, effects);
         Answered(connection, context.Machine.Zxid, effects);

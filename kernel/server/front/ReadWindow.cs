@@ -20,6 +20,7 @@ internal sealed class ReadWindow(Limits limits)
 
     private readonly Ring<Connection> _exhausted = new(int.MaxValue);
     private ulong _batch;
+    private long _syncBytes;
 
     /// <summary>Whether connections wait for the next batch.</summary>
     public bool AnyWaits => _exhausted.Count > 0;
@@ -48,8 +49,20 @@ internal sealed class ReadWindow(Limits limits)
             connection.Window = Math.Min(connection.Window * 2, limits.ReadWindowMax);
     }
 
+    /// <summary>
+    /// Counts a confirmed sync that is to be answered at once. Returns false if such syncs would exceed the read bytes of one connection
+    /// in this batch: a single step can release all waiting syncs, and each reply repeats a path of any length.
+    /// </summary>
+    public bool TryChargeSync(int bytes)
+    {
+        if (_syncBytes + bytes > limits.AnswerBytesPerBatch)
+            return false;
+        _syncBytes += bytes;
+        return true;
+    }
+
     /// <summary>Begins a batch.</summary>
-    public void BeginBatch() => _batch++;
+    public void BeginBatch() => (_batch, _syncBytes) = (_batch + 1, 0);
 
     /// <summary>Takes a connection that had used its read bytes of an earlier batch.</summary>
     public bool TryTake(out Connection connection)

@@ -59,7 +59,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
             OpCode.Ping or OpCode.CloseSession when connection.IsReadOnly => ErrorCode.Ok,
             _ when connection.IsReadOnly && NeedsLeader(op) => ErrorCode.NotReadOnly,
             OpCode.Reconfig => RefuseReconfig(ref reader),
-            OpCode.Sync => ErrorCode.MarshallingError,   // a sync that can be decoded is not handled as a read
+            OpCode.Sync => Sync(ref reader, writer),
             _ when Operations.Changes(op) => ErrorCode.MarshallingError,   // the other writes are proposed
             _ => ErrorCode.Unimplemented,
         };
@@ -71,6 +71,16 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
         writer.Arena.CutTo(start);
         ReplyHeader.WriteFrame(writer, xid, error == ErrorCode.Unimplemented ? new Zxid(-1) : machine.Zxid, error);
         return arming;
+    }
+
+    /// <summary>Writes the body of the reply to a sync that is confirmed: its path.</summary>
+    public static ErrorCode Sync(ref JuteReader reader, JuteWriter writer)
+    {
+        var request = PathRequest.Read(ref reader);
+        if (reader.Failed)
+            return ErrorCode.MarshallingError;
+        EchoedText.Write(writer, request.Path, request.PathIsNull);
+        return ErrorCode.Ok;
     }
 
     private static bool NeedsLeader(OpCode op) =>

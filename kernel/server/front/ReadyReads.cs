@@ -3,12 +3,17 @@ namespace Quorate.Kernel.Fronts;
 /// <summary>The reads that are ready. Their answers are computed first, and then appended to the output in order.</summary>
 internal sealed class ReadyReads(Reads reads)
 {
+    private const int RecordBytesMax = 1 << 20;
+
     private ReadyRead[] _reads = new ReadyRead[64];
     private int _first, _end;
     private readonly ByteQueue _records = new(4 << 20);
 
     /// <summary>The number of ready reads.</summary>
     public int Count => _end - _first;
+
+    /// <summary>Whether <see cref="Keep"/> takes a record. Otherwise its connection keeps it, whose buffers have a limit.</summary>
+    public bool HasRoom(int bytes) => _records.Length + bytes <= RecordBytesMax;
 
     /// <summary>Keeps the record of a read that was ready at once, until its answer is in the output.</summary>
     public long Keep(ReadOnlySpan<byte> record) => _records.Append(record);

@@ -25,6 +25,7 @@ public class HeldMemoryTests(ITestOutputHelper output)
             shares.Add((history.TreeShare, "tree", text));
             shares.Add((history.ClientShare, "clients", text));
             shares.Add((history.BufferShare, "buffers", text));
+            shares.Add((history.EffectShare, "effects", text));
         }, iter: histories, threads: 1);
         foreach (var memory in shares.OrderByDescending(static run => run.Share).GroupBy(static run => run.Memory))
             foreach (var run in memory.Take(5))
@@ -46,6 +47,14 @@ public class HeldMemoryTests(ITestOutputHelper output)
     [InlineData(PhaseKind.Data, PhaseKind.FailingMultiInSnapshot)]
     internal void A_small_request_does_not_copy_all_data_into_a_snapshot(PhaseKind fill, PhaseKind change) =>
         new MemoryHistory().Run(new(fill, 60_000), new(change), new(PhaseKind.Restart));
+
+    [Theory]
+    [InlineData(PhaseKind.SyncBurst)]
+    [InlineData(PhaseKind.ReadBurst)]
+    [InlineData(PhaseKind.EventBurst)]
+    [InlineData(PhaseKind.LongReads)]
+    internal void A_burst_of_many_clients_takes_no_memory_beyond_the_bounds(PhaseKind burst) =>
+        new MemoryHistory().Run(new(PhaseKind.Names, 30_000), new(PhaseKind.Thin, KeptEach: 8), new(burst, 65_000));
 
     [Fact]
     public void Entries_wait_while_a_snapshot_needs_the_data_that_an_earlier_one_deleted()

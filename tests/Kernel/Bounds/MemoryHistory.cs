@@ -27,6 +27,14 @@ internal enum PhaseKind
     Watches,
     /// <summary>Sends requests on many connections, and reads no reply.</summary>
     UnreadRequests,
+    /// <summary>Lets one commit release syncs on many connections, whose paths are not UTF-8.</summary>
+    SyncBurst,
+    /// <summary>Lets one commit release reads of the last znode and of the root's children on many connections.</summary>
+    ReadBurst,
+    /// <summary>Lets one commit notify many connections of changes to many znodes.</summary>
+    EventBurst,
+    /// <summary>Sends reads with long paths on many connections, in one batch.</summary>
+    LongReads,
     CloseInSnapshot,
     FailingMultiInSnapshot,
     Restart,
@@ -51,7 +59,10 @@ internal readonly record struct Phase(PhaseKind Kind, int Bytes = 0, int KeptEac
 /// </summary>
 internal sealed class MemoryHistory
 {
-    private const int Frame = 128 << 10;
+    private const int Frame = 128 << 10, Crowd = 40;
+
+    /// <summary>The bound of the effects: what the driver lets collect, and the largest answer, which is that to a setWatches.</summary>
+    private const int EffectBytes = (4 << 20) + 8 * Frame;
 
     private static readonly Limits Limits = MemoryBasedLimits.Apply(new() { FrameBytes = Frame }, available: 64 << 20);
 
@@ -85,6 +96,9 @@ internal sealed class MemoryHistory
     /// <summary>The largest memory that the server did not count so far, as a share of its bound.</summary>
     public double BufferShare { get; private set; }
 
+    /// <summary>The most effects that had collected so far, as a share of their bound.</summary>
+    public double EffectShare => (double)_world.LargestEffects / EffectBytes;
+
     public static long TreeBound(Limits limits) =>
         (limits.DataBytes + limits.FrameBytes) * 6 / 5 + 256L * limits.Znodes + 6 * limits.AclBytes + (2 << 20);
 
@@ -111,6 +125,7 @@ internal sealed class MemoryHistory
         BufferShare = Math.Max(BufferShare, (double)(reachable - counted) / Buffers);
         Assert.True(TreeShare <= 1 && ClientShare <= 1 && BufferShare <= 1, $"{reachable} bytes, {counted} counted, {tree} in the tree");
         Assert.InRange(_largestWrite, 0, SnapshotBytes);
+        Assert.InRange(_world.LargestEffects, 0, EffectBytes);
     }
 
     /// <summary>Returns the size of the fields and items of all objects, also of the unused room inside collections.</summary>
@@ -181,6 +196,20 @@ internal sealed class MemoryHistory
             case PhaseKind.UnreadRequests:
                 SendWithoutReading(text);
                 break;
+            case PhaseKind.SyncBurst:
+                var sync = RequestFrames.Request(1, OpCode.Sync, writer => writer.Buffer([.. Enumerable.Repeat((byte)0xFF, phase.Bytes)]));
+                var syncs = Math.Clamp(Limits.RequestBufferBytes / Crowd / (2 * phase.Bytes + 200), 1, 200);
+                ReleaseAtOnce(client => Enumerable.Range(0, (int)syncs).Aggregate(client.Exists("/"), (_, _) => client.Send(sync)));
+                break;
+            case PhaseKind.ReadBurst:
+                ReleaseAtOnce(client => client.Get(_paths.LastOrDefault("/")).Children("/"));
+                break;
+            case PhaseKind.EventBurst:
+                NotifyAtOnce();
+                break;
+            case PhaseKind.LongReads:
+                SendInOneBatch(RequestFrames.Read(1, OpCode.Exists, "/" + text));
+                break;
             case PhaseKind.CloseInSnapshot:
                 InSnapshot(_client.CloseSession());
                 _client = Connect();
@@ -199,7 +228,7 @@ internal sealed class MemoryHistory
 
     private void SendWithoutReading(string text)
     {
-        var clients = Enumerable.Range(0, 40).Select(_ => Connect()).ToList();
+        var clients = ConnectCrowd();
         foreach (var client in clients)
         {
             _world.Deliver(InputKind.ClientStalled, client.Id.Value, default);
@@ -210,6 +239,45 @@ internal sealed class MemoryHistory
         Measure();
         clients.ForEach(_world.Close);
     }
+
+    /// <summary>Lets the requests of each client wait behind a write, and commits all these writes together.</summary>
+    private void ReleaseAtOnce(Func<WorldClient, WorldClient> requests)
+    {
+        var clients = ConnectCrowd();
+        _world.SlowDisk = true;
+        clients.ForEach(client => requests(client.Delete("/missing")).SendAll());
+        CommitAndClose(clients);
+    }
+
+    private void NotifyAtOnce()
+    {
+        var clients = ConnectCrowd();
+        clients.ForEach(static client => client.AddWatch("/", mode: 1).SendAll());
+        _world.SlowDisk = true;
+        Repeat(Math.Min(_paths.Count, 200), i => _client.Set(_paths[^(i + 1)], ""));
+        CommitAndClose(clients);
+    }
+
+    private void SendInOneBatch(byte[] request)
+    {
+        var clients = ConnectCrowd();
+        clients.ForEach(static client => Enumerable.Range(0, 16).Aggregate(client, static (same, _) => same.Exists("/")).SendAll());
+        _world.Batch(() =>
+        {
+            clients.ForEach(client => Enumerable.Range(0, 16).Aggregate(client, (same, _) => same.Send(request)).SendAll());
+            Measure();
+        });
+        clients.ForEach(_world.Close);
+    }
+
+    private void CommitAndClose(List<WorldClient> clients)
+    {
+        _world.SlowDisk = false;
+        _world.Finish();
+        clients.ForEach(_world.Close);
+    }
+
+    private List<WorldClient> ConnectCrowd() => [.. Enumerable.Range(0, Crowd).Select(_ => Connect())];
 
     private void InSnapshot(WorldClient sender)
     {

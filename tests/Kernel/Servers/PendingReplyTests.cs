@@ -55,6 +55,24 @@ public class PendingReplyTests
     }
 
     [Fact]
+    public void Long_syncs_are_handed_over_in_slices_and_keep_their_place_among_the_replies()
+    {
+        var world = World.Serving();
+        var clients = Enumerable.Range(0, 8).Select(_ => world.Client()).ToArray();
+        var path = Enumerable.Repeat((byte)0xFF, 500_000).ToArray();
+        var before = world.Server.BytesSent;
+        world.SlowDisk = true;
+        foreach (var client in clients)
+            client.Set("/", "").Exists("/none").Request("sync", OpCode.Sync, writer => writer.Buffer(path))
+                .Delete("/none").Sync("/").SendAll();
+        world.SlowDisk = false;
+        world.Finish();
+        Assert.InRange(world.LargestEffects, 0, 4 << 20);
+        Assert.InRange(world.Server.BytesSent - before, 3 * path.Length * clients.Length, long.MaxValue);
+        Assert.All(clients, static client => Assert.Equal(["exists NoNode", "sync", "delete NoNode", "sync"], client.Take()[1..]));
+    }
+
+    [Fact]
     public void A_read_only_client_that_does_not_read_gets_its_answers_when_it_reads_again()
     {
         var world = new ServerWorld(3, 0, new() { ReadOnlyMode = true, LinearizableReads = true }, new(), (_, _) => { }, _ => { });

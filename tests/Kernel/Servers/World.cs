@@ -59,6 +59,9 @@ internal sealed class World : ITrace
     /// <summary>The number of times that a connection was throttled.</summary>
     public int Holds { get; private set; }
 
+    /// <summary>The most bytes of effects that had collected before they were performed.</summary>
+    public int LargestEffects { get; private set; }
+
     /// <summary>A hash of all effects so far, in order.</summary>
     public string EffectHash => Convert.ToHexString(_effectHash!.GetCurrentHash());
 
@@ -286,6 +289,7 @@ internal sealed class World : ITrace
 
     private void Record(char kind, ulong subject, ReadOnlySpan<byte> bytes)
     {
+        LargestEffects = Math.Max(LargestEffects, _driver.EffectBytes);
         if (_effectHash is null)
             return;
         Span<byte> head = stackalloc byte[13];
