@@ -107,7 +107,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         Queries = new(_mailbox);
         var runner = new BatchRunner(
             server, options, _disk, _meters, _backups, Queries, _links, _listeners, services, sasl, Record(trace));
-        _kernel = new(runner, _mailbox, log);
+        _kernel = new(runner, _mailbox, log, lastRead: () => files.PathOrFolder(_disk.LastRead));
         _disk.Start();
         _kernel.Start();
 

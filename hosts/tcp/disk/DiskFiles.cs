@@ -338,6 +338,9 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
 
     private string FolderOf(DiskFile file) => FolderOf(file, dataFolder, logFolder);
 
+    /// <summary>Returns the path of a file, or the data folder for the default, which stands for no file.</summary>
+    public string PathOrFolder(DiskFile file) => file.Kind == 0 ? dataFolder : PathOf(file);
+
     private string PathOf(DiskFile file) => PathOf(file, dataFolder, logFolder);
 
     private void RefuseAfterFailure()
@@ -356,7 +359,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
 
     private DiskOutcome Report(DiskFile file, string verb, Exception problem)
     {
-        HostLog.DiskTrouble(log, file.Kind == 0 ? dataFolder : PathOf(file), verb, DiskErrors.Describe(problem));
+        HostLog.DiskTrouble(log, PathOrFolder(file), verb, DiskErrors.Describe(problem));
         return DiskErrors.IsFull(problem) ? DiskOutcome.Full : DiskOutcome.Failed;
     }
 }

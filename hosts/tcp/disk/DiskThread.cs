@@ -34,18 +34,20 @@ internal sealed class DiskThread
         _thread.Name = "quorate disk";
     }
 
+    /// <summary>The file of the last read that was requested. Recovery has one read outstanding at a time. Kernel thread only.</summary>
+    public DiskFile LastRead { get; private set; }
+
     /// <summary>Starts the thread.</summary>
     public void Start() => _thread.Start();
 
     /// <summary>Queues a request. Its outcome becomes an input. Kernel thread only.</summary>
     public void Begin(in Effect request, ReadOnlySpan<byte> bytes)
     {
-        byte[]? buffer = null;
-        if (request.Kind == EffectKind.DiskWrite)
-        {
-            buffer = ArrayPool<byte>.Shared.Rent(bytes.Length);
-            bytes.CopyTo(buffer);
-        }
+        if (request.Kind == EffectKind.DiskRead)
+            LastRead = request.Place.File;
+        // A read gets its buffer here too, because only the kernel thread can report a lack of memory.
+        var buffer = request.Kind is EffectKind.DiskWrite or EffectKind.DiskRead ? ArrayPool<byte>.Shared.Rent(request.Place.Length) : null;
+        bytes.CopyTo(buffer);
         _requests.PutUrgent(new DiskRequest(request.Kind, request.Ticket, request.Place, buffer));
     }
 
@@ -115,9 +117,8 @@ internal sealed class DiskThread
 
     private void Read(in DiskRequest request)
     {
-        var buffer = ArrayPool<byte>.Shared.Rent(request.Place.Length);
-        var outcome = _disk.Read(request.Place.File, request.Place.Offset, buffer.AsSpan(0, request.Place.Length), out var found);
-        AddAnswer(QueuedInput.Of(request.Ticket, outcome, buffer, found));
+        var outcome = _disk.Read(request.Place.File, request.Place.Offset, request.Buffer.AsSpan(0, request.Place.Length), out var found);
+        AddAnswer(QueuedInput.Of(request.Ticket, outcome, request.Buffer, found));
     }
 
     private void List(in DiskRequest request)

@@ -7,7 +7,8 @@ namespace Quorate.Hosts.Tcp;
 /// Waking this thread takes longer than a request does. So while it waits and the load is low, the thread that brings an input runs the
 /// batch inline (hosts/README.md#threads). Batches never overlap. "Kernel thread only" in other classes means: only in a batch.
 /// </remarks>
-internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mailbox, ILogger log) : IInlineConsumer<QueuedInput>
+internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mailbox, ILogger log, Func<string>? lastRead = null)
+    : IInlineConsumer<QueuedInput>
 {
     private const int BatchInputs = 256;
 
@@ -51,7 +52,7 @@ internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mai
         runner.Close(afterException: _exception is not null);
         // First, so that a start that failed is not taken for one that succeeded.
         _ended.SetResult(_exception is null ? runner.Failure
-            : LacksMemoryToStart ? "The snapshot and the journal in the data folder do not fit into the memory of this process. "
+            : LacksMemoryToStart ? $"The memory of this process ran out while the server read {lastRead?.Invoke()}. "
                 + "Give the server at least the memory that it had before, then start it again."
             : $"the kernel failed: {_exception.Message}");
         _started.TrySetResult();

@@ -1,3 +1,5 @@
+using System.Text.RegularExpressions;
+
 namespace Quorate.Tests.Processes;
 
 /// <summary>A member's files are damaged while it is down, or it cannot read them.</summary>
@@ -88,7 +90,7 @@ public sealed class DamagedFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_start_without_enough_memory_ends_and_names_the_remedy()
+    public async Task A_start_without_enough_memory_ends_and_names_the_file_and_the_remedy()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(new Dictionary<string, string>());
@@ -100,7 +102,8 @@ public sealed class DamagedFolderTests
         server.Variables["DOTNET_GCHeapHardLimit"] = "2000000";   // 32 MiB, in hexadecimal
         server.Launch();
         Assert.Equal(1, await server.Ended(cancel));
-        Assert.Contains("Give the server at least the memory", server.Output, StringComparison.Ordinal);
+        var named = Regex.Match(server.Output, @"while the server read (.+)\. Give the server at least the memory").Groups[1].Value;
+        Assert.True(File.Exists(named) && new FileInfo(named).Length > 1_000_000, server.Output);
         server.Variables.Clear();
         await server.Start(cancel);
     }
