@@ -116,11 +116,8 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     /// <summary>Removes a connection that is closed, by the client or by the server.</summary>
     public void Closed(ConnectionId id)
     {
-        if (!_byId.Remove(id, out var connection))
-            return;
-        if (!connection.IsGone)
+        if (_byId.Remove(id, out var connection) && !connection.IsGone)
             Remove(connection);
-        connection.DropRecords();
     }
 
     /// <summary>Counts the buffers of a connection again, and enforces <see cref="Limits.RequestBufferBytes"/>.</summary>
@@ -249,6 +246,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     {
         BufferBytes -= connection.CountedBufferBytes;
         connection.State = ConnectionState.Gone;
+        connection.DropRecords();
         if (!connection.IsStalled)
             Unanswered -= connection.Unanswered;
         _handshakes.Clear(connection.Slot);
