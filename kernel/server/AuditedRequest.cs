@@ -3,16 +3,19 @@ namespace Quorate.Kernel;
 /// <summary>A request of a client with its outcome, for an audit log. Its spans are valid only during the call.</summary>
 public readonly ref struct AuditedRequest
 {
-    /// <summary>The address and port of the client, in UTF-8.</summary>
+    /// <summary>The address and port of the client, in UTF-8; empty for the server, and for a write from before a restart.</summary>
     public required ReadOnlySpan<byte> Endpoint { get; init; }
 
     /// <summary>The session of the client.</summary>
     public required SessionId Session { get; init; }
 
+    /// <summary>The zxid of a write; zero for other requests.</summary>
+    public Zxid Zxid { get; init; }
+
     /// <summary>The type of the request.</summary>
     public required OpCode Operation { get; init; }
 
-    /// <summary>The path as the client sent it, in UTF-8; of an auth packet, its scheme; empty if the request has none.</summary>
+    /// <summary>The path in UTF-8, of any length and content; of an auth packet, its scheme; empty if the request has none.</summary>
     public required ReadOnlySpan<byte> Path { get; init; }
 
     /// <summary>The outcome.</summary>
@@ -20,7 +23,8 @@ public readonly ref struct AuditedRequest
 
     /// <summary>
     /// The identities of the client as scheme:id, separated by commas, without its address and the hashes of passwords; empty if there are
-    /// none.
+    /// none, and <c>server</c> for what the server does itself. A digest that the operator has not listed has the scheme <c>unverified</c>.
+    /// Commas and percent signs in ids are percent-encoded. Long lists are cut, and end with an ellipsis.
     /// </summary>
     public required string User { get; init; }
 }

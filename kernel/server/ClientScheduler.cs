@@ -38,6 +38,12 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     private Backlog _backlog;
     private long _queuedBytes;
 
+    /// <summary>
+    /// Returns whether the operator has listed a digest id (user:base64); null if there is no list. The server gets only the answer, with
+    /// the auth packet, so the list may change while the server runs.
+    /// </summary>
+    public Func<string, bool>? IsListedDigest { get; init; }
+
     /// <summary>Whether connections wait for a turn. Then run the next batch at once.</summary>
     public bool HasWork => _scheduled.Count > 0;
 
@@ -210,7 +216,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     private void DeliverFrame(ScheduledConnection connection, ReadOnlySpan<byte> frame, bool isFirst)
     {
         // The first frame of a client is a ConnectRequest, even if its bytes look like an auth or sasl packet.
-        if (isFirst || !AuthPackets.TryRemovePassword(frame, settings, _authPacket))
+        if (isFirst || !AuthPackets.TryRemovePassword(frame, settings, _authPacket, IsListedDigest))
         {
             Deliver(connection, InputKind.ClientFrame, frame);
             return;

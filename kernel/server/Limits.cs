@@ -47,7 +47,7 @@ public sealed record Limits
     public int SaslExchanges { get; init; } = 16;
 
     /// <summary>Connections of each HTTP port. Further connections are closed at once. Limit of the host.</summary>
-    public int HttpConnections { get; init; } = 64;
+    public int HttpConnections { get; init; } = 128;
 
     /// <summary>
     /// File descriptors reserved for files and members. A client connection that would take one is closed at once. Members can take half of

@@ -94,9 +94,15 @@ public sealed record Settings
 
     /// <summary>
     /// Whether only the super user may create and delete znodes directly below the root, until the root gets an access control list of its
-    /// own.
+    /// own. Only the super user may then change /zookeeper and the znodes below it.
     /// </summary>
     public bool ClosedRoot { get; init; }
+
+    /// <summary>
+    /// Whether a connection needs a verified identity before it sends other requests: a certificate, a SASL login, the digest of the super
+    /// user, or a digest that <see cref="ClientScheduler{TPorts}.IsListedDigest"/> accepts.
+    /// </summary>
+    public bool RequiresVerifiedIdentity { get; init; }
 
     /// <summary>Whether a member without a leader serves reads to clients that accept a read-only server.</summary>
     public bool ReadOnlyMode { get; init; }

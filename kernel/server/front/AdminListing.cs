@@ -13,9 +13,13 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     private readonly Arena _lines = new();
     private Item[] _items = [];
     private int _count, _leftOut;
+    private long _hiddenBytes;
+
+    /// <summary>Returns whether the caller may see a path. Other paths are left out.</summary>
+    public Predicate<ReadOnlySpan<byte>>? MaySee { get; init; }
 
     /// <inheritdoc/>
-    public bool IsFull => _count == limits.ListingLines || _lines.Length > limits.ListingBytes;
+    public bool IsFull => _count + _leftOut >= limits.ListingLines || _lines.Length + _hiddenBytes > limits.ListingBytes;
 
     /// <inheritdoc/>
     public void Connection(in ConnectionView connection)
@@ -36,7 +40,13 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     }
 
     /// <inheritdoc/>
-    public void Path(SessionId session, ReadOnlySpan<byte> path) => Collect(session.Value, 0, _lines.Append(path).Offset);
+    public void Path(SessionId session, ReadOnlySpan<byte> path)
+    {
+        if (MaySee?.Invoke(path) == true)
+            Collect(session.Value, 0, _lines.Append(path).Offset);
+        else
+            (_leftOut, _hiddenBytes) = (_leftOut + 1, _hiddenBytes + path.Length);
+    }
 
     /// <inheritdoc/>
     public void LeaveOut(int count) => _leftOut += count;

@@ -4,72 +4,115 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Kernel.Fronts;
 
-/// <summary>
-/// Reports to the trace what clients have changed or tried to change, and what they were not permitted to read. A member reports the
-/// requests of its own clients. An operation of a multi is reported like a request of its own.
-/// </summary>
+/// <summary>Reports to the trace what clients have changed or tried to change, and what they were not permitted to read.</summary>
+/// <remarks>
+/// The member that proposed an entry reports it when it is applied, whether the client is still there or not. Each change has a report, and
+/// a refused request has a single one, so that a client without permissions cannot multiply its bytes.
+/// </remarks>
 internal sealed class AuditTrail(ITrace trace)
 {
     /// <summary>The error code of a reply lies behind the length of the frame, the xid and the zxid.</summary>
     private const int ErrorAt = sizeof(int) + sizeof(int) + sizeof(long);
 
-    /// <summary>The identities of the client whose request is reported. A multi has many operations, and they need the text once.</summary>
-    private string? _user;
+    /// <summary>The length beyond which the names in a report are cut. Anybody can choose the unverified ones.</summary>
+    private const int VerifiedLength = 256, UnverifiedLength = 64;
 
-    /// <summary>Reports a write that was applied or refused.</summary>
-    public void Written(Connection connection, OpCode op, ReadOnlySpan<byte> record, ErrorCode error, ReadOnlySpan<byte> reply)
+    /// <summary>The connections, open or closed, whose writes are not all applied.</summary>
+    private readonly Dictionary<SessionId, Connection> _writers = [];
+
+    /// <summary>What the reports of a request have in common.</summary>
+    private readonly record struct Author(string User, byte[]? Endpoint, SessionId Session, Zxid Zxid = default);
+
+    /// <summary>Keeps a connection that has proposed a write, until its writes are applied or its session has left it.</summary>
+    public void Proposed(Connection connection)
+    {
+        if (trace.SeesRequests)
+            _writers[connection.Session] = connection;
+    }
+
+    /// <summary>Reports an applied entry if this member has proposed it.</summary>
+    public void Applied(FrontContext context, in Command command, in Outcome outcome, Changes changes, ReadOnlySpan<byte> reply)
     {
         if (!trace.SeesRequests)
             return;
-        _user = null;
-        if (op == OpCode.Multi)
-            Operations(connection, record, error == ErrorCode.Ok ? ErrorOf(new(reply)) : error);
-        else
-            Report(connection, op, HasPath(op) ? FirstPath(record) : default, error);
+        var isOwn = command.Origin == context.Settings.Id;
+        var server = new Author("server", null, command.Session, outcome.Zxid);
+        // The entries of a former disk of this member were reported when that disk applied them.
+        if (isOwn && command.Kind is CommandKind.Write or CommandKind.CloseSession
+            && command.Incarnation.Birth == context.Incarnation.Birth)
+            Written(command, outcome, reply);
+        else if (isOwn && command.Kind == CommandKind.ExpireSession)
+            Report(server, OpCode.CloseSession, default, outcome.Error);
+        if (isOwn && command.Kind is CommandKind.CloseSession or CommandKind.ExpireSession or CommandKind.DeleteContainer)
+            for (var i = 0; i < changes.Count; i++)
+                Report(server, OpCode.Delete, context.Machine.Tree.PathAt(changes[i].Path), ErrorCode.Ok);
+        if (outcome.Error == ErrorCode.Ok && command.Kind is CommandKind.Attach or CommandKind.CloseSession or CommandKind.ExpireSession)
+            _writers.Remove(command.Session);
     }
 
-    /// <summary>Reports a read if the client was not permitted to make it.</summary>
+    /// <summary>Reports a read if the client was not permitted to make it; of a multiRead, the first such operation.</summary>
     public void Read(Connection connection, OpCode op, ReadOnlySpan<byte> record, ReadOnlySpan<byte> answer)
     {
         if (!trace.SeesRequests)
             return;
-        _user = null;
         var reader = new JuteReader(answer[ErrorAt..]);
         var error = (ErrorCode)reader.Int();
         if (error == ErrorCode.NoAuth)
-            Report(connection, op, FirstPath(record), error);
+            Report(AuthorOf(connection, connection.Identities), op, FirstPath(record), error);
         else if (op == OpCode.MultiRead && error == ErrorCode.Ok)
             Reads(connection, record, new(reader.Rest));
     }
 
-    /// <summary>Reports an auth packet. The path is its scheme.</summary>
-    public void Authenticated(Connection connection, ReadOnlySpan<byte> scheme, ErrorCode error)
+    /// <summary>Reports a request before authentication.</summary>
+    public void Refused(Connection connection, OpCode op, ErrorCode error)
     {
-        _user = null;
         if (trace.SeesRequests)
-            Report(connection, OpCode.Auth, scheme, error);
+            Report(AuthorOf(connection, connection.Identities), op, default, error);
     }
 
-    /// <summary>Returns the error of the operation because of which a multi failed.</summary>
-    private static ErrorCode ErrorOf(MultiReply results)
+    /// <summary>Reports an auth packet that has failed or added an identity. The path is its scheme.</summary>
+    public void Authenticated(Connection connection, ReadOnlySpan<byte> identities, ReadOnlySpan<byte> scheme, ErrorCode error)
     {
-        foreach (var result in results)
-            if (result is { Op: OpCode.Error, Error: not ErrorCode.Ok })
-                return result.Error;
-        return ErrorCode.Ok;
+        if (trace.SeesRequests)
+            Report(AuthorOf(connection, identities), OpCode.Auth, scheme, error);
     }
 
-    private void Operations(Connection connection, ReadOnlySpan<byte> record, ErrorCode error)
+    private void Written(in Command command, in Outcome outcome, ReadOnlySpan<byte> reply)
+    {
+        // An entry from before a restart has no connection.
+        if (_writers.TryGetValue(command.Session, out var connection) && connection.Attachment != command.Attachment)
+            connection = null;
+        if (connection?.LastSequence == command.Sequence)
+            _writers.Remove(command.Session);
+        var user = Describe(new(command.Identities), new(connection?.ListedDigests));
+        var author = new Author(user, connection?.Endpoint, command.Session, outcome.Zxid);
+        var isDone = outcome.Error == ErrorCode.Ok;
+        if (command.Op == OpCode.Multi && isDone)
+            Operations(author, command.Body, new(reply));
+        else if (command.Op is OpCode.Multi or OpCode.CloseSession or OpCode.Reconfig)
+            Report(author, command.Op, default, outcome.Error);
+        else
+        {
+            // Only the reply has the number of a sequential znode.
+            var hasCreated = isDone && command.Op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl;
+            Report(author, command.Op, FirstPath(hasCreated ? reply : command.Body), outcome.Error);
+        }
+    }
+
+    /// <summary>Reports each change of a multi, or the operation because of which it has failed.</summary>
+    private void Operations(in Author author, ReadOnlySpan<byte> record, MultiReply results)
     {
         var reader = new JuteReader(record);
-        while (MultiHeader.Read(ref reader) is { Done: false } header && !reader.Failed)
+        foreach (var result in results)
         {
-            // The path is the first field of every operation.
-            var path = FirstPath(reader.Rest);
-            if (WriteRecords.Skip(header.Op, ref reader) == OperationFault.Malformed)
+            var op = MultiHeader.Read(ref reader).Op;
+            var path = FirstPath(reader.Rest);   // the first field of every operation
+            WriteRecords.Skip(op, ref reader);
+            if (result.Op is OpCode.Error or OpCode.Check && result.Error == ErrorCode.Ok)
+                continue;
+            Report(author, op, result.Path.IsEmpty ? path : result.Path, result.Error);
+            if (result.Op == OpCode.Error)
                 return;
-            if (header.Op != OpCode.Check)
-                Report(connection, header.Op, path, error);
         }
     }
 
@@ -80,39 +123,55 @@ internal sealed class AuditTrail(ITrace trace)
         {
             var op = MultiHeader.Read(ref reader).Op;
             var path = ReadRequest.Read(ref reader).Path;
-            if (result is { Op: OpCode.Error, Error: ErrorCode.NoAuth })
-                Report(connection, op, path, result.Error);
+            if (result is not { Op: OpCode.Error, Error: ErrorCode.NoAuth })
+                continue;
+            Report(AuthorOf(connection, connection.Identities), op, path, result.Error);
+            return;
         }
     }
 
-    private void Report(Connection connection, OpCode op, ReadOnlySpan<byte> path, ErrorCode error) => trace.Requested(new()
+    private void Report(in Author author, OpCode op, ReadOnlySpan<byte> path, ErrorCode error) => trace.Requested(new()
     {
-        Endpoint = connection.Endpoint,
-        User = _user ??= Describe(new(connection.Identities)),
-        Session = connection.Session,
+        Endpoint = author.Endpoint,
+        User = author.User,
+        Session = author.Session,
+        Zxid = author.Zxid,
         Operation = op,
         Path = path,
         Error = error,
     });
 
-    private static string Describe(Identities identities)
+    private static Author AuthorOf(Connection connection, ReadOnlySpan<byte> identities) =>
+        new(Describe(new(identities), new(connection.ListedDigests)), connection.Endpoint, connection.Session);
+
+    private static string Describe(Identities identities, Identities listed)
     {
-        var text = new StringBuilder();
+        var (verified, unverified) = (new StringBuilder(), new StringBuilder());
         foreach (var identity in identities)
         {
-            if (identity.Scheme.SequenceEqual(Schemes.Ip))
-                continue;
-            var id = identity.Scheme.SequenceEqual(Schemes.Digest)
-                ? identity.Id[..Math.Max(0, identity.Id.IndexOf((byte)':'))]
-                : identity.Id;
-            text.Append(text.Length > 0 ? "," : "").Append(Encoding.UTF8.GetString(identity.Scheme));
-            if (!id.IsEmpty)
-                text.Append(':').Append(Encoding.UTF8.GetString(id));
+            var isDigest = identity.Scheme.SequenceEqual(Schemes.Digest);
+            var name = isDigest ? identity.Id[..Math.Max(0, identity.Id.IndexOf((byte)':'))] : identity.Id;
+            if (isDigest && !listed.Contains(identity.Scheme, identity.Id))
+                Append(unverified, "unverified"u8, name, UnverifiedLength);
+            else if (!identity.Scheme.SequenceEqual(Schemes.Ip))
+                Append(verified, identity.Scheme, name, VerifiedLength);
         }
-        return text.ToString();
+        return verified.Append(unverified).ToString().TrimStart(',');
     }
 
-    private static bool HasPath(OpCode op) => op is not (OpCode.CloseSession or OpCode.Reconfig);
+    private static void Append(StringBuilder text, ReadOnlySpan<byte> kind, ReadOnlySpan<byte> name, int lengthMax)
+    {
+        var room = lengthMax - text.Length;
+        if (room <= 0)
+        {
+            text.Append(text[^1] == '…' ? "" : ",…");
+            return;
+        }
+        var shown = Encoding.UTF8.GetString(name[..Math.Min(name.Length, room)]);
+        text.Append(',').Append(Encoding.UTF8.GetString(kind)).Append(name.IsEmpty ? "" : ":")
+            .Append(shown.Replace("%", "%25", StringComparison.Ordinal).Replace(",", "%2C", StringComparison.Ordinal))
+            .Append(name.Length > room ? "…" : "");
+    }
 
     private static ReadOnlySpan<byte> FirstPath(ReadOnlySpan<byte> record)
     {

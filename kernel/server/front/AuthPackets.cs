@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Wire;
 
@@ -10,36 +11,50 @@ namespace Quorate.Kernel;
 /// </remarks>
 internal static class AuthPackets
 {
+    /// <summary>The type of an auth packet whose digest is listed, or the super user's. The type that the client sent is dropped.</summary>
+    private const int ListedType = 1;
+
+    /// <summary>Whether the record of an auth packet from <see cref="TryRemovePassword"/> has a digest that the operator listed.</summary>
+    public static bool IsListed(ReadOnlySpan<byte> record) => new JuteReader(record).Int() == ListedType;
+
     /// <summary>Encodes what the server needs of a request, if it is an auth or sasl packet.</summary>
     /// <param name="frame">A frame of a client other than its first, without the length prefix.</param>
     /// <param name="settings">The settings of the server.</param>
     /// <param name="into">Receives the packet.</param>
+    /// <param name="isListed">Returns whether the operator has listed a digest id; null if there is no list.</param>
     /// <returns>False for all other requests; then nothing is written.</returns>
-    public static bool TryRemovePassword(ReadOnlySpan<byte> frame, Settings settings, Arena into)
+    public static bool TryRemovePassword(ReadOnlySpan<byte> frame, Settings settings, Arena into, Func<string, bool>? isListed = null)
     {
         if (!RequestHeader.TryRead(frame, out var header, out var record) || header.Op is not (OpCode.Auth or OpCode.Sasl))
             return false;
         // Of a packet that cannot be read, only the header remains. That cannot be read either.
         header.Write(new(into));
         if (header.Op == OpCode.Auth)
-            WriteAuth(record, settings, new(into));
+            WriteAuth(record, settings, isListed, new(into));
         else
             WriteSasl(record, new(into));
         return true;
     }
 
-    private static void WriteAuth(ReadOnlySpan<byte> record, Settings settings, JuteWriter writer)
+    private static void WriteAuth(ReadOnlySpan<byte> record, Settings settings, Func<string, bool>? isListed, JuteWriter writer)
     {
         var reader = new JuteReader(record);
         var request = AuthRequest.Read(ref reader);
         if (reader.Failed)
             return;
-        writer.Int(0);
+        var type = writer.Gap();
+        writer.Patch(type, 0);
         writer.Buffer(request.Scheme);
-        if (request.Scheme.SequenceEqual(Schemes.Digest))
-            AuthenticationProviders.WriteDigestId(request.Credentials, settings.DigestAlgorithm, writer);
-        else
+        if (!request.Scheme.SequenceEqual(Schemes.Digest))
+        {
             writer.Buffer(request.Scheme.SequenceEqual(Schemes.Ensemble) ? request.Credentials : []);
+            return;
+        }
+        var start = writer.Position + sizeof(int);
+        AuthenticationProviders.WriteDigestId(request.Credentials, settings.DigestAlgorithm, writer);
+        var id = Encoding.UTF8.GetString(writer.Arena.Written[start..]);
+        if (id == settings.SuperDigest || isListed?.Invoke(id) == true)
+            writer.Patch(type, ListedType);
     }
 
     private static void WriteSasl(ReadOnlySpan<byte> record, JuteWriter writer)

@@ -52,17 +52,25 @@ internal sealed class Authentication(
         _proven.Clear();
         _proven.Append(connection.Identities);
         var succeeded = _providers.TryAuthenticate(request.Scheme, request.Credentials, connection.Identities, new(_proven), isHashed);
-        if (!succeeded || _proven.Length > limits.IdentityBytes)
+        var isListed = isHashed && AuthPackets.IsListed(record);
+        var fault = !succeeded ? "its auth packet failed"
+            : _proven.Length > limits.IdentityBytes ? TooManyIdentities
+            : request.Scheme.SequenceEqual(Schemes.Digest) && !isListed && LacksVerifiedIdentity(connection, new(_proven.Written))
+                ? "its digest has a wrong password, or a user that is not in quorate.digestFile (quorate.closed)"
+                : null;
+        if (fault is not null)
         {
             statistics.AuthFailures++;
-            audit.Authenticated(connection, request.Scheme, ErrorCode.AuthFailed);
-            var fault = succeeded ? TooManyIdentities : "its auth packet failed";
+            audit.Authenticated(connection, _proven.Written, request.Scheme, ErrorCode.AuthFailed);
             Refuse(connection, xid, ErrorCode.AuthFailed, fault, effects);
             return;
         }
-        if (_proven.Length > connection.Identities.Length)
+        var isNewlyListed = isListed && TryAddListed(connection, request.Credentials);
+        if (isNewlyListed || _proven.Length > connection.Identities.Length)
+        {
             connection.SetIdentities(_proven.Written);
-        audit.Authenticated(connection, request.Scheme, ErrorCode.Ok);
+            audit.Authenticated(connection, connection.Identities, request.Scheme, ErrorCode.Ok);
+        }
         Reply(connection, xid, ErrorCode.Ok, effects);
     }
 
@@ -93,10 +101,36 @@ internal sealed class Authentication(
             RefuseSasl(connection, step.Xid, TooManyIdentities, effects);
     }
 
+    /// <summary>Whether a connection may send requests: it has the identities that the settings require.</summary>
+    public bool IsAdmitted(Connection connection) =>
+        HasRequiredScheme(connection) && !LacksVerifiedIdentity(connection, new(connection.Identities));
+
+    /// <summary>Refuses a request of a connection that is not admitted.</summary>
+    public void RefuseRequest(Connection connection, RequestHeader header, Effects effects)
+    {
+        audit.Refused(connection, header.Op, ErrorCode.SessionClosedRequireSaslAuth);
+        var fault = $"a request before authentication ({(settings.RequiresVerifiedIdentity ? "quorate.closed" : "enforce.auth.schemes")})";
+        Refuse(connection, header.Xid, ErrorCode.SessionClosedRequireSaslAuth, fault, effects);
+    }
+
+    private bool LacksVerifiedIdentity(Connection connection, Identities identities) =>
+        settings.RequiresVerifiedIdentity && connection.ListedDigests.Length == 0
+        && !identities.HasScheme(Schemes.X509) && !identities.HasScheme(Schemes.Sasl) && !identities.HasScheme(Schemes.Super);
+
+    private static bool TryAddListed(Connection connection, ReadOnlySpan<byte> id)
+    {
+        if (new Identities(connection.ListedDigests).Contains(Schemes.Digest, id))
+            return false;
+        var identity = new Arena(256);
+        Identities.Write(new(identity), Schemes.Digest, id);
+        connection.ListedDigests = [.. connection.ListedDigests, .. identity.Written];
+        return true;
+    }
+
     /// <summary>
     /// Whether a connection has authenticated with a required scheme (enforce.auth). The operator of the server needs none.
     /// </summary>
-    public bool HasRequiredScheme(Connection connection)
+    private bool HasRequiredScheme(Connection connection)
     {
         if (_required.Length == 0 || new Identities(connection.Identities).IsLocalOperator)
             return true;
@@ -117,7 +151,7 @@ internal sealed class Authentication(
     }
 
     /// <summary>Replies with an error and closes the connection.</summary>
-    public void Refuse(Connection connection, int xid, ErrorCode error, string fault, Effects effects)
+    private void Refuse(Connection connection, int xid, ErrorCode error, string fault, Effects effects)
     {
         Reply(connection, xid, error, effects);
         connections.Refuse(connection, fault, effects);
@@ -138,14 +172,14 @@ internal sealed class Authentication(
         if (_proven.Length > limits.IdentityBytes)
             return false;
         connection.SetIdentities(_proven.Written);
-        audit.Authenticated(connection, Schemes.Sasl, ErrorCode.Ok);
+        audit.Authenticated(connection, connection.Identities, Schemes.Sasl, ErrorCode.Ok);
         return true;
     }
 
     private void SaslFailed(Connection connection, in SaslStep step, Effects effects)
     {
         statistics.AuthFailures++;
-        audit.Authenticated(connection, Schemes.Sasl, ErrorCode.AuthFailed);
+        audit.Authenticated(connection, connection.Identities, Schemes.Sasl, ErrorCode.AuthFailed);
         var fault = step.Fault.IsEmpty ? "the client has begun another exchange" : Encoding.UTF8.GetString(step.Fault);
         if (!_toleratesFailedSasl || connection.IsSaslOver)   // a second failure is not tolerated: kazoo would go on without end
         {

@@ -64,6 +64,9 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
     /// <summary>The authenticated identities, encoded.</summary>
     public ReadOnlySpan<byte> Identities => _identities;
 
+    /// <summary>The digest identities that the operator has listed, encoded. Any password yields one of the others.</summary>
+    public byte[] ListedDigests { get; set; } = [];
+
     /// <summary>Whether the client has got a null token, which ends a SASL exchange.</summary>
     public bool IsSaslOver { get; set; }
 

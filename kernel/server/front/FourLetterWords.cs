@@ -24,12 +24,16 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
     /// <summary>Commands about the process, answered even when the server does not serve clients.</summary>
     private static readonly string[] AnsweredAlways = ["ruok", "envi", "gtmk", "stmk"];
 
+    /// <summary>Commands that only list clients or paths.</summary>
+    private static readonly string[] Listings = ["cons", "dump", "wchc", "wchp"];
+
     /// <summary>Writes the answer to a four-letter word.</summary>
     /// <param name="bytes">The four-letter word and its argument: stmk has a mask, and mntr the lines that only the host knows.</param>
     /// <param name="view">The state of the server.</param>
     /// <param name="into">Receives the text.</param>
+    /// <param name="maySee">Returns whether the caller may see a path; null if the server would refuse the caller's requests.</param>
     /// <returns>False if the word is unknown; then the connection is closed without an answer.</returns>
-    public bool TryAnswer(ReadOnlySpan<byte> bytes, IAdminView view, Arena into)
+    public bool TryAnswer(ReadOnlySpan<byte> bytes, IAdminView view, Arena into, Predicate<ReadOnlySpan<byte>>? maySee)
     {
         var word = bytes.Length < WordLength ? "" : Encoding.ASCII.GetString(bytes[..WordLength]);
         if (Array.IndexOf(Words, word) < 0)
@@ -37,14 +41,17 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
         var text = new AdminText(into);
         if (!IsAllowed(word))
             text.Add(word).Add(" is not executed because it is not in the whitelist."u8).Line();
+        else if (maySee is null && Array.IndexOf(Listings, word) >= 0)
+            text.Add(word).Add(" is not executed because clients of this server must authenticate."u8).Line();
         else if (!view.IsServing && !view.IsReadOnly && Array.IndexOf(AnsweredAlways, word) < 0)
             NotServing(word, view, text);
         else
-            Write(word, bytes[WordLength..], view, text);
+            Write(word, bytes[WordLength..], view, text, maySee);
         return true;
     }
 
-    private bool IsAllowed(string word)
+    /// <summary>Whether the settings allow a word.</summary>
+    public bool IsAllowed(string word)
     {
         foreach (var allowed in settings.FourLetterWordsAllowed)
             if (allowed == word || allowed == "*")
@@ -52,23 +59,23 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
         return false;
     }
 
-    private void Write(string word, ReadOnlySpan<byte> argument, IAdminView view, AdminText text)
+    private void Write(string word, ReadOnlySpan<byte> argument, IAdminView view, AdminText text, Predicate<ReadOnlySpan<byte>>? maySee)
     {
         switch (word)
         {
             case "ruok": text.Add("imok"u8); break;
             case "isro": text.Add(view.IsReadOnly ? "ro"u8 : "rw"u8); break;
             case "srvr": Version(view, text); Server(view, text); break;
-            case "stat": Version(view, text); Clients(view, text); Server(view, text); break;
+            case "stat": Version(view, text); Clients(view, text, lists: maySee is not null); Server(view, text); break;
             case "mntr": AdminMetrics.Write(settings.Version, view, text); text.Add(argument); break;
             case "conf": Lines(settings.ConfLines, text); break;
             case "envi": Environment(text); break;
             case "cons": Connections(view, text); break;
-            case "dump": Dump(view, text); break;
+            case "dump": Dump(view, text, maySee); break;
             case "dirs": Directories(view, text); break;
             case "wchs": WatchSummary(view, text); break;
-            case "wchc": DataWatches(view).WriteBySession(text, default); text.Line(); break;
-            case "wchp": DataWatches(view).WriteByPath(text); text.Line(); break;
+            case "wchc": DataWatches(view, maySee).WriteBySession(text, default); text.Line(); break;
+            case "wchp": DataWatches(view, maySee).WriteByPath(text); text.Line(); break;
             case "crst": view.ResetConnectionStatistics(); text.Add("Connection stats reset."u8).Line(); break;
             case "srst": view.Statistics.Reset(); text.Add("Server stats reset."u8).Line(); break;
             case "gtmk": text.Add(view.TraceMask); break;
@@ -119,11 +126,12 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
         text.Add("Rounds: "u8).Add((long)ensemble.Rounds).Line();
     }
 
-    private void Clients(IAdminView view, AdminText text)
+    private void Clients(IAdminView view, AdminText text, bool lists)
     {
         text.Add("Clients:"u8).Line();
         var listing = new AdminListing(view.Now, limits, ConnectionForm.Short);
-        view.ListConnections(listing);
+        if (lists)
+            view.ListConnections(listing);
         listing.WriteLines(text);
         text.Line();
     }
@@ -136,14 +144,14 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
         text.Line();
     }
 
-    private void Dump(IAdminView view, AdminText text)
+    private void Dump(IAdminView view, AdminText text, Predicate<ReadOnlySpan<byte>>? maySee)
     {
         var sessions = new AdminListing(view.Now, limits);
         view.ListSessions(sessions);
         text.Add("SessionTracker dump:"u8).Line().Add("Session Sets "u8);
         sessions.WriteByDeadline(text);
 
-        var ephemerals = new AdminListing(view.Now, limits);
+        var ephemerals = new AdminListing(view.Now, limits) { MaySee = maySee };
         view.ListEphemerals(ephemerals);
         text.Add("ephemeral nodes dump:"u8).Line().Add("Sessions with Ephemerals ("u8).Add(ephemerals.Groups()).Add("):"u8).Line();
         ephemerals.WriteBySession(text, ":"u8);
@@ -168,9 +176,9 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
         text.Add("Total watches:"u8).Add(watches).Line();
     }
 
-    private AdminListing DataWatches(IAdminView view)
+    private AdminListing DataWatches(IAdminView view, Predicate<ReadOnlySpan<byte>>? maySee)
     {
-        var listing = new AdminListing(view.Now, limits);
+        var listing = new AdminListing(view.Now, limits) { MaySee = maySee };
         view.ListDataWatches(listing);
         return listing;
     }

@@ -13,6 +13,7 @@ namespace Quorate.Kernel.Fronts;
 /// </remarks>
 internal sealed class Front
 {
+    private readonly FrontContext _context;
     private readonly Settings _settings;
     private readonly FourLetterWords _fourLetterWords;
     private readonly WatchTable _watchTable;
@@ -31,7 +32,7 @@ internal sealed class Front
     {
         var (settings, limits, machine, replication, incarnation, statistics, audit) = context;
         Statistics = statistics;
-        _settings = settings;
+        (_context, _settings) = (context, settings);
         _fourLetterWords = new(settings, limits);
         _watchTable = new(random.Next());
         _connections = new(settings, limits, _watchTable, Statistics, trace);
@@ -172,7 +173,8 @@ internal sealed class Front
         if (_connections.Find(id) is not { State: ConnectionState.Fresh } connection)
             return;
         var start = effects.Arena.Length;
-        if (_fourLetterWords.TryAnswer(word, view, effects.Arena))
+        var caller = new CallerAccess(_context.Machine.Tree, connection.Identities.ToArray(), _settings.SkipAcl);
+        if (_fourLetterWords.TryAnswer(word, view, effects.Arena, _authentication.IsAdmitted(connection) ? caller.MaySee : null))
             effects.Reply(id, start);
         _connections.HangUp(connection, effects);
     }
@@ -263,6 +265,7 @@ internal sealed class Front
         _connections.Now = now;
         if (outcome.Status != ApplyStatus.Applied)
             return;
+        _context.Audit.Applied(_context, command, outcome, changes, body);
         _watches.Trigger(changes, effects);
         switch (command.Kind)
         {
@@ -405,10 +408,8 @@ internal sealed class Front
             case OpCode.Sasl:
                 _authentication.Sasl(connection, header.Xid, record, effects);
                 break;
-            case var _ when !_authentication.HasRequiredScheme(connection):
-                _authentication.Refuse(
-                    connection, header.Xid, ErrorCode.SessionClosedRequireSaslAuth,
-                    "a request before authentication (enforce.auth.schemes)", effects);
+            case var _ when !_authentication.IsAdmitted(connection):
+                _authentication.RefuseRequest(connection, header, effects);
                 break;
             case var _ when connection.State == ConnectionState.ReadOnly:
                 _connections.Renew(connection);

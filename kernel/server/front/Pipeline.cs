@@ -77,7 +77,6 @@ internal sealed class Pipeline(
         Invariant.Holds(connection.Ready == 0);
         ref readonly var request = ref connection.Requests[0];
         Invariant.Holds(request.Kind == RequestKind.Write && request.Number == command.Sequence);
-        context.Audit.Written(connection, request.Op, command.Body, outcome.Error, body);
         if (outcome.Error is ErrorCode.SessionMoved or ErrorCode.SessionExpired)
         {
             connections.HangUp(connection, effects);   // no reply for these errors; the client learns it when it connects again
@@ -245,6 +244,7 @@ internal sealed class Pipeline(
     private void Propose(Connection connection, ref Request request, ReadOnlySpan<byte> record)
     {
         request.Number = ++connection.LastSequence;
+        context.Audit.Proposed(connection);
         context.Proposer.Propose(new()
         {
             Kind = request.Op == OpCode.CloseSession ? CommandKind.CloseSession : CommandKind.Write,

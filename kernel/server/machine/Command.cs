@@ -58,6 +58,8 @@ internal enum ReplicatedSettings : ushort
     ClosedRoot = 32,
     /// <summary>Whether ACLs may have sasl entries, because clients can authenticate with SASL.</summary>
     Sasl = 64,
+    /// <summary>Whether only the super user may change /zookeeper and the znodes below it. Since format version 4.</summary>
+    ClosedSystemNodes = 128,
 }
 
 /// <summary>A run of a member: the birth id of its disk, and the number of its starts on that disk.</summary>

@@ -264,8 +264,12 @@ internal sealed partial class Machine
 
     private bool Allowed(in RequestContext requester, int slot, Permissions permission) =>
         Access.Allows(Tree.Acls, Tree.AclOf(slot), permission, requester.Identities, requester.Has(ReplicatedSettings.SkipAcl))
-        && (slot != Tree.Root || Tree.AclOf(slot) != AclTable.OpenToAll || !requester.Has(ReplicatedSettings.ClosedRoot)
-            || Access.IsSuper(Tree.Acls, requester.Identities));
+        && (!IsForSuperUser(requester, slot, permission) || Access.IsSuper(Tree.Acls, requester.Identities));
+
+    /// <summary>The ACLs in /zookeeper do not count in a closed ensemble: every client could set them before it was closed.</summary>
+    private bool IsForSuperUser(in RequestContext requester, int slot, Permissions permission) => slot == Tree.Root
+        ? requester.Has(ReplicatedSettings.ClosedRoot) && Tree.AclOf(slot) == AclTable.OpenToAll
+        : requester.Has(ReplicatedSettings.ClosedSystemNodes) && permission != Permissions.Read && SystemNodes.Contains(Tree.PathOf(slot));
 
     private static AclList ReadList(ReadOnlySpan<byte> bytes)
     {

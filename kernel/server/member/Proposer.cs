@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Machines;
+using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
@@ -47,7 +48,8 @@ internal sealed class Proposer(
         (_settings.ExtendedTypes ? ReplicatedSettings.ExtendedTypes : 0) | (_settings.EnforceQuota ? ReplicatedSettings.EnforceQuota : 0) |
         (_settings.SkipAcl ? ReplicatedSettings.SkipAcl : 0) | (_settings.ReconfigEnabled ? ReplicatedSettings.Reconfig : 0) |
         (_settings.X509Enabled ? ReplicatedSettings.X509 : 0) | (_settings.ClosedRoot ? ReplicatedSettings.ClosedRoot : 0) |
-        (_settings.SaslEnabled ? ReplicatedSettings.Sasl : 0);
+        (_settings.SaslEnabled ? ReplicatedSettings.Sasl : 0) |
+        (_settings.ClosedRoot && context.Format >= FormatVersion.ClosedSystemNodes ? ReplicatedSettings.ClosedSystemNodes : 0);
 
     bool IProposer.Leads => _raft.IsEstablishedLeader;
 

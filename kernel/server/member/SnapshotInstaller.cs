@@ -155,6 +155,9 @@ internal sealed class SnapshotInstaller(
         context.HardState.Finish(HardStateChange.ReceivedSnapshot);
         var (pointer, machine) = (_receiver!.Pointer, _loading!.Machine);
         context.Front.HangUpAll(effects);
+        if (context.Trace.SeesRequests && forwarder.Count > 0)
+            context.Trace.Note(NoteLevel.Warning, 0,
+                $"The audit log lacks up to {forwarder.Count} requests: a snapshot of another member has replaced their entries.");
         forwarder.Clear();
         context.Machine = machine;
         context.Incarnation = context.Incarnation with { Starts = context.HardState.State.Starts };

@@ -6,6 +6,9 @@ internal static class FormatVersion
     /// <summary>The version of programs that have no command to commit an upgrade. No older version can be read.</summary>
     public const uint First = 3;
 
+    /// <summary>The first version whose members all reserve /zookeeper for the super user if an entry says so.</summary>
+    public const uint ClosedSystemNodes = 4;
+
     /// <summary>
     /// The newest version that this program reads and writes. Version 4 has the layouts of version 3. It guarantees that all members follow
     /// the version of their ensemble.

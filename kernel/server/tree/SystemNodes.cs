@@ -15,6 +15,9 @@ internal static class SystemNodes
     /// <summary>The ACL of the configuration: world:anyone may read, and only the super user may write.</summary>
     public static ReadOnlySpan<byte> ConfigAcl => "\0\0\0\u0001\0\0\0\u0001\0\0\0\u0005world\0\0\0\u0006anyone"u8;
 
+    /// <summary>Whether a path is /zookeeper or lies below it.</summary>
+    public static bool Contains(ReadOnlySpan<byte> path) => path.StartsWith(ZooKeeper) && path[ZooKeeper.Length..] is [] or [(byte)'/', ..];
+
     /// <summary>Whether a delete of this path is refused.</summary>
     public static bool IsReserved(ReadOnlySpan<byte> path) =>
         path.SequenceEqual("/"u8) || path.SequenceEqual(ZooKeeper) || path.SequenceEqual(Quota) || path.SequenceEqual(Config);
