@@ -18,13 +18,19 @@ internal sealed class AdminCommands
     private const string Stopped = "This ZooKeeper instance is not currently serving requests";
 
     /// <summary>What a command reads.</summary>
-    private readonly record struct Source(Server Server, string HostLines);
+    private readonly record struct Source(Server Server, string HostLines, HttpCaller Caller);
 
     /// <summary>A command.</summary>
     /// <param name="Names">Its names; the first one is in the list and in the answer.</param>
     /// <param name="Write">Writes the answer. The caller adds the name and the error.</param>
     /// <param name="AnswersAlways">Whether it answers on a server that does not serve clients.</param>
     private sealed record Command(string[] Names, Action<Source, Utf8JsonWriter> Write, bool AnswersAlways = false);
+
+    /// <summary>The commands that every caller may run: they show what the metrics show.</summary>
+    private static readonly string[] Counters = ["dirs", "is_read_only", "monitor", "ruok", "server_stats", "stats", "watch_summary"];
+
+    /// <summary>The commands that show what every client can read in /zookeeper/config. All others need their four-letter word.</summary>
+    private static readonly string[] Members = ["leader", "voting_view"];
 
     /// <summary>Commands of ZooKeeper that change something, and what to use instead.</summary>
     private static readonly (string[] Names, string Instead)[] Refused =
@@ -48,7 +54,7 @@ internal sealed class AdminCommands
         _all =
         [
             new(["configuration", "conf", "config"], (_, json) => Configuration(json)),
-            new(["connections", "cons"], (from, json) => Connections(from.Server, json, isShort: false)),
+            new(["connections", "cons"], (from, json) => Connections(from, json, "cons")),
             new(["dirs"], static (from, json) => Directories(from.Server.Admin.DiskBytes, json)),
             new(["dump"], (from, json) => Dump(from.Server, json)),
             new(["environment", "env", "envi"], (_, json) => Environment(json), AnswersAlways: true),
@@ -60,7 +66,7 @@ internal sealed class AdminCommands
             new(["stats", "stat"], (from, json) =>
             {
                 Statistics(from.Server, json);
-                Connections(from.Server, json, isShort: true);
+                Connections(from, json, "stat");
             }),
             new(["voting_view"], static (from, json) => VotingView(from.Server, json)),
             new(["watch_summary", "wchs"], static (from, json) => WatchSummary(from.Server.Admin.DataWatches, json)),
@@ -82,11 +88,15 @@ internal sealed class AdminCommands
     /// <param name="name">The name of the command.</param>
     /// <param name="hostLines">The lines of mntr that the kernel does not know.</param>
     /// <param name="server">The server.</param>
-    public Page Run(string name, string hostLines, Server server)
+    /// <param name="caller">The caller.</param>
+    public Page Run(string name, string hostLines, Server server, HttpCaller caller)
     {
+        if (Find(name)?.Names is [var first, ..] names && !Counters.Contains(first)
+            && caller.Refusal(Members.Contains(first) ? null : names.First(static word => word.Length == 4)) is { } refusal)
+            return Answer(first, refusal, static _ => { }, StatusCodes.Status403Forbidden);
         var isRunning = server.State is ServerState.Serving || (server.State is ServerState.Looking && server.Admin.IsReadOnly);
         return Find(name) is { } command && (isRunning || command.AnswersAlways)
-            ? Answer(command.Names[0], error: null, json => command.Write(new(server, hostLines), json))
+            ? Answer(command.Names[0], error: null, json => command.Write(new(server, hostLines, caller), json))
             : NotServing(name);
     }
 
@@ -146,10 +156,11 @@ internal sealed class AdminCommands
     }
 
     /// <summary>Writes connections with and without TLS in one list: the server does not distinguish them.</summary>
-    private void Connections(Server server, Utf8JsonWriter json, bool isShort)
+    private void Connections(Source from, Utf8JsonWriter json, string word)
     {
         json.WriteStartArray("connections");
-        server.Admin.ListConnections(new ListingJson(json, _options, server, isShort));
+        if (from.Caller.Refusal(word) is null)
+            from.Server.Admin.ListConnections(new ListingJson(json, _options, from.Server, isShort: word == "stat"));
         json.WriteEndArray();
         json.WriteStartArray("secure_connections");
         json.WriteEndArray();

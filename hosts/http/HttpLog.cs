@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Quorate.Hosts.Http;
@@ -10,4 +11,8 @@ internal static partial class HttpLog
 
     [LoggerMessage(101, LogLevel.Error, "The page {Path} could not be made.")]
     public static partial void PageFailed(ILogger log, Exception exception, string? path);
+
+    [LoggerMessage(
+        102, LogLevel.Warning, "Closed the HTTP connection of {Client}: the limit of {Limit} is reached (quorate.maxHttpConnections).")]
+    public static partial void Evicted(ILogger log, EndPoint? client, int limit);
 }

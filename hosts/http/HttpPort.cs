@@ -31,25 +31,20 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IDisposable
     private readonly ILogger _log;
     private readonly KestrelServer _kestrel;
     private readonly bool _isLocal;
+    private readonly FairSlots<ConnectionContext> _slots;
+    private readonly RepeatedMessageFilter _logLimiter = new(TimeSpan.FromSeconds(30));
 
     private HttpPort(Socket socket, TimeSpan idleTimeout, Limits limits, Func<HttpRequest, Task<Page>> find, ILogger log)
     {
         (_find, _log) = (find, log);
+        _slots = new(limits.HttpConnections, timeoutWhenFull: TimeSpan.Zero);
         Endpoint = (IPEndPoint)socket.LocalEndPoint!;
         _isLocal = IPAddress.IsLoopback(Endpoint.Address);
         var options = new KestrelServerOptions { AddServerHeader = false };
         options.Limits.KeepAliveTimeout = idleTimeout;
-        options.Limits.MaxConcurrentConnections = limits.HttpConnections;
         options.Limits.MaxRequestBodySize = 0;
-        options.Listen(Endpoint, listen => listen.Use(next => connection =>
-        {
-            // The last descriptors are for files, here as for clients of the server.
-            if (connection.Features.Get<IConnectionSocketFeature>() is not { Socket: { } accepted }
-                || FileDescriptors.Refuse(accepted, limits.ReservedDescriptors) is null)
-                return next(connection);
-            connection.Abort();
-            return Task.CompletedTask;
-        }));
+        options.Limits.MaxRequestBufferSize = 64 << 10;
+        options.Listen(Endpoint, listen => listen.Use(next => connection => Serve(connection, next, limits)));
         var sockets = new SocketTransportOptions { CreateBoundListenSocket = _ => socket };
         _kestrel = new(
             Options.Create(options), new SocketTransportFactory(Options.Create(sockets), NullLoggerFactory.Instance),
@@ -101,6 +96,30 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IDisposable
         response.Headers.ContentSecurityPolicy = page.ContentPolicy ?? ContentPolicy;
         if (!HttpMethods.IsHead(context.Request.Method))
             await response.Body.WriteAsync(page.Body, context.RequestAborted);
+    }
+
+    /// <summary>Serves a connection. At the limit an old one is closed: after refused probes, Kubernetes ends the server.</summary>
+    private async Task Serve(ConnectionContext connection, ConnectionDelegate next, Limits limits)
+    {
+        // The last descriptors are for files, here as for clients of the server.
+        if (FileDescriptors.Refuse(connection.Features.GetRequiredFeature<IConnectionSocketFeature>().Socket, limits.ReservedDescriptors)
+            is not null)
+        {
+            connection.Abort();
+            return;
+        }
+        _slots.TryTake(connection, ((IPEndPoint)connection.RemoteEndPoint!).Address, SystemClock.Instant(), isNext: true, out var evicted);
+        evicted?.Abort();
+        if (evicted is not null && _logLimiter.Allows(nameof(HttpLog.Evicted)))
+            HttpLog.Evicted(_log, evicted.RemoteEndPoint, limits.HttpConnections);
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            _slots.Release(connection);
+        }
     }
 
     private async Task<Page> Answer(HttpRequest request)

@@ -17,7 +17,7 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
 {
     private readonly List<(long Session, string Text)> _paths = [];
     private readonly List<(Instant Deadline, long Session)> _sessions = [];
-    private readonly AnonymousAccess _access = new(options.Settings);
+    private readonly CallerAccess _access = new(server.Machine.Tree, [], options.Settings.SkipAcl);
     private long _lines, _bytes;
 
     /// <inheritdoc/>
@@ -64,7 +64,7 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
     /// <inheritdoc/>
     public void Path(SessionId session, ReadOnlySpan<byte> path)
     {
-        if (HasRoom(path.Length) && _access.MaySee(server.Machine.Tree, path))
+        if (HasRoom(path.Length) && _access.MaySee(path))
             _paths.Add((session.Value, Encoding.UTF8.GetString(path)));
     }
 

@@ -33,7 +33,8 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             return Page.Text(
                 StatusCodes.Status403Forbidden,
                 $"{request.Host.Host} is not a known name of this server. Use its IP address, or add the name to quorate.httpHostNames.");
-        if (hasCommands && (BrowserPage.Find(path) ?? await FindData(path)) is { } page)
+        var caller = CallerOf(request);
+        if (hasCommands && (BrowserPage.Find(path) ?? await FindData(path, caller)) is { } page)
             return page;
         if (hasCommands && path.StartsWith(_commandPath, StringComparison.Ordinal))
         {
@@ -43,12 +44,19 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             if (rest[0] == '/')
             {
                 var (name, hostLines) = (rest[1..], MntrLines.Text);
-                return await Ask(state => _commands.Run(name, hostLines, state), _ => _commands.NotServing(name));
+                return await Ask(state => _commands.Run(name, hostLines, state, caller), _ => _commands.NotServing(name));
             }
         }
         return Page.Text(
             StatusCodes.Status404NotFound,
             $"There is no page {path}. This port has /metrics, /livez{(hasCommands ? $", /readyz and {_commandPath}" : " and /readyz")}.");
+    }
+
+    private HttpCaller CallerOf(HttpRequest request)
+    {
+        var local = request.HttpContext.Connection.LocalIpAddress!;
+        var clients = server.Operators is null ? null : server.Endpoints[0].Address;
+        return new(options, clients, local.IsIPv4MappedToIPv6 ? local.MapToIPv4() : local);
     }
 
     /// <summary>Returns whether a name cannot be that of another web site, which lets it point to this machine (DNS rebinding).</summary>
@@ -58,15 +66,20 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             .Contains(host, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Returns the data for the page in the browser; null if the path is another.</summary>
-    private async Task<Page?> FindData(string path)
+    private async Task<Page?> FindData(string path, HttpCaller caller)
     {
         const string Znode = "/api/znode/";
+        if (path.StartsWith("/api/", StringComparison.Ordinal) && caller.Refusal(path == "/api/sessions" ? "cons" : null) is { } refusal)
+            return Page.Text(StatusCodes.Status403Forbidden, refusal);
         switch (path)
         {
             case "/api/status" when server is { Operators: { } operators, Queries: { } queries }:
                 try
                 {
-                    return ZnodePages.Status(await operators.Status(), await queries.Ask(_ => server.Leaders.Records));
+                    var status = await operators.Status();
+                    if (caller.Refusal("conf") is not null)
+                        status = status with { DataDir = "", DataLogDir = null };
+                    return ZnodePages.Status(status, await queries.Ask(_ => server.Leaders.Records));
                 }
                 catch (ServerEndedException)
                 {
@@ -75,7 +88,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             case "/api/ephemerals":
                 return await Ask(state => Recovered(state, _znodes.Ephemerals), Without);
             case "/api/sessions":
-                return await Ask(state => Recovered(state, _znodes.Sessions), Without);
+                return await Ask(state => Recovered(state, ZnodePages.Sessions), Without);
             case var _ when path.StartsWith(Znode, StringComparison.Ordinal):
                 return await Ask(state => Recovered(state, server => _znodes.Znode(server, path[(Znode.Length - 1)..])), Without);
             default:

@@ -7,7 +7,6 @@ using Microsoft.AspNetCore.Http;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Kernel.Fronts;
-using Quorate.Kernel.Machines;
 using Quorate.Kernel.Trees;
 using Quorate.Kernel.Wire;
 
@@ -27,18 +26,15 @@ internal sealed class ZnodePages(ServerOptions options)
     /// <summary>The bytes of the names or paths in a list. A single name can have a megabyte.</summary>
     private const int NameBytesMax = 1 << 20;
 
-    private readonly AnonymousAccess _access = new(options.Settings);
-
     /// <summary>Returns a znode: its data, Stat, access control list and children.</summary>
     public Page Znode(Server server, string path)
     {
-        if (Refusal() is { } refusal)
-            return refusal;
         var tree = server.Machine.Tree;
+        var access = new CallerAccess(tree, [], options.Settings.SkipAcl);
         var slot = tree.Find(Encoding.UTF8.GetBytes(path));
         if (slot == Tree.None)
             return Page.Text(StatusCodes.Status404NotFound, $"There is no znode {path}.");
-        if (!_access.MayRead(tree, slot))
+        if (!access.MayRead(slot))
             return Page.Text(
                 StatusCodes.Status403Forbidden, $"Only clients that authenticate may read {path}. Use the command quorate get.");
         return Json(json =>
@@ -61,7 +57,7 @@ internal sealed class ZnodePages(ServerOptions options)
                     break;
                 json.WriteStartObject();
                 json.WriteString("name", tree.NameOf(child));
-                var isReadable = _access.MayRead(tree, child);
+                var isReadable = access.MayRead(child);
                 json.WriteBoolean("isReadable", isReadable);
                 if (isReadable)
                 {
@@ -75,23 +71,24 @@ internal sealed class ZnodePages(ServerOptions options)
     }
 
     /// <summary>Returns the ephemeral znodes, from which the page derives locks, leaders and service instances.</summary>
-    public Page Ephemerals(Server server) => Refusal() ?? Json(json =>
+    public Page Ephemerals(Server server) => Json(json =>
     {
         var tree = server.Machine.Tree;
+        var access = new CallerAccess(tree, [], options.Settings.SkipAcl);
         var (left, bytes) = (EphemeralsMax, NameBytesMax);
         json.WriteStartArray("znodes");
         foreach (var session in tree.EphemeralOwners())
             for (var slot = tree.FirstEphemeral(session); slot != Tree.None && left > 0; slot = tree.NextEphemeral(slot), left--)
                 if ((bytes -= tree.PathOf(slot).Length) < 0)
                     left = 1;
-                else if (_access.MaySee(tree, tree.PathOf(slot)))
+                else if (access.MaySee(tree.PathOf(slot)))
                     WriteEphemeral(json, tree, slot);
         json.WriteEndArray();
         json.WriteBoolean("isComplete", left > 0);
     });
 
     /// <summary>Returns the connections of this member with their sessions.</summary>
-    public Page Sessions(Server server) => Refusal() ?? Json(json =>
+    public static Page Sessions(Server server) => Json(json =>
     {
         json.WriteStartArray("sessions");
         var listing = new SessionListing(json, ChildrenMax);
@@ -116,10 +113,6 @@ internal sealed class ZnodePages(ServerOptions options)
         }
         json.WriteEndArray();
     });
-
-    /// <summary>Returns the answer of a server on which clients must authenticate before they may read anything; null on others.</summary>
-    private Page? Refusal() => !_access.IsRefused ? null : Page.Text(
-        StatusCodes.Status403Forbidden, "Clients of this server must authenticate, and this page cannot. Use the command quorate.");
 
     private static void WriteEphemeral(Utf8JsonWriter json, Tree tree, int slot)
     {

@@ -13,6 +13,7 @@ using Quorate.Cli.Shell;
 Set("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", 1);
 Set("DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT", Math.Max(1, Environment.ProcessorCount / 4));
 
+Terminal.EscapeOutput();
 RootCommand root = null!;
 root = new("Quorate: coordination for distributed applications. Speaks ZooKeeper's protocol.")
 {
@@ -51,15 +52,12 @@ root = new("Quorate: coordination for distributed applications. Speaks ZooKeeper
 // These are paths of znodes here.
 foreach (var alias in (string[])["/h", "/?"])
     root.Options.OfType<HelpOption>().Single().Aliases.Remove(alias);
-var parsed = root.Parse(args);
+var parsed = root.Parse(args, CommandLines.Literal);
 // In the list of all commands, each has one line. The full description is in the command's own help.
 if (parsed.CommandResult.Command == root)
     foreach (var verb in root.Subcommands)
         verb.Description = verb.Description!.ReplaceLineEndings("\n").Split("\n")[0].Split(". ")[0].TrimEnd('.') + ".";
-// Do not print the help after an error: it would hide the line with the error.
-if (parsed.Action is ParseErrorAction mistake && args.Length > 0)
-    mistake.ShowHelp = false;
-var code = await parsed.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
+var code = await CommandLines.Run(parsed);
 // Exit code 1 of simulate means that a property was violated. An invalid option has another code.
 return parsed.Action is ParseErrorAction && parsed.CommandResult.Command.Name == Simulate.Name ? Simulate.Refused : code;
 

@@ -1,11 +1,12 @@
 using System.Globalization;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 
 /// <summary>Prints the result of a command: one name and value per line.</summary>
 internal static class ReportRows
 {
-    public static void Write(string name, string value) => Console.WriteLine($"  {name,-11}{value}");
+    public static void Write(string name, string value) => Console.WriteLine(PrintableText.Escape($"  {name,-11}{value}"));
 
     public static string Count(long count, string what) =>
         string.Create(CultureInfo.InvariantCulture, $"{count} {what}{(count == 1 ? "" : "s")}");

@@ -89,9 +89,11 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _connectionLimiter = new(options.Limits.ConnectionsPerAddress, options.Limits.Connections);
         _links = options.Peers is null ? null : new(options.Peers, settings, options.Limits, Limits.PeerFrameBytesMax, _mailbox, log);
         var sasl = options.Sasl is null ? null : new SaslExchanges(options.Sasl, options.Limits.SaslExchanges, _mailbox, _clientLog);
-        _files = new([.. ((Reloadable?[])[tls?.Certificates, sasl?.Accounts]).OfType<Reloadable>(), .. _links?.Files ?? []], log);
+        var digests = options.DigestFile is null ? null : DigestFile.Read(options.DigestFile, settings.DigestAlgorithm);
+        _files = new([.. ((Reloadable?[])[tls?.Certificates, sasl?.Accounts, digests]).OfType<Reloadable>(), .. _links?.Files ?? []], log);
         var services = new ClientServices(_mailbox, _budget, options.Limits.FrameBytes, _clientLog)
         {
+            IsListedDigest = digests is null ? null : id => digests.Current.Contains(id),
             Requests = new(options.Limits.PartialRequestBytes),
             ReservedDescriptors = options.Limits.ReservedDescriptors,
         };

@@ -37,7 +37,8 @@ public static class ServerHosting
             services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(
                 static provider => new HostedServer(provider.GetRequiredService<QuorateServer>())));
         services.AddSingleton(provider => new QuorateServer(
-            options, provider.GetRequiredService<IHostApplicationLifetime>(), provider.GetRequiredService<ILogger<QuorateServer>>()));
+            options, provider.GetRequiredService<IHostApplicationLifetime>(),
+            new PrintableLogger<QuorateServer>(provider.GetRequiredService<ILogger<QuorateServer>>())));
         return services;
     }
 }

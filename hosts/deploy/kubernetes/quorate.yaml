@@ -81,8 +81,10 @@ spec:
             - { name: QUORATE_SSL_QUORUM, value: "true" }
             - { name: QUORATE_SSL_QUORUM_KEY_STORE_LOCATION, value: /secrets/member.pem }
             - { name: QUORATE_SSL_QUORUM_TRUST_STORE_LOCATION, value: /secrets/ca.pem }
-            - { name: QUORATE_ADMIN_SERVER_PORT, value: "8080" }
-            - { name: QUORATE_ADMIN_SERVER_ADDRESS, value: 0.0.0.0 }
+            # This port has only probes and metrics: no znodes, clients or settings.
+            - { name: QUORATE_METRICS_PROVIDER_CLASS_NAME, value: org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider }
+            - { name: QUORATE_METRICS_PROVIDER_HTTP_PORT, value: "8080" }
+            - { name: QUORATE_METRICS_PROVIDER_HTTP_HOST, value: 0.0.0.0 }
             - { name: QUORATE_LOG_FORMAT, value: json }
           ports:
             - { name: client, containerPort: 2181 }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Data;
 
@@ -16,8 +17,11 @@ internal sealed class DataOutput(bool isJson) : IDisposable
 
     public void Dispose() => _stream.Dispose();
 
-    /// <summary>Writes a line of text.</summary>
-    public void Line(string text) => Write(Encoding.UTF8.GetBytes(text + "\n"));
+    /// <summary>Writes a line of text. Control characters are escaped, also line breaks unless the text is JSON.</summary>
+    public void Line(string text) => Write(Encoding.UTF8.GetBytes(PrintableText.Escape(text, keepsLines: isJson) + "\n"));
+
+    /// <summary>Clears the terminal.</summary>
+    public void Clear() => Write("\e[H\e[J"u8);
 
     /// <summary>Writes rows of text with aligned columns.</summary>
     public void Table(IReadOnlyList<string[]> rows)
@@ -27,7 +31,7 @@ internal sealed class DataOutput(bool isJson) : IDisposable
             Line(string.Join("  ", row.Select((cell, column) => cell.PadRight(widths[column]))).TrimEnd());
     }
 
-    /// <summary>Writes data as they are. On a terminal and in quorate shell, a line break follows if they have none.</summary>
+    /// <summary>Writes data as they are; on a terminal and in quorate shell, like <see cref="DataLine"/>.</summary>
     public void Data(byte[] data)
     {
         if (Console.IsOutputRedirected && SessionOptions.Shared is null)
@@ -36,10 +40,10 @@ internal sealed class DataOutput(bool isJson) : IDisposable
             DataLine(data);
     }
 
-    /// <summary>Writes data, and a line break if they do not end with one.</summary>
+    /// <summary>Writes data as text with control characters escaped, and a line break if they do not end with one.</summary>
     public void DataLine(byte[] data)
     {
-        Write(data);
+        Write(Encoding.UTF8.GetBytes(PrintableText.Escape(Encoding.UTF8.GetString(data), keepsLines: true)));
         if (data is [.., not (byte)'\n'])
             Write("\n"u8);
     }

@@ -10,7 +10,7 @@ internal static class Get
         var path = new Argument<string>("PATH") { Description = "The znode." };
         var stat = new Option<bool>("--stat") { Description = "Print versions, times and sizes after the data." };
         return DataCommand.Create(
-            "get", "Prints the data of a znode, byte for byte.", [path, stat],
+            "get", "Prints the data of a znode, byte for byte. On a terminal, control characters are escaped.", [path, stat],
             async (client, parsed, output, cancel) =>
             {
                 var znode = await client.GetDataAsync(parsed.GetValue(path)!, cancel);

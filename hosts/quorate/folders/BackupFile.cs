@@ -33,8 +33,7 @@ internal sealed class BackupFile : IDisk
             throw new StartRefusedException($"{_path} exists. Choose another name, or replace the file with --force.");
         try
         {
-            var options = PrivateFiles.Options(FileMode.Create, FileShare.ReadWrite | FileShare.Delete);
-            _handle = new FileStream(PartPath, options).SafeFileHandle;
+            _handle = PrivateFiles.Replace(PartPath, FileShare.ReadWrite | FileShare.Delete).SafeFileHandle;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quorate.Hosts.Tcp;
 using Spectre.Console;
 using Spectre.Console.Rendering;
 
@@ -12,6 +13,7 @@ internal static class InspectTables
 
     public static void Write(InspectReport report)
     {
+        using var drawing = Terminal.Unescaped();
         var console = AnsiConsole.Create(new() { Out = new AnsiConsoleOutput(Console.Out) });
         if (Console.IsOutputRedirected)
             console.Profile.Width = WidthOfPipes;
@@ -139,7 +141,7 @@ internal static class InspectTables
 
     private static Table Table(string title, params string[] columns)
     {
-        var table = new Table { Border = TableBorder.Simple, Title = new(Markup.Escape(title), new(decoration: Decoration.Bold)) };
+        var table = new Table { Border = TableBorder.Simple, Title = new(Markup.Escape(PrintableText.Escape(title))) };
         table.Title.Style = new(decoration: Decoration.Bold);
         foreach (var column in columns)
             table.AddColumn(new TableColumn(new Text(column)) { NoWrap = column is not ("path" or "digest") });
@@ -150,13 +152,9 @@ internal static class InspectTables
     {
         var texts = new IRenderable[table.Columns.Count];
         for (var i = 0; i < texts.Length; i++)
-            texts[i] = new Text(i < cells.Length ? Printable(Convert.ToString(cells[i], CultureInfo.InvariantCulture)!) : "");
+            texts[i] = new Text(i < cells.Length ? PrintableText.Escape(Convert.ToString(cells[i], CultureInfo.InvariantCulture)!) : "");
         table.AddRow(texts);
     }
 
-    private static Text Line(string text) => new(Printable(text) + "\n");
-
-    /// <summary>Replaces control characters in paths. Clients choose these, and they must not control the terminal.</summary>
-    private static string Printable(string text) => string.Concat(text.Select(static it =>
-        char.IsControl(it) ? string.Create(CultureInfo.InvariantCulture, $"\\u{(int)it:x4}") : it.ToString()));
+    private static Text Line(string text) => new(PrintableText.Escape(text) + "\n");
 }

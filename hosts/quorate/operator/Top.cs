@@ -9,8 +9,6 @@ namespace Quorate.Cli.Operator;
 /// <summary>quorate top: shows the requests of a server's clients as they come.</summary>
 internal static class Top
 {
-    private const string ClearScreen = "\e[H\e[J";
-
     public static Command Command() => OperatorCommand.Create(
         "top", """
         Shows how many requests the clients of a server send, which clients, and for which znodes, until you press Ctrl-C.
@@ -26,16 +24,18 @@ internal static class Top
                 if (output.IsJson)
                     output.Line(JsonSerializer.Serialize(sample, ControlJson.Default.TrafficSample));
                 else
-                    Print(output, status, sample, isLive ? ClearScreen : "");
+                    Print(output, status, sample, isLive);
                 if (!isLive)
                     break;
             }
             return 0;
         });
 
-    private static void Print(DataOutput output, ServerStatus status, TrafficSample sample, string before)
+    private static void Print(DataOutput output, ServerStatus status, TrafficSample sample, bool isLive)
     {
-        output.Line($"{before}Member {status.Id}: {ReportRows.Count(sample.Connections, "client")} connected, "
+        if (isLive)
+            output.Clear();
+        output.Line($"Member {status.Id}: {ReportRows.Count(sample.Connections, "client")} connected, "
             + $"{ReportRows.Count(sample.Sessions, "session")} in the ensemble");
         output.Line("");
         output.Table(

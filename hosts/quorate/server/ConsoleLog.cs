@@ -1,4 +1,6 @@
-using System.Threading.Channels;
+using System.Buffers;
+using System.Collections.Concurrent;
+using System.Text;
 using Microsoft.Extensions.Logging;
 using Quorate.Hosts.Tcp;
 
@@ -6,57 +8,94 @@ namespace Quorate.Cli;
 
 /// <summary>Writes log messages to standard error.</summary>
 /// <remarks>
-/// A separate task writes the lines, since a paused terminal must not block the server. If too many lines wait, new ones are dropped, and
-/// their number is logged later.
+/// A separate thread writes the lines, since a paused terminal must not block the server. It writes many at once, so that it is faster than
+/// the server can make them. Lines are dropped only if the stream fails, or takes so little that they fill their share of the memory. Their
+/// number is logged as soon as the stream works again.
 /// </remarks>
 internal sealed class ConsoleLog : ILoggerProvider
 {
-    private const int LinesWaiting = 4096;
+    /// <summary>The bytes of lines that are collected for one write.</summary>
+    private const int WriteBytes = 4096;
 
     /// <summary>How long the exit waits for the last lines. They say why the server ended, so a busy machine must not lose them.</summary>
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly Channel<string> _lines =
-        Channel.CreateBounded<string>(new BoundedChannelOptions(LinesWaiting) { SingleReader = true });
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
+    private readonly BlockingCollection<byte[]> _lines = [];
+    private readonly long _waitingBytesMax = Math.Min(64 << 20, MemoryBasedLimits.Available / 32);
     private readonly LogFormat _format;
-    private readonly Task _writer;
-    private int _dropped;
+    private readonly Stream _output = Console.OpenStandardError();
+    private readonly Thread _writer;
+    private long _waitingBytes, _dropped;
+    private bool _isTorn;
 
     public ConsoleLog(LogFormat format)
     {
         _format = format;
-        _writer = Task.Run(WriteLines);
+        _writer = new(WriteLines) { IsBackground = true, Name = "log" };
+        _writer.Start();
     }
 
     public ILogger CreateLogger(string categoryName) => new Logger(this);
 
     public void Dispose()
     {
-        _lines.Writer.TryComplete();
-        _writer.Wait(ExitTimeout);
+        _lines.Add([]);   // ends the thread
+        _writer.Join(ExitTimeout);
     }
 
-    private async Task WriteLines()
+    private void WriteLines()
     {
-        await foreach (var line in _lines.Reader.ReadAllAsync())
+        var batch = new ArrayBufferWriter<byte>(2 * WriteBytes);
+        for (var isOver = false; !isOver; batch.ResetWrittenCount())
         {
-            var dropped = Interlocked.Exchange(ref _dropped, 0);
-            if (dropped > 0)
-                await Console.Error.WriteLineAsync(
-                    Line(LogLevel.Warning, default, $"Dropped {dropped} lines of the log, because its reader was too slow.", null, null));
-            await Console.Error.WriteLineAsync(line);
+            var count = 0;
+            for (var wait = RetryInterval; !isOver && batch.WrittenCount < WriteBytes && _lines.TryTake(out var line, wait); wait = default)
+            {
+                batch.Write(line);
+                isOver = line.Length == 0;
+                count += isOver ? 0 : 1;
+            }
+            Interlocked.Add(ref _waitingBytes, -batch.WrittenCount);
+            if (count > 0)
+                Write(batch.WrittenSpan, count);
+            if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
+                Write(Line(LogLevel.Error, default, $"Dropped {dropped} lines: the log could not be written.", null, null), dropped);
         }
     }
 
-    private string Line(
-        LogLevel level, EventId id, string text, IEnumerable<KeyValuePair<string, object?>>? values, Exception? exception) =>
-        LogLineFormat.Line(_format, DateTimeOffset.Now, level, id, text, values, exception);
-
-    private void Write(string line)
+    /// <summary>Writes lines. If that fails, they all count as dropped, since the stream does not say how much it has taken.</summary>
+    private void Write(ReadOnlySpan<byte> lines, long count)
     {
-        if (!_lines.Writer.TryWrite(line))
+        try
+        {
+            if (_isTorn)
+                _output.Write("\n"u8);
+            _output.Write(lines);
+            _isTorn = false;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)   // the last: ulimit -f
+        {
+            _isTorn = true;
+            Interlocked.Add(ref _dropped, count);
+        }
+    }
+
+    private byte[] Line(
+        LogLevel level, EventId id, string text, IEnumerable<KeyValuePair<string, object?>>? values, Exception? exception) =>
+        Encoding.UTF8.GetBytes(PrintableText.Escape(
+            LogLineFormat.Line(_format, DateTimeOffset.Now, level, id, text, values, exception), keepsLines: true) + Environment.NewLine);
+
+    private void Enqueue(byte[] line)
+    {
+        if (Volatile.Read(ref _waitingBytes) > _waitingBytesMax)
+        {
             Interlocked.Increment(ref _dropped);
+            return;
+        }
+        Interlocked.Add(ref _waitingBytes, line.Length);
+        _lines.Add(line);
     }
 
     private sealed class Logger(ConsoleLog log) : ILogger
@@ -67,7 +106,7 @@ internal sealed class ConsoleLog : ILoggerProvider
 
         public void Log<TState>(
             LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            log.Write(log.Line(
+            log.Enqueue(log.Line(
                 logLevel, eventId, formatter(state, exception), state as IEnumerable<KeyValuePair<string, object?>>, exception));
     }
 }

@@ -55,6 +55,8 @@ internal sealed class LocalMember(byte id, string folder)
     public void Write(string servers, string secretFile)
     {
         var data = Path.Combine(folder, "data");
+        PrivateFiles.RefuseLink(folder);
+        PrivateFiles.RefuseLink(data);
         FileSync.CreateFolder(data);
         FileSync.WriteText(Path.Combine(data, "myid"), string.Create(CultureInfo.InvariantCulture, $"{id}\n"));
         FileSync.WriteText(Config, string.Create(CultureInfo.InvariantCulture,
@@ -80,7 +82,7 @@ internal sealed class LocalMember(byte id, string folder)
 
     /// <summary>Creates the file for the output of the process.</summary>
     public TextWriter CreateLog() => TextWriter.Synchronized(
-        new StreamWriter(new FileStream(Log, PrivateFiles.Options(FileMode.Create, FileShare.Read))) { AutoFlush = true });
+        new StreamWriter(PrivateFiles.Replace(Log, FileShare.Read)) { AutoFlush = true });
 
     /// <summary>Returns whether the member serves clients now.</summary>
     public async Task<bool> IsServing()

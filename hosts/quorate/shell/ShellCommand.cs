@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using Quorate.Cli.Data;
 
@@ -60,7 +59,7 @@ internal static class ShellCommand
             if (words is [Quit or "exit"])
                 return 0;
             if (words.Length > 0)
-                await Run(root.Parse(ZkCliVerbs.Translate(words)), SessionOptions.Shared);
+                await Run(root.Parse(ZkCliVerbs.Translate(words), CommandLines.Literal), SessionOptions.Shared);
         }
     }
 
@@ -71,8 +70,6 @@ internal static class ShellCommand
             await client.AddAuthAsync(scheme, System.Text.Encoding.UTF8.GetBytes(credential));
             return;
         }
-        if (line.Action is ParseErrorAction mistake)
-            mistake.ShowHelp = false;
-        await line.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
+        await CommandLines.Run(line);
     }
 }

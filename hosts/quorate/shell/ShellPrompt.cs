@@ -18,6 +18,7 @@ internal sealed class ShellPrompt(RootCommand root) : PromptCallbacks
     /// <summary>Reads a line; empty if it was interrupted by Ctrl-C.</summary>
     public async Task<string> Read()
     {
+        using var drawing = Terminal.Unescaped();
         _prompt ??= new(callbacks: this, configuration: new(
             prompt: "quorate> ", minCompletionItemsCount: 1, proportionOfWindowHeightForCompletionPane: ListHeight));
         var line = await _prompt.ReadLineAsync();
@@ -68,6 +69,6 @@ internal sealed class ShellPrompt(RootCommand root) : PromptCallbacks
 
     /// <summary>Returns the completions that stay one word. The name of a znode must not add arguments to the command.</summary>
     private List<string> Completions(string text, int caret) =>
-        [.. root.Parse(text).GetCompletions(caret).Select(static item => item.InsertText ?? item.Label)
+        [.. root.Parse(text, CommandLines.Literal).GetCompletions(caret).Select(static item => item.InsertText ?? item.Label)
             .Where(static word => !word.Any(static letter => letter == '"' || char.IsWhiteSpace(letter)))];
 }

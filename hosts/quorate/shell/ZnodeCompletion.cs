@@ -1,5 +1,6 @@
 using System.CommandLine.Completions;
 using Quorate.Cli.Data;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Shell;
 
@@ -30,7 +31,7 @@ internal static class ZnodeCompletion
         var children = await (opened ?? SessionOptions.Shared!).GetChildrenAsync(folder.Length == 1 ? folder : folder[..^1], late.Token);
         // Shells read a completion from each line, and show it on the terminal.
         return [.. children.Names.Select(name => folder + name)
-            .Where(name => name.StartsWith(word, StringComparison.Ordinal) && !name.Any(char.IsControl))
+            .Where(name => name.StartsWith(word, StringComparison.Ordinal) && PrintableText.Escape(name) == name)
             .Select(static name => new CompletionItem(name))];
     }
 }

@@ -53,6 +53,9 @@ internal static class Play
                 await ServeFiles(archive, port, opensBrowser, interrupt.Token);
             else
             {
+                foreach (var entry in archive.Entries)
+                    for (var name = entry.FullName.TrimEnd('/'); name.Length > 0; name = Path.GetDirectoryName(name)!)
+                        PrivateFiles.RefuseLink(Path.Combine(folder, name));
                 await archive.ExtractToDirectoryAsync(folder, overwriteFiles: true, interrupt.Token);
                 Console.WriteLine($"The page is in {Path.GetFullPath(folder)}.");
             }
@@ -64,7 +67,7 @@ internal static class Play
         }
         catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException or Win32Exception)
         {
-            await Console.Error.WriteLineAsync(e is StartRefusedException
+            await Console.Error.WriteLineAsync(e is StartRefusedException && folder is null
                 ? $"Cannot listen on 127.0.0.1:{port}: {e.InnerException?.Message}. Choose another port with --port."
                 : $"Cannot provide the page. {e.Message}");
             return Refused;

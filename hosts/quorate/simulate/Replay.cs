@@ -43,7 +43,7 @@ internal sealed class Replay(IReadOnlyList<string> paths, ReplayOptions options)
             var view = new IncidentView(from, incident.MostDelayed(ClientsDrawn));
             var drawn = new Incident([.. _members.Select(member => Tell(member, view))]);
             var command = Simulate.ReplayCommand(paths);
-            File.WriteAllText(page, SpaceTimeDiagram.Page(new IncidentJson(drawn, view, command)));
+            PrivateFiles.WriteText(page, SpaceTimeDiagram.Page(new IncidentJson(drawn, view, command)));
             Console.WriteLine($"Drawn in {page}");
         }
         return Recordings.Conclude(_members);

@@ -191,6 +191,7 @@ internal static class Simulate
         using var interruption = new InterruptSignal();
         var campaign = new Campaign(plan, interruption.Token);
         Console.WriteLine(plan);
+        using var drawing = Terminal.Unescaped();
         var console = AnsiConsole.Create(new() { Out = new AnsiConsoleOutput(Console.Out) });
         if (Console.IsOutputRedirected)
             campaign.Run(TimeSpan.FromSeconds(30), Console.WriteLine);
@@ -242,12 +243,12 @@ internal static class Simulate
         {
             if (options.Save is { } file)
             {
-                File.WriteAllText(file, ScenarioText.Print(scenario));
+                PrivateFiles.WriteText(file, ScenarioText.Print(scenario));
                 repeating = drawn = ReplayCommand(file);
             }
             if (options.Draw is { } page)
             {
-                File.WriteAllText(page, SpaceTimeDiagram.Draw(scenario, verdict, drawn, options.DrawFrom).Page);
+                PrivateFiles.WriteText(page, SpaceTimeDiagram.Draw(scenario, verdict, drawn, options.DrawFrom).Page);
                 Console.WriteLine($"Drawn in {page}");
             }
         }

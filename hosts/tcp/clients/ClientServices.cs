@@ -17,4 +17,7 @@ internal sealed record ClientServices(Mailbox<QueuedInput> Mailbox, OutputBudget
 
     /// <summary>The number of file descriptors that client connections must not take; null for the default.</summary>
     public int? ReservedDescriptors { get; init; }
+
+    /// <summary>Returns whether the operator has listed a digest id; null if there is no list.</summary>
+    public Func<string, bool>? IsListedDigest { get; init; }
 }

@@ -80,5 +80,6 @@ internal sealed record ConfigValue(string Key, string Value, string Origin)
     /// <summary>Whether the value names a file that contains a secret.</summary>
     public bool NamesSecretFile =>
         Key.EndsWith("passwordPath", StringComparison.Ordinal) || Key.EndsWith("SecretFile", StringComparison.Ordinal)
-        || Key.EndsWith("keyStore.location", StringComparison.Ordinal) || Key.EndsWith("login.config", StringComparison.Ordinal);
+        || Key.EndsWith("keyStore.location", StringComparison.Ordinal) || Key.EndsWith("login.config", StringComparison.Ordinal)
+        || Key.EndsWith("digestFile", StringComparison.Ordinal);
 }

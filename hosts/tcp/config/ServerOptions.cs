@@ -33,6 +33,9 @@ public sealed record ServerOptions
     /// <summary>The options for the authentication of clients with SASL; null if it is not configured.</summary>
     internal SaslOptions? Sasl { get; init; }
 
+    /// <summary>The file with the digest identities that count as verified, a line USER:HASH for each; null for none.</summary>
+    public string? DigestFile { get; init; }
+
     /// <summary>The options of the links with other members; null in an ensemble of one.</summary>
     public PeerOptions? Peers { get; init; }
 

@@ -61,6 +61,7 @@ internal sealed class ServerOptionsBuilder
     public bool RemoveRealm { get; set; }
     public bool EnforceAuth { get; set; }
     public bool IsClosed { get; set; }
+    public string? DigestFile { get; set; }
     public string[] Schemes { get; set; } = [];
     public string[]? EnsembleNames { get; set; }
     public int? ElectionTimeout { get; set; }
@@ -96,6 +97,11 @@ internal sealed class ServerOptionsBuilder
         if (DataDir is null && File is not null)
             throw Refused("dataDir is not set. Set the folder for the data, as in dataDir=/var/lib/quorate");
 
+        if (IsClosed && secure is not null && Tls is { TrustStore: null, ClientCertificates: not ClientCertificates.None })
+            throw Refused(
+                "quorate.closed is true, but ssl.trustStore.location is not set, so a certificate of any public authority would open the "
+                + "ensemble. Name the file with your own authority");
+
         // ZooKeeper enables the scheme x509 if there is a secure port, or if it is configured.
         settings = settings with { X509Enabled = X509Scheme || secure is not null };
         var options = new ServerOptions
@@ -109,6 +115,7 @@ internal sealed class ServerOptionsBuilder
             SecureClients = secure,
             Tls = secure is null ? null : BuildTls(),
             Sasl = BuildSasl(),
+            DigestFile = DigestFile,
             Peers = Ensemble.HasPeers ? Ensemble.Build() : null,
             ListenBacklog = Backlog,
             AuditsRequests = Audit,
@@ -206,6 +213,7 @@ internal sealed class ServerOptionsBuilder
             EnsembleNames = EnsembleNames,
             RequiredSchemes = EnforceAuth || IsClosed ? Schemes : [],
             ClosedRoot = IsClosed,
+            RequiresVerifiedIdentity = IsClosed,
             // Clients of a read-only server send isro to find a server that accepts writes.
             FourLetterWordsAllowed = ReadOnlyMode
                 ? [.. Commands ?? defaults.FourLetterWordsAllowed, "isro"]

@@ -22,6 +22,10 @@ public sealed class DataFolder : IDisposable
     private const int HeldOnMac = 35;
     private const int HeldOnWindows = unchecked((int)0x80070020);
 
+    /// <summary>The beginnings of the names that a server chooses. Others, such as myid, may be links of the operator.</summary>
+    private static readonly string[] OwnNames =
+        [LockName, "quorate.journal-", "superblock", "tailmark", "journal-", "snapshot-", "set-aside", "recording"];
+
     private readonly List<FileStream> _locks = [];
 
     /// <summary>Opens and locks the folders.</summary>
@@ -190,8 +194,9 @@ public sealed class DataFolder : IDisposable
         var holder = System.IO.Path.Combine(folder, HolderName);
         try
         {
+            RefuseLinks(folder);
             _locks.Add(new(System.IO.Path.Combine(folder, LockName), PrivateFiles.Options(FileMode.OpenOrCreate, FileShare.None)));
-            using var file = new FileStream(holder, PrivateFiles.Options(FileMode.Create, FileShare.Read));
+            using var file = PrivateFiles.Replace(holder, FileShare.Read);
             file.Write(Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture)));
         }
         catch (UnauthorizedAccessException e)
@@ -209,6 +214,14 @@ public sealed class DataFolder : IDisposable
         }
     }
 
+    /// <summary>Throws if one of the server's own files in a folder is a symbolic link.</summary>
+    internal static void RefuseLinks(string folder)
+    {
+        foreach (var path in Directory.EnumerateFileSystemEntries(folder))
+            if (Array.Exists(OwnNames, name => System.IO.Path.GetFileName(path).StartsWith(name, StringComparison.Ordinal)))
+                PrivateFiles.RefuseLink(path);
+    }
+
     private static bool IsHeld(IOException e) => e.HResult is HeldOnLinux or HeldOnMac or HeldOnWindows;
 
     /// <summary>Returns the process that holds a lock; null if it is unknown.</summary>
@@ -216,7 +229,8 @@ public sealed class DataFolder : IDisposable
     {
         try
         {
-            return File.ReadAllText(path) is { Length: > 0 } text ? text : null;
+            // The content of another file must not be shown.
+            return new FileInfo(path) is { LinkTarget: null, Length: > 0 and <= 10 } ? File.ReadAllText(path) : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

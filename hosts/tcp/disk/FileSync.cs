@@ -126,7 +126,7 @@ internal static partial class FileSync
         try
         {
             using (var source = new FileStream(from, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete))
-            using (var copy = new FileStream(draft, PrivateFiles.Options(FileMode.Create, FileShare.Read)))
+            using (var copy = PrivateFiles.Replace(draft, FileShare.Read))
             {
                 source.CopyTo(copy);
                 copy.Flush();
@@ -158,7 +158,7 @@ internal static partial class FileSync
     /// <exception cref="IOException">The device may not have stored the file.</exception>
     public static void WriteText(string path, string text)
     {
-        using (var file = new FileStream(path, PrivateFiles.Options(FileMode.Create, FileShare.Read)))
+        using (var file = PrivateFiles.Replace(path, FileShare.Read))
         {
             file.Write(System.Text.Encoding.UTF8.GetBytes(text));
             file.Flush();

@@ -34,6 +34,37 @@ internal static class PrivateFiles
         return options;
     }
 
+    /// <summary>
+    /// Creates a private file in the place of any other. A link or a file that another user has put there is removed and not written to.
+    /// </summary>
+    /// <exception cref="IOException">The file cannot be created, or the name was taken again at once.</exception>
+    /// <exception cref="UnauthorizedAccessException">This user may not remove or create the file.</exception>
+    public static FileStream Replace(string path, FileShare share)
+    {
+        File.Delete(path);
+        return new(path, Options(FileMode.CreateNew, share));
+    }
+
+    /// <summary>Writes the result of a command to a new private file, or to a device such as /dev/stdout.</summary>
+    /// <inheritdoc cref="Replace" path="/exception"/>
+    public static void WriteText(string path, string text)
+    {
+        // Only root can put links into these folders.
+        var isDevice = Path.GetDirectoryName(Path.GetFullPath(path)) is "/dev" or "/dev/fd" or "/proc/self/fd";
+        using var file = new StreamWriter(isDevice ? File.Open(path, FileMode.Append, FileAccess.Write) : Replace(path, FileShare.Read));
+        file.Write(text);
+    }
+
+    /// <summary>Throws if a file or folder with a name that Quorate has chosen is a symbolic link.</summary>
+    /// <exception cref="StartRefusedException">It is a link.</exception>
+    public static void RefuseLink(string path)
+    {
+        if (new FileInfo(path).LinkTarget is { } target)
+            throw new StartRefusedException(
+                $"{path} is a link to {target}. Quorate does not follow it, since another user may have put it there. Remove the link, or "
+                + "move its target to its place.");
+    }
+
     /// <summary>Creates a private folder. Its parent must exist.</summary>
     public static void CreateFolder(string path)
     {

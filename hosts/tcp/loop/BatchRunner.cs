@@ -38,7 +38,7 @@ internal sealed class BatchRunner : IBatchRunner
         PeerLinks? links, ServerListeners listeners, ClientServices services, SaslExchanges? sasl, Recorder? recorder)
     {
         _server = server;
-        _scheduler = new(options.Settings, options.Limits, new(this));
+        _scheduler = new(options.Settings, options.Limits, new(this)) { IsListedDigest = services.IsListedDigest };
         _driver = new(server, new TcpPorts(_clients, _scheduler, _unflushed, _peers, disk, services.Budget, recorder?.Effects));
         _meters = meters;
         _backups = backups;

@@ -1,52 +1,63 @@
+using System.Net;
 using System.Net.Sockets;
 
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A handshake that is counted.</summary>
-/// <param name="Socket">The connection.</param>
-/// <param name="Since">When the handshake began.</param>
-internal sealed record HandshakeSlot(Socket Socket, Instant Since)
+/// <param name="socket">The connection.</param>
+internal sealed class HandshakeSlot(Socket socket)
 {
     /// <summary>Whether the handshake was ended to make room for another.</summary>
-    public bool IsEvicted { get; set; }
+    public bool IsEvicted { get; private set; }
+
+    /// <summary>Ends the handshake.</summary>
+    public void Evict()
+    {
+        IsEvicted = true;
+        socket.Dispose();
+    }
 }
 
 /// <summary>Limits the number of concurrent handshakes on a port, since each costs memory and CPU time.</summary>
-/// <remarks>At the limit, the oldest handshake is ended if it has taken too long, so that a slow peer does not block others.</remarks>
 /// <param name="max">The largest number of handshakes.</param>
 /// <param name="timeoutWhenFull">The timeout of a handshake while others wait.</param>
 internal sealed class HandshakeLimiter(int max, TimeSpan timeoutWhenFull)
 {
-    private readonly object _gate = new();
-    private readonly LinkedList<HandshakeSlot> _underWay = [];
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(5);
+
+    private readonly FairSlots<HandshakeSlot> _slots = new(max, timeoutWhenFull);
+    private Task _lastInLine = Task.CompletedTask;
 
     /// <summary>Counts a new handshake. Returns null if there are too many.</summary>
-    public HandshakeSlot? Begin(Socket socket)
+    public HandshakeSlot? Begin(Socket socket, bool isNext = true)
     {
-        Socket? stalled = null;
-        var turn = new HandshakeSlot(socket, SystemClock.Instant());
-        lock (_gate)
-        {
-            if (_underWay.Count >= max)
-            {
-                var oldest = _underWay.First!.Value;
-                if (turn.Since - oldest.Since < timeoutWhenFull)
-                    return null;
-                (stalled, oldest.IsEvicted) = (oldest.Socket, true);
-                _underWay.RemoveFirst();
-            }
-            _underWay.AddLast(turn);
-        }
-        stalled?.Dispose();
+        var turn = new HandshakeSlot(socket);
+        if (!_slots.TryTake(turn, ((IPEndPoint)socket.RemoteEndPoint!).Address, SystemClock.Instant(), isNext, out var stalled))
+            return null;
+        stalled?.Evict();
         return turn;
     }
 
-    /// <summary>Removes a handshake from the count; does nothing if it was not counted.</summary>
-    public void End(HandshakeSlot? turn)
+    /// <summary>Counts a new handshake as soon as it has its turn. If it were refused, whoever tries most often would win.</summary>
+    public async ValueTask<HandshakeSlot> BeginInTurn(Socket socket, CancellationToken cancel)
     {
-        if (turn is null)
-            return;
-        lock (_gate)
-            _underWay.Remove(turn);
+        var turn = Begin(socket, isNext: _lastInLine.IsCompleted);
+        if (turn is not null)
+            return turn;
+        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        try
+        {
+            await Interlocked.Exchange(ref _lastInLine, done.Task).WaitAsync(cancel);
+            while ((turn = Begin(socket)) is null)
+                await Task.Delay(RetryDelay, cancel);
+            return turn;
+        }
+        finally
+        {
+            done.SetResult();
+        }
     }
+
+    /// <summary>Removes a handshake from the count; does nothing if it was not counted.</summary>
+    public void End(HandshakeSlot? turn) => _slots.Release(turn);
 }

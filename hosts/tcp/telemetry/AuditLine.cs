@@ -8,18 +8,24 @@ namespace Quorate.Hosts.Tcp;
 internal static class AuditLine
 {
     private const string Anonymous = "anonymous";
+    private const int PathBytesMax = 512;
 
     /// <summary>Returns the identities of the client.</summary>
     public static string UserOf(in AuditedRequest request) => request.User is { Length: > 0 } user ? Quote(user) : Anonymous;
 
-    /// <summary>Returns the session as servers log it.</summary>
-    public static string SessionOf(in AuditedRequest request) => "0x" + request.Session.Value.ToString("x", CultureInfo.InvariantCulture);
+    /// <summary>Returns the address and the port of the client, or a dash.</summary>
+    public static string ClientOf(in AuditedRequest request) => request.Endpoint.IsEmpty ? "-" : Encoding.UTF8.GetString(request.Endpoint);
+
+    /// <summary>Returns a session or a zxid as servers log it.</summary>
+    public static string Hex(long id) => "0x" + id.ToString("x", CultureInfo.InvariantCulture);
 
     /// <summary>Returns the name of the operation, such as setData.</summary>
     public static string OperationOf(in AuditedRequest request) => JsonNamingPolicy.CamelCase.ConvertName(request.Operation.ToString());
 
-    /// <summary>Returns the path.</summary>
-    public static string PathOf(in AuditedRequest request) => Quote(Encoding.UTF8.GetString(request.Path));
+    /// <summary>Returns the path, or the beginning of a long one.</summary>
+    public static string PathOf(in AuditedRequest request) => Quote(request.Path.Length <= PathBytesMax
+        ? Encoding.UTF8.GetString(request.Path)
+        : Encoding.UTF8.GetString(request.Path[..PathBytesMax]) + "…");
 
     /// <summary>Returns success, or failure with the error.</summary>
     public static string ResultOf(in AuditedRequest request) =>

@@ -105,10 +105,12 @@ internal static partial class HostLog
     [LoggerMessage(29, LogLevel.Information, "Closed the connection of {Client}: the server stops, and {Unsent} bytes are unsent.")]
     public static partial void LeftUnread(ILogger log, EndPoint client, long unsent);
 
+    // The level of the log does not apply to the audit log.
     [LoggerMessage(30, LogLevel.Information,
-        "audit: session={Session} user={User} client={Client} operation={Operation} znode={Znode} result={Result}")]
+        "audit: session={Session} zxid={Zxid} user={User} client={Client} operation={Operation} znode={Znode} result={Result}",
+        SkipEnabledCheck = true)]
     public static partial void Audit(
-        ILogger log, string session, string user, string client, string operation, string znode, string result);
+        ILogger log, string session, string zxid, string user, string client, string operation, string znode, string result);
 
     [LoggerMessage(31, LogLevel.Information, "{Source}: the files have changed. New connections use the new content.")]
     public static partial void FilesRead(ILogger log, string source);

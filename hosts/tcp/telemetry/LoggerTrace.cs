@@ -1,4 +1,3 @@
-using System.Text;
 using Microsoft.Extensions.Logging;
 
 namespace Quorate.Hosts.Tcp;
@@ -41,8 +40,8 @@ internal sealed class LoggerTrace(ILogger log, ILogger clientLog, LeaderHistory 
     public bool SeesRequests => audits;
 
     public void Requested(in AuditedRequest request) => HostLog.Audit(
-        log, AuditLine.SessionOf(request), AuditLine.UserOf(request), Encoding.UTF8.GetString(request.Endpoint),
-        AuditLine.OperationOf(request), AuditLine.PathOf(request), AuditLine.ResultOf(request));
+        log, AuditLine.Hex(request.Session.Value), AuditLine.Hex(request.Zxid.Value), AuditLine.UserOf(request),
+        AuditLine.ClientOf(request), AuditLine.OperationOf(request), AuditLine.PathOf(request), AuditLine.ResultOf(request));
 
     private static LogLevel LevelOf(NoteLevel level) => level switch
     {

@@ -20,7 +20,7 @@ internal sealed class TlsAcceptor
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(3);
 
     /// <summary>The timeout of a handshake while others wait.</summary>
-    internal static readonly TimeSpan TimeoutWhenFull = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan TimeoutWhenFull = TimeSpan.FromSeconds(2);
 
     private readonly TlsOptions _options;
     private readonly TimeSpan _timeout;
@@ -50,26 +50,27 @@ internal sealed class TlsAcceptor
         var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
         var handshake = new TlsHandshake(_options, Certificates.Current);
         HandshakeSlot? turn = null;
+        var waits = false;
         try
         {
             using var late = new CancellationTokenSource(Silence);
-            await stream.AuthenticateAsServerAsync((_, _, _, _) =>
+            await stream.AuthenticateAsServerAsync(async (_, _, _, cancel) =>
             {
                 late.CancelAfter(_timeout);
-                turn = _handshakes.Begin(socket);
-                if (turn is null)
-                {
-                    refused.Add();
-                    throw handshake.Refuse($"the limit of {_handshakesMax} TLS handshakes is reached (quorate.maxTlsHandshakes)");
-                }
-                return new(handshake.AuthenticationOptions());
+                waits = true;
+                turn = await _handshakes.BeginInTurn(socket, cancel);
+                waits = false;
+                return handshake.AuthenticationOptions();
             }, null, late.Token);
             return (new TlsTransport(socket, stream), IdentitiesOf(stream.RemoteCertificate));
         }
         catch (Exception e) when (e is AuthenticationException or AsnContentException || Transport.IsEnd(e))
         {
-            if (turn is { IsEvicted: true })
+            if (waits || turn is { IsEvicted: true })
+            {
                 refused.Add();
+                handshake.Refuse($"the limit of {_handshakesMax} TLS handshakes is reached (quorate.maxTlsHandshakes)");
+            }
             if (Explain(handshake, e) is { } fault)
                 HostLog.ClientRefused(_log, remote, fault);
             await stream.DisposeAsync();

@@ -30,12 +30,8 @@ internal sealed class TlsHandshake(TlsOptions options, TlsCertificates certifica
         };
     }
 
-    /// <summary>Refuses the client before any cryptographic work is done.</summary>
-    public AuthenticationException Refuse(string why)
-    {
-        Refusal = why;
-        return new(why);
-    }
+    /// <summary>Records why the server has ended the handshake.</summary>
+    public void Refuse(string why) => Refusal = why;
 
     private bool Accept(object stream, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
     {

@@ -47,6 +47,7 @@ public sealed class HttpPrivacyTests
         {
             ["admin.serverPort"] = $"{_port}",
             ["admin.serverAddress"] = "0.0.0.0",
+            ["4lw.commands.whitelist"] = "*",
             ["quorate.httpHostNames"] = "other.example.com, quorate.example.com",
         });
         await server.Start(Cancel);

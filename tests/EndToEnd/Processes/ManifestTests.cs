@@ -46,6 +46,8 @@ public sealed class ManifestTests
         foreach (var host in hosts.All)
             Assert.True(await Answers(container.Text("livenessProbe", "httpGet", "path"), host));
 
+        Assert.False(await Answers("/api/znode/", hosts.All[0]));
+
         // A pod that is replaced has its volume and its name again, and another member may lead by then.
         hosts.All[0].Restart();
         await Until(() => Answers(container.Text("readinessProbe", "httpGet", "path"), hosts.All[0]));

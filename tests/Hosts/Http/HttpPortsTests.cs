@@ -166,7 +166,7 @@ public sealed class HttpPortsTests : IDisposable
         });
         await real.Start(Cancel);
         var file = _folder.Write("zoo.cfg", $"dataDir={_folder.Path}\nclientPort={ServerProcess.FreePort()}\n");
-        await using var server = await Start(_ => new ZooConfig().AddFile(file).Build());
+        await using var server = await Start(_ => new ZooConfig().AddFile(file).AddOption("4lw.commands.whitelist", "*").Build());
         using var onReal = await Prepare(real.Port);
         using var onQuorate = await Prepare(server.Port);
 
@@ -234,35 +234,33 @@ public sealed class HttpPortsTests : IDisposable
         }
     }
 
-    /// <summary>Starts a server with both ports.</summary>
-    [Fact]
-    public async Task At_the_limit_new_connections_are_closed()
+    [Theory]
+    [InlineData("")]
+    [InlineData("GET /livez HTTP/1.1\r\nHost: 127.")]
+    [InlineData("GET /livez HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")]
+    public async Task At_the_limit_old_connections_give_way_to_a_probe(string sent)
     {
-        await using var server = await Start(static options => options with { Limits = options.Limits with { HttpConnections = 2 } });
-        var open = new List<TcpClient>();
+        var log = new LogLines();
+        await using var server = await Start(static options => options with { Limits = options.Limits with { HttpConnections = 4 } }, log);
+        var idle = Enumerable.Range(0, 5).Select(static _ => new TcpClient()).ToList();
         try
         {
-            for (var i = 0; i < 2; i++)
-                open.Add(await Request(server));
-            await Assert.ThrowsAnyAsync<IOException>(() => Request(server));
+            foreach (var client in idle)
+            {
+                await client.ConnectAsync(server.Http[0].Endpoint, Cancel);
+                await client.Client.SendAsync(System.Text.Encoding.ASCII.GetBytes(sent), Cancel);
+            }
+            await log.Has("quorate.maxHttpConnections", Cancel);
+            Assert.Equal((HttpStatusCode.OK, "alive\n"), await Get(server, 0, "/livez"));
         }
         finally
         {
-            open.ForEach(static client => client.Dispose());
+            idle.ForEach(static client => client.Dispose());
         }
     }
 
-    /// <summary>Sends a request, and leaves the connection open.</summary>
-    private static async Task<TcpClient> Request(RunningServer server)
-    {
-        var client = new TcpClient();
-        await client.ConnectAsync(server.Http[0].Endpoint, Cancel);
-        await client.GetStream().WriteAsync("GET /livez HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"u8.ToArray(), Cancel);
-        await client.GetStream().ReadExactlyAsync(new byte[12], Cancel);
-        return client;
-    }
-
-    private Task<RunningServer> Start(Func<ServerOptions, ServerOptions>? change = null) => RunningServer.Start(
+    /// <summary>Starts a server with both ports.</summary>
+    private Task<RunningServer> Start(Func<ServerOptions, ServerOptions>? change = null, LogLines? log = null) => RunningServer.Start(
         _folder.Path, Cancel, options => (change is null ? options : change(options)) with
         {
             Http = new()
@@ -270,7 +268,7 @@ public sealed class HttpPortsTests : IDisposable
                 Admin = new("127.0.0.1", 0, "admin.serverPort"),
                 Metrics = new("127.0.0.1", 0, "metricsProvider.httpPort"),
             },
-        });
+        }, log);
 
     private static async Task<string?> Error(RunningServer server, string command)
     {

@@ -120,6 +120,7 @@ public class ZooConfigTests
         { "quorate.electionTimeout", "700", o => o.Settings.ElectionTimeout, TimeSpan.FromMilliseconds(700) },
         { "quorate.leaderlessTimeout", "2500", o => o.Settings.LeaderlessTimeout, TimeSpan.FromMilliseconds(2500) },
         { "quorate.heartbeat", "50", o => o.Settings.HeartbeatInterval, TimeSpan.FromMilliseconds(50) },
+        { "quorate.digestFile", "/users", o => o.DigestFile, "/users" },
         { "quorate.closed", "true", o => (o.Settings.ClosedRoot, string.Join(' ', o.Settings.RequiredSchemes)), (true, "digest x509") },
         { "quorate.linearizableReads", "true", o => o.Settings.LinearizableReads, true },
         { "admin.enableServer", "true", o => $"{o.Http!.Admin}", "127.0.0.1:8080" },

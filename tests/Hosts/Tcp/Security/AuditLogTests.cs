@@ -14,15 +14,14 @@ public sealed class AuditLogTests : IDisposable
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     private IEnumerable<string> Audited => _log.All.Where(static line => line.Contains("audit: ", StringComparison.Ordinal))
-        .Select(static line => Regex.Replace(line, @"^Information: audit: session=0x[0-9a-f]+ |client=127\.0\.0\.1:\d+ ", ""));
+        .Select(static line => Regex.Replace(line, @"^Information: audit: session=\S+ zxid=\S+ |client=127\.0\.0\.1:\d+ ", ""));
 
     public void Dispose() => _folder.Dispose();
 
     [Fact]
     public async Task Changes_and_refused_requests_are_logged_with_user_path_and_result()
     {
-        await using var server =
-            await RunningServer.Start(_folder.Path, Cancel, static options => options with { AuditsRequests = true }, _log);
+        await using var server = await Start();
         await using (var client = await ZooClient.ConnectAsync($"127.0.0.1:{server.Port}", Cancel))
         {
             await client.CreateAsync(
@@ -44,7 +43,6 @@ public sealed class AuditLogTests : IDisposable
                 "user=anonymous operation=setData znode=/secret result=failure error=NoAuth",
                 "user=digest:bob operation=auth znode=digest result=success",
                 "user=digest:bob operation=setData znode=/secret result=success",
-                "user=digest:bob operation=create2 znode=/a result=failure error=NoNode",
                 "user=digest:bob operation=delete znode=/missing result=failure error=NoNode",
                 "user=digest:bob operation=closeSession znode= result=success",
             ],
@@ -55,8 +53,7 @@ public sealed class AuditLogTests : IDisposable
     [Fact]
     public async Task A_path_cannot_forge_a_result_or_a_line()
     {
-        await using var server =
-            await RunningServer.Start(_folder.Path, Cancel, static options => options with { AuditsRequests = true }, _log);
+        await using var server = await Start();
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
         await client.Create("/a result=success", [], 0, Cancel);
         await client.Create("/b\naudit: forged", [], 0, Cancel);
@@ -76,4 +73,86 @@ public sealed class AuditLogTests : IDisposable
         await client.Create("/a", [], 0, Cancel);
         Assert.Empty(Audited);
     }
+
+    [Fact]
+    public async Task Writes_of_clients_that_hang_up_at_once_have_one_line_with_their_address()
+    {
+        await using var server = await Start();
+        using var owner = await RawClient.Connect(server.Port, 40_000, Cancel);
+        for (var i = 0; i < 5; i++)
+        {
+            await owner.Create($"/a{i}", [], 0, Cancel);
+            using var hasty = await RawClient.Connect(server.Port, 40_000, Cancel);
+            await hasty.Post(2, new JuteBytes().Text($"/a{i}").Int(-1), Cancel);
+        }
+        for (var i = 0; i < 5; i++)
+        {
+            await _log.Has($"operation=delete znode=/a{i} ", Cancel);
+            Assert.Single(Audited, $"user=anonymous operation=delete znode=/a{i} result=success");
+        }
+    }
+
+    [Theory]
+    [InlineData("bob:wrong", "unverified:bob")]
+    [InlineData("super:wrong", "unverified:super")]
+    [InlineData("x,super:y", "unverified:x%2Csuper")]
+    [InlineData("x%2Csuper:y", "unverified:x%252Csuper")]
+    [InlineData("super:secret", "digest:super,super")]
+    public async Task A_name_cannot_be_taken_for_another(string credential, string user)
+    {
+        await using var server = await Start();
+        using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+        await Authenticate(client, "digest", credential);
+        await client.Create("/a", [], 0, Cancel);
+        Assert.Equal($"user={user} operation=create znode=/a result=success", Audited.Last());
+    }
+
+    [Fact]
+    public async Task Long_names_long_paths_and_repeated_packets_make_few_bytes()
+    {
+        await using var server = await Start();
+        using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+        await Authenticate(client, "digest", new string('\u0001', 15_000) + ":x");
+        await Authenticate(client, "digest", "bob:pw");
+        for (var i = 0; i < 20; i++)
+            await Authenticate(client, i % 2 == 0 ? "ip" : "digest", "bob:pw");
+        await client.Delete("/" + new string('\u0001', 100_000), Cancel);
+        var multi = new JuteBytes();
+        for (var i = 0; i < 1000; i++)
+            multi.Int(2).Bool(false).Int(-1).Text("/missing").Int(-1);
+        await client.Call(14, multi.Int(-1).Bool(true).Int(-1), Cancel);
+        Assert.Equal(4, Audited.Count());
+        Assert.All(Audited, static line => Assert.InRange(line.Length, 1, 4096));
+        Assert.StartsWith("user=\"digest:bob,unverified:", Audited.Last(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Sequential_znodes_have_their_numbers_and_ephemeral_ones_a_line_at_their_end()
+    {
+        await using var server = await Start();
+        await using (var client = await ZooClient.ConnectAsync($"127.0.0.1:{server.Port}", Cancel))
+            await client.Transaction().Create("/a").Check("/a", 0).Create("/b").CommitAsync(Cancel);
+        using var owner = await RawClient.Connect(server.Port, 40_000, Cancel);
+        await owner.Create("/a/n-", [], 3, Cancel);
+        await owner.Close(Cancel);
+        Assert.Equal(
+            [
+                "user=anonymous operation=create2 znode=/a result=success",
+                "user=anonymous operation=create2 znode=/b result=success",
+                "user=anonymous operation=create znode=/a/n-0000000000 result=success",
+                "user=server client=- operation=delete znode=/a/n-0000000000 result=success",
+            ],
+            Audited.Where(static line => !line.Contains("closeSession", StringComparison.Ordinal)));
+    }
+
+    private static Task<RawReply> Authenticate(RawClient client, string scheme, string credential) =>
+        client.Call(100, new JuteBytes().Int(0).Text(scheme).Text(credential), Cancel, xid: -4);
+
+    /// <summary>Starts a server that knows bob:pw and super:secret.</summary>
+    private Task<RunningServer> Start() => RunningServer.Start(_folder["data"], Cancel, options => options with
+    {
+        AuditsRequests = true,
+        DigestFile = _folder.Write("users", "bob:ikIaKsbtGweaHnb/jKn7OHqbunM="),
+        Settings = options.Settings with { SuperDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=" },
+    }, _log);
 }

@@ -1,10 +1,15 @@
 using Quorate.Hosts.Tcp;
+using Quorate.Kernel.Storage;
+using Quorate.Tests.Processes;
 
 namespace Quorate.Tests.Hosts;
 
 /// <summary>An ensemble with quorate.closed=true, as SECURITY.md describes it.</summary>
 public sealed class ClosedEnsembleTests : IDisposable
 {
+    /// <summary>The digests of super:secret and bob:pw.</summary>
+    private const string Super = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=", Bob = "bob:ikIaKsbtGweaHnb/jKn7OHqbunM=";
+
     private readonly TempFolder _folder = new();
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -14,10 +19,7 @@ public sealed class ClosedEnsembleTests : IDisposable
     [Fact]
     public async Task Clients_need_an_identity_and_only_the_super_user_writes_to_the_root()
     {
-        // The digest is that of super:secret.
-        var options = new ZooConfig().AddOption("quorate.closed", "true")
-            .AddOption("DigestAuthenticationProvider.superDigest", "super:lK75jTNcA+U9vtVEw5vB51mj/w4=").Build();
-        await using var server = await RunningServer.Start(_folder.Path, Cancel, given => given with { Settings = options.Settings });
+        await using var server = await Start();
         await using (var anonymous = await Connect(server, null))
             await Assert.ThrowsAnyAsync<ZooException>(async () => await anonymous.GetChildrenAsync("/", Cancel));
 
@@ -33,6 +35,83 @@ public sealed class ClosedEnsembleTests : IDisposable
         await super.SetAclAsync(
             "/", [new(Permissions.All, "world", "anyone"), new(Permissions.Read, "ip", "127.0.0.1")], cancellationToken: Cancel);
         await bob.CreateAsync("/mine", cancellationToken: Cancel);
+    }
+
+    [Fact]
+    public async Task Only_listed_digests_get_in_and_the_list_can_change()
+    {
+        await using var server = await Start(users: "# nobody yet\n");
+        await using var super = await Connect(server, "super:secret");
+        await super.CreateAsync("/app", acl: [new(Permissions.All, "digest", Bob)], cancellationToken: Cancel);
+        Assert.Equal(ErrorCode.AuthFailed, await LogIn("bob:pw"));   // an ACL names him, but the file does not
+
+        _folder.Write("users", $"{Bob}\r\n");
+        server.Server.ReloadFiles();
+        Assert.Equal(ErrorCode.Ok, await LogIn("bob:pw"));
+        foreach (var madeUp in (string[])["made:up", "bob:wrong", "super:wrong", Bob])
+            Assert.Equal(ErrorCode.AuthFailed, await LogIn(madeUp));
+
+        _folder.Write("users", "");
+        server.Server.ReloadFiles();
+        Assert.Equal(ErrorCode.AuthFailed, await LogIn("bob:pw"));
+
+        async Task<ErrorCode> LogIn(string credential)
+        {
+            using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+            var error = (await client.Call(100, new JuteBytes().Int(0).Text("digest").Text(credential), Cancel, xid: -4)).Error;
+            return (ErrorCode)(error != 0 ? error : (await client.Get("/app", Cancel)).Error);
+        }
+    }
+
+    [Fact]
+    public async Task Only_the_super_user_changes_the_znodes_of_the_service_whatever_their_ACL()
+    {
+        await using var server = await Start();
+        await using var super = await Connect(server, "super:secret");
+        await using var bob = await Connect(server, "bob:pw");
+        await super.CreateAsync("/zookeeper/quota/app", cancellationToken: Cancel);
+        await super.CreateAsync("/zookeepers", cancellationToken: Cancel);
+        foreach (var path in (string[])["/zookeeper", "/zookeeper/quota", "/zookeeper/quota/app"])
+        {
+            await Assert.ThrowsAsync<NoAuthException>(async () => await bob.CreateAsync(path + "/x", cancellationToken: Cancel));
+            await Assert.ThrowsAsync<NoAuthException>(async () => await bob.SetDataAsync(path, new byte[1], cancellationToken: Cancel));
+            await Assert.ThrowsAsync<NoAuthException>(async () => await bob.SetAclAsync(path, AclRule.Open, cancellationToken: Cancel));
+            await Assert.ThrowsAnyAsync<ZooException>(async () => await bob.Transaction().Create(path + "/x").CommitAsync(Cancel));
+            await bob.GetDataAsync(path, Cancel);
+        }
+        await Assert.ThrowsAsync<NoAuthException>(async () => await bob.DeleteAsync("/zookeeper/quota/app", cancellationToken: Cancel));
+        await bob.CreateAsync("/zookeepers/x", cancellationToken: Cancel);
+    }
+
+    /// <summary>A member of the previous release would carry out the write, and then differ from the others.</summary>
+    [Fact]
+    public async Task The_rule_for_the_znodes_of_the_service_waits_for_the_commit_of_an_upgrade()
+    {
+        await using var server = await Start(format: FormatVersion.First);
+        await using var bob = await Connect(server, "bob:pw");
+        await bob.CreateAsync("/zookeeper/x", cancellationToken: Cancel);
+    }
+
+    [Fact]
+    public async Task A_password_in_the_place_of_its_hash_stops_the_start_and_is_not_shown()
+    {
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => Start(users: $"{Bob}\nalice:hunter22\n"));
+        Assert.Contains("line 2: expected USER:HASH", refusal.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter22", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Certificates_of_public_authorities_do_not_count() => Assert.Contains(
+        "ssl.trustStore.location is not set",
+        Assert.Throws<StartRefusedException>(() => new ZooConfig().AddOption("quorate.closed", "true")
+            .AddOption("secureClientPort", "2281").AddOption("ssl.keyStore.location", "/k.pem").Build()).Message, StringComparison.Ordinal);
+
+    private Task<RunningServer> Start(string users = Bob, uint format = FormatVersion.Newest)
+    {
+        var options = new ZooConfig().AddOption("quorate.closed", "true").AddOption("quorate.digestFile", _folder.Write("users", users))
+            .AddOption("DigestAuthenticationProvider.superDigest", Super).Build();
+        return RunningServer.Start(_folder["data"], Cancel, given =>
+            given with { Settings = options.Settings with { NewestFormat = format }, DigestFile = options.DigestFile });
     }
 
     private static async Task<ZooClient> Connect(RunningServer server, string? credential)

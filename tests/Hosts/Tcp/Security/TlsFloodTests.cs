@@ -35,6 +35,7 @@ public sealed class TlsFloodTests : IDisposable
         await using var server = await RunningServer.Start(_folder["data"], Cancel, options => options with
         {
             Limits = options.Limits with { TlsHandshakes = Handshakes, ConnectionsPerAddress = 0 },
+            Settings = options.Settings with { HandshakeTimeout = TimeSpan.FromMinutes(1) },
             SecureClients = new("127.0.0.1", 0, "secureClientPort"),
             Tls = new() { KeyStore = _folder.Write("server.pem", Certificates.Pem(own)), Clients = ClientCertificates.None },
         }, _log);
@@ -48,18 +49,16 @@ public sealed class TlsFloodTests : IDisposable
             await socket.ConnectAsync(IPAddress.Loopback, server.SecurePort, Cancel);
             await socket.SendAsync(hello, Cancel);
         }
-        if (saysHello)
-        {
-            await _log.Has($"the limit of {Handshakes} TLS handshakes is reached (quorate.maxTlsHandshakes)", Cancel);
-            Assert.InRange(await RejectedConnections.Ask(server.Port, Cancel) ?? 0, 1, Handshakes);
-            await Task.Delay(TlsAcceptor.TimeoutWhenFull, Cancel);
-        }
         Assert.Equal(0, (await other.Delete("/a", Cancel)).Error);
         using var client = new TcpClient();
         await client.ConnectAsync(IPAddress.Loopback, server.SecurePort, Cancel);
         await using var tls = new SslStream(client.GetStream());
-        await tls.AuthenticateAsClientAsync(Options(), Cancel);
+        await tls.AuthenticateAsClientAsync(Options(), Cancel);   // at the first attempt
         Assert.True(tls.IsAuthenticated);
+        if (!saysHello)
+            return;
+        await _log.Has($"the limit of {Handshakes} TLS handshakes is reached (quorate.maxTlsHandshakes)", Cancel);
+        Assert.InRange(await RejectedConnections.Ask(server.Port, Cancel) ?? 0, 1, Handshakes + 1);
     }
 
     /// <summary>Returns the first TLS message of a client.</summary>

@@ -1,0 +1,29 @@
+using System.Net;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel.Fronts;
+
+namespace Quorate.Hosts.Http;
+
+/// <summary>
+/// The caller of an HTTP port. It has no identity and no TLS. Beyond health and counters, it gets only what it would get from the port for
+/// clients (SECURITY.md#ways-in).
+/// </summary>
+/// <param name="options">The options of the server.</param>
+/// <param name="clients">The address on which the port for clients without TLS listens; null until the server has started.</param>
+/// <param name="local">The address of this machine to which the caller has connected.</param>
+internal sealed class HttpCaller(ServerOptions options, IPAddress? clients, IPAddress local)
+{
+    /// <summary>Returns why the caller may not see something; null if it may.</summary>
+    /// <param name="word">The four-letter word that shows it; null if every client can read it.</param>
+    public string? Refusal(string? word = null) =>
+        options.Settings is { RequiredSchemes.Count: > 0 } or { RequiresVerifiedIdentity: true }
+            ? "Clients of this server must authenticate, and callers of this port cannot. Use the command quorate."
+        : options.Clients is null ? "Clients of this server must use TLS, and this port has none. Use the command quorate."
+        : !ReachesClientPort ? $"This server serves no clients without TLS on {local}. Use the command quorate."
+        : word is not null && !new FourLetterWords(options.Settings, options.Limits).IsAllowed(word)
+            ? $"This is what the four-letter word {word} shows. To allow both, add {word} to 4lw.commands.whitelist."
+        : null;
+
+    private bool ReachesClientPort =>
+        IPAddress.IsLoopback(local) || local.Equals(clients) || IPAddress.Any.Equals(clients) || IPAddress.IPv6Any.Equals(clients);
+}

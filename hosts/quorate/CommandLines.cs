@@ -1,0 +1,34 @@
+using System.CommandLine;
+using System.CommandLine.Invocation;
+
+namespace Quorate.Cli;
+
+/// <summary>Parses and runs a command line, of the process or in quorate shell.</summary>
+internal static class CommandLines
+{
+    private const int Failed = 2;
+
+    /// <summary>By default the parser replaces each word that begins with @ by the content of a file, also the data for a znode.</summary>
+    public static ParserConfiguration Literal { get; } = new() { ResponseFileTokenReplacer = null };
+
+    /// <summary>Runs a command, and returns its exit code.</summary>
+    public static async Task<int> Run(ParseResult parsed)
+    {
+        // Do not print the help after an error: it would hide the line with the error.
+        if (parsed.Action is ParseErrorAction mistake && parsed.Tokens.Count > 0)
+            mistake.ShowHelp = false;
+        try
+        {
+            return await parsed.InvokeAsync(new() { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
+        }
+        catch (Exception e)
+        {
+            // A forged file has correct checksums, so it can break any assumption of the code that loads it.
+            await Console.Error.WriteLineAsync(Environment.GetEnvironmentVariable("QUORATE_LOG_LEVEL") == "debug"
+                ? $"quorate: {e}"
+                : $"quorate: {parsed.CommandResult.Command.Name} has failed: {e.GetBaseException().Message.TrimEnd('.')}. Check the files "
+                    + "that it reads. If they are intact, run it with QUORATE_LOG_LEVEL=debug, and report the output as a bug.");
+            return Failed;
+        }
+    }
+}

@@ -1,0 +1,38 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The digest identities that the operator has listed (quorate.digestFile): a line USER:HASH for each, as in an ACL.</summary>
+internal static class DigestFile
+{
+    /// <summary>Reads the file, and again when it has changed.</summary>
+    /// <param name="path">The file.</param>
+    /// <param name="algorithm">The hash of the digest scheme, such as SHA1.</param>
+    /// <exception cref="StartRefusedException">The file cannot be used. The message has nothing of its content.</exception>
+    public static Reloadable<HashSet<string>> Read(string path, string algorithm) =>
+        new($"quorate.digestFile={path}", [path], isWatched: true, () => Parse(path, algorithm));
+
+    private static HashSet<string> Parse(string path, string algorithm)
+    {
+        var hashBytes = CryptographicOperations.HashData(new(algorithm), []).Length;
+        var digests = new HashSet<string>(StringComparer.Ordinal);
+        try
+        {
+            foreach (var (index, line) in File.ReadLines(path).Select(static line => line.Trim()).Index())
+                if (line is "" or ['#', ..])
+                    continue;
+                else if (line.Split(':') is [_, var hash] && Base64.IsValid(hash, out var bytes) && bytes == hashBytes)
+                    digests.Add(line);
+                else
+                    throw new StartRefusedException(
+                        $"{path}, line {index + 1}: expected USER:HASH, with a HASH from: "
+                        + $"printf USER:PASSWORD | openssl {algorithm.ToLowerInvariant()} -binary | base64 -w0");
+            return digests;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new StartRefusedException($"quorate.digestFile={path} cannot be read: {e.Message}", e);
+        }
+    }
+}

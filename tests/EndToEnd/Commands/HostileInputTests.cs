@@ -1,0 +1,147 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.IO.Compression;
+using System.Text;
+using System.Text.RegularExpressions;
+using Quorate.Hosts.Tcp;
+using Quorate.Tests.Hosts;
+
+namespace Quorate.Tests.Processes;
+
+/// <summary>The commands and the log with text, links and files that an attacker has chosen.</summary>
+[Slow]
+public sealed class HostileInputTests : IDisposable
+{
+    private const string Hostile = "\e]0;title\a\u009b2J\u202e\r";
+    private const string Escaped = @"\u001b]0;title\u0007\u009b2J\u202e\u000d";
+
+    private readonly TempFolder _folder = new();
+
+    public HostileInputTests() => Assert.SkipUnless(OperatingSystem.IsLinux(), "needs links, pipes and script");
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task Text_of_clients_and_files_is_escaped_but_data_reach_a_pipe_as_they_are()
+    {
+        var log = new LogLines();
+        await using var server =
+            await RunningServer.Start(_folder["data"], Cancel, static options => options with { AuditsRequests = true }, log);
+        using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+        await client.Call(1, new JuteBytes().Text("/a\u202e").Text(Hostile + "x").Int(2)
+            .Int(31).Text("world").Text("anyone").Int(1).Text("digest").Text($"{Hostile}\nworld:x").Int(0), Cancel);
+        await log.Has(@"znode=/a\u202e ", Cancel);
+
+        string[] at = ["/a\u202e", "-s", $"127.0.0.1:{server.Port}"];
+        Assert.Equal($"world:anyone:cdrwa\ndigest:{Escaped}\\u000aworld:x:r\n", (await QuorateProcess.Run(Cancel, ["acl", .. at])).Output);
+        Assert.Equal(Hostile + "x", (await QuorateProcess.Run(Cancel, ["get", .. at])).Output);
+        using var terminal = Process.Start(new ProcessStartInfo(
+            "script", ["-qc", $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' get {string.Join(' ', at)}", "/dev/null"])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+        })!;
+        Assert.Contains(Escaped, await terminal.StandardOutput.ReadToEndAsync(Cancel), StringComparison.Ordinal);
+        var config = _folder.Write("zoo.cfg", $"clientPort=x{Escaped}x");   // the file has the same escape sequences
+        Assert.Contains(Escaped, (await QuorateProcess.Run(Cancel, "serve", config)).Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Data_that_begin_with_an_at_sign_name_no_file()
+    {
+        await using var server = await RunningServer.Start(_folder["data"], Cancel);
+        using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+        var (data, at) = ("@" + _folder.Write("private", "secret"), $"127.0.0.1:{server.Port}");
+        await QuorateProcess.Run(Cancel, "create", "/a", data, "-s", at);
+        using var shell = Shell($"echo create /b {data} | \"$@\" shell -s {at}");
+        await shell.WaitForExitAsync(Cancel);
+        foreach (var path in (string[])["/a", "/b"])
+            Assert.Equal(data, Encoding.UTF8.GetString((await client.Get(path, Cancel)).Data));
+    }
+
+    [Fact]
+    public async Task Outputs_replace_planted_links_and_are_private()
+    {
+        var victim = _folder.Write("victim", "intact");
+        Directory.CreateDirectory(_folder["data"]);
+        foreach (var name in (string[])["data/quorate.pid", "backup.part", "run.html", "run.scenario"])
+            File.CreateSymbolicLink(_folder[name], victim);
+        await using (var server = await RunningServer.Start(_folder["data"], Cancel))
+            Assert.Equal(0, (await QuorateProcess.Run(Cancel, "snapshot", _folder["data"], "--to", _folder["backup"])).Code);
+        var scenario = _folder.Write("short.scenario", "seed 1\nmembers 1\nwarm-up 1s\nstorm 1s\ncalm 1s\n");
+        var run = await QuorateProcess.Run(
+            Cancel, "simulate", "--replay", scenario, "--draw", _folder["run.html"], "--save", _folder["run.scenario"]);
+        Assert.True(run.Code == 0, run.Errors);
+        Assert.Equal("intact", File.ReadAllText(victim));
+        Assert.Empty(PrivateFilesTests.OpenToOthers(_folder.Path).Except([victim, scenario]));
+    }
+
+    [Theory]
+    [InlineData("quorate.lock"), InlineData("superblock"), InlineData("tailmark"), InlineData("set-aside")]
+    [InlineData("journal-0000000000000001"), InlineData("quorate.journal-id")]
+    public void A_link_in_the_place_of_a_file_of_the_server_is_refused(string name)
+    {
+        File.CreateSymbolicLink(_folder[name], _folder["victim"]);
+        using var files = new ReadOnlyFiles(_folder.Path, _folder.Path);
+        foreach (var open in (Func<object>[])[() => new DataFolder(_folder.Path, _folder.Path), () => files.Found])
+            Assert.Contains($"{name} is a link", Assert.Throws<StartRefusedException>(open).Message, StringComparison.Ordinal);
+        Assert.False(File.Exists(_folder["victim"]));
+    }
+
+    [Fact]
+    public async Task A_forged_file_ends_a_command_with_a_message()
+    {
+        await using (var copy = new GZipStream(File.Create(_folder["member-1.redacted"]), CompressionLevel.Fastest))
+            copy.Write("FORGED"u8);
+        var (code, _, errors) = await QuorateProcess.Run(Cancel, "simulate", "--replay", _folder.Write("forged.scenario", "FORGED"));
+        Assert.Equal(2, code);
+        Assert.Matches("^quorate: [^\n]*\n$", errors);
+    }
+
+    /// <summary>Nobody reads the log while the clients write, and its level is above that of the audit log.</summary>
+    [Theory]
+    [InlineData(2, false), InlineData(5, true)]
+    public async Task Each_write_has_a_line_or_the_log_says_how_many_are_missing(int multis, bool overflows)
+    {
+        const int Operations = 10_000;
+        var port = ServerProcess.FreePort();
+        using var server = Shell(
+            $"DOTNET_GCHeapHardLimit=8000000 exec \"$@\" serve --dataDir {_folder.Path} --clientPort {port} --audit.enable true "
+            + "--log-level error");
+        try
+        {
+            await server.StandardOutput.ReadLineAsync(Cancel);
+            using var client = await RawClient.Connect(port, 40_000, Cancel);
+            await client.Create("/n", [], 0, Cancel);
+            var multi = new JuteBytes();
+            for (var i = 0; i < Operations; i++)
+                multi.Int(5).Bool(false).Int(-1).Text("/n").Text("").Int(-1);
+            multi.Int(-1).Bool(true).Int(-1);
+            for (var i = 0; i < multis; i++)
+                Assert.Equal(0, (await client.Call(14, multi, Cancel)).Error);
+
+            var (lines, dropped) = (0, 0);
+            while (lines + dropped < 1 + multis * Operations && await server.StandardError.ReadLineAsync(Cancel) is { } line)
+                if (Regex.Match(line, @"Dropped (\d+) lines") is { Success: true } notice)
+                    dropped += int.Parse(notice.Groups[1].Value, CultureInfo.InvariantCulture);
+                else if (line.Contains("audit: ", StringComparison.Ordinal))
+                    lines++;
+            Assert.Equal((1 + multis * Operations, overflows), (lines + dropped, dropped > 0));
+        }
+        finally
+        {
+            server.Kill();
+            await server.WaitForExitAsync(CancellationToken.None);
+        }
+    }
+
+    /// <summary>Starts a shell in which "$@" is the command quorate.</summary>
+    private static Process Shell(string line) => Process.Start(
+        new ProcessStartInfo("sh", ["-c", line, "sh", Tools.Dotnet, QuorateProcess.CommandFile()])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        })!;
+}
