@@ -83,7 +83,9 @@ internal sealed class StateReader
     [UnconditionalSuppressMessage("Trimming", "IL2057", Justification = "The writer has found the type in the same program.")]
     private static Type? Find(string name)
     {
-        var type = Type.GetType(name, FindAssembly, typeResolver: null, throwOnError: false);
+        // The parser of names is recursive, so a forged one could overflow the stack.
+        var isShallow = name.AsSpan().CountAny('[', '*', '&', '+') <= 100;
+        var type = isShallow ? Type.GetType(name, FindAssembly, typeResolver: null, throwOnError: false) : null;
         return type is not null && StateType.IsSupported(type) ? type : null;
     }
 

@@ -93,9 +93,9 @@ public sealed class HostileInputTests : IDisposable
     [Fact]
     public async Task A_forged_file_ends_a_command_with_a_message()
     {
-        await using (var copy = new GZipStream(File.Create(_folder["member-1.redacted"]), CompressionLevel.Fastest))
-            copy.Write("FORGED"u8);
-        var (code, _, errors) = await QuorateProcess.Run(Cancel, "simulate", "--replay", _folder.Write("forged.scenario", "FORGED"));
+        await using (var copy = new GZipStream(File.Create(_folder["member-1.redacted.gz"]), CompressionLevel.Fastest))
+            copy.Write("quorate redacted recording 1, member 1\nEnd 1 1\n"u8);   // it ends without a beginning
+        var (code, _, errors) = await QuorateProcess.Run(Cancel, "simulate", "--replay", _folder.Path);
         Assert.Equal(2, code);
         Assert.Matches("^quorate: [^\n]*\n$", errors);
     }

@@ -145,6 +145,29 @@ public sealed class AuditLogTests : IDisposable
             Audited.Where(static line => !line.Contains("closeSession", StringComparison.Ordinal)));
     }
 
+    [Fact]
+    public async Task In_an_ensemble_one_member_has_the_line_also_for_a_silent_session()
+    {
+        int[] ids = [1, 2, 3];
+        await using var members = new ConfiguredMembers();
+        foreach (var id in ids)
+            members.Configure(id, members.Line(1), members.Line(2), members.Line(3), "audit.enable=true");
+        await members.Start(ids);
+        foreach (var id in ids)
+            await members.Serves(members.Clients[id]);
+        using var silent = await RawClient.Connect(members.Clients[1], 1000, Cancel);
+        foreach (var id in ids)
+        {
+            using var hasty = await RawClient.Connect(members.Clients[id], 10_000, Cancel);
+            await hasty.Post(1, new JuteBytes().Text($"/by-{id}").Text("").Acl().Int(0), Cancel);
+        }
+        foreach (var id in ids)
+            await members.Log(id).Has($"znode=/by-{id} result=success", Cancel);
+        await await Task.WhenAny(ids.Select(id => members.Log(id).Has("user=server client=- operation=closeSession", Cancel)));
+        foreach (var id in ids)
+            Assert.Single(members.Log(id).All, static line => line.Contains("znode=/by-", StringComparison.Ordinal));
+    }
+
     private static Task<RawReply> Authenticate(RawClient client, string scheme, string credential) =>
         client.Call(100, new JuteBytes().Int(0).Text(scheme).Text(credential), Cancel, xid: -4);
 
