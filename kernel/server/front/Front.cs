@@ -265,8 +265,8 @@ internal sealed class Front
         _connections.Now = now;
         if (outcome.Status != ApplyStatus.Applied)
             return;
-        _context.Audit.Applied(_context, command, outcome, changes, body);
         _watches.Trigger(changes, effects);
+        _context.Audit.Applied(_context, command, outcome, changes, body);
         switch (command.Kind)
         {
             case CommandKind.Write:

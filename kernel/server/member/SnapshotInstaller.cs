@@ -153,11 +153,11 @@ internal sealed class SnapshotInstaller(
         if (!IsInstalling || !context.HardState.IsDurable(HardStateChange.ReceivedSnapshot))
             return;
         context.HardState.Finish(HardStateChange.ReceivedSnapshot);
-        var (pointer, machine) = (_receiver!.Pointer, _loading!.Machine);
-        context.Front.HangUpAll(effects);
         if (context.Trace.SeesRequests && forwarder.Count > 0)
             context.Trace.Note(NoteLevel.Warning, 0,
                 $"The audit log lacks up to {forwarder.Count} requests: a snapshot of another member has replaced their entries.");
+        var (pointer, machine) = (_receiver!.Pointer, _loading!.Machine);
+        context.Front.HangUpAll(effects);
         forwarder.Clear();
         context.Machine = machine;
         context.Incarnation = context.Incarnation with { Starts = context.HardState.State.Starts };
