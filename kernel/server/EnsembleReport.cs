@@ -17,6 +17,15 @@ public sealed class EnsembleReport
     /// <summary>The members that are missing for a majority, as a sentence; null if that is not why the server has no leader.</summary>
     public string? Missing { get; internal init; }
 
+    /// <summary>What keeps a server without an ensemble from those it is connected with, and what to do; null if nothing does.</summary>
+    public string? JoinObstacle { get; internal init; }
+
+    /// <summary>
+    /// How many more voters can fail, whichever they are, until no majority is left. Only voters count that have answered, serve, keep up
+    /// with the leader and are connected with each other. Null if those are no majority, or no leader has answered.
+    /// </summary>
+    public int? FailuresSurvived { get; internal init; }
+
     /// <summary>The members by ascending id; none while the server belongs to no ensemble.</summary>
     public IReadOnlyList<MemberReport> Members { get; internal init; } = [];
 
@@ -47,6 +56,18 @@ public sealed class MemberReport
     /// </summary>
     public bool HasOtherDisk { get; internal init; }
 
+    /// <summary>Whether a server of another ensemble runs under the id of the member.</summary>
+    public bool HasOtherEnsemble { get; internal init; }
+
+    /// <summary>Whether the leader has answered, and says that the member does not keep up or is being repaired.</summary>
+    public bool IsBehind { get; internal init; }
+
+    /// <summary>The members that have answered, and with which this member says that it has no link.</summary>
+    public IReadOnlyList<ServerId> NotConnectedTo { get; internal init; } = [];
+
+    /// <summary>The bytes of its last <see cref="OperatorRequest.DescribeHost"/>; empty if it did not answer, or has none.</summary>
+    public ReadOnlyMemory<byte> HostReport { get; internal init; }
+
     /// <summary>Whether the member did not answer, and still sends frames in a format version older than the committed version.</summary>
     public bool SendsOlderFormat { get; internal init; }
 
@@ -69,4 +90,13 @@ public sealed record MemberState(string Mode, LogIndex Applied, int Connections,
 
     /// <summary>A hash of the ids and birth ids in its membership.</summary>
     internal ulong MembersHash { get; init; }
+
+    /// <summary>The ids of the members with which it has no link.</summary>
+    internal byte[] Unlinked { get; init; } = [];
+
+    /// <summary>If it leads, the ids of the members that do not keep up.</summary>
+    internal byte[] Behind { get; init; } = [];
+
+    /// <summary>What its host says about the machine.</summary>
+    internal byte[] HostReport { get; init; } = [];
 }

@@ -74,6 +74,11 @@ public enum OperatorRequest : ulong
     /// no effect while there are <see cref="EnsembleReport.UpgradeObstacles"/>.
     /// </summary>
     CommitUpgrade = 9,
+    /// <summary>
+    /// Keep what the host says about its machine, for members that ask: <see cref="MemberReport.HostReport"/>. The server does not read the
+    /// bytes, and ignores more than 16 KiB.
+    /// </summary>
+    DescribeHost = 10,
 }
 
 /// <summary>An input to a server, with its time. Valid only during the step that receives it.</summary>

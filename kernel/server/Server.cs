@@ -85,7 +85,7 @@ public sealed class Server : IReplica
         _shutdown = new(_context, _checkpointer);
         _leader = new(_context, _readIndex, _proposer, _forwarder, _nonMembers);
         _admin = new(_context, _notes, _readIndex, _divergence);
-        _reporter = new(_context, _admin, _nonMembers);
+        _reporter = new(_context, _admin, _nonMembers, _bootstrap);
         _upgrade = new(_context, _reporter);
         _memberMessages = new(_context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter);
         _diskCompletions = new(_context, _bootstrap, _logWriter, _checkpointer, _catchUp, _installer);
@@ -273,7 +273,7 @@ public sealed class Server : IReplica
 
     private void PeerLinkChanged(ServerId peer, bool isUp, Effects effects)
     {
-        _context.IsLinked[peer.Value] = isUp;
+        (_context.IsLinked[peer.Value], _context.Senders[peer.Value]) = (isUp, default);
         if (!_context.IsRecovered)
             return;   // processed when recovery has ended
         _bootstrap.LinkChanged(peer, isUp, effects);
@@ -289,7 +289,8 @@ public sealed class Server : IReplica
             _notes.UnreadableFrame(from);
             return;
         }
-        _upgrade.Follow(from, message.Sender, effects);
+        _context.Senders[from.Value] = message.Sender;
+        _upgrade.Follow(message.Sender, effects);
         _nonMembers.Remember(from, message.Sender);
         // Other messages are ignored until both servers know their ensemble.
         if (!_bootstrap.TryProcess(from, message, effects) && _context.IsInEnsemble && message.Sender.Ensemble != 0)

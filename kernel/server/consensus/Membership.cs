@@ -118,6 +118,20 @@ internal sealed class Membership : IEquatable<Membership>
     /// <summary>Returns the member with an id, or null.</summary>
     public Member? Find(ServerId id) => Find(_all, id);
 
+    /// <summary>Returns by how many the voters that count exceed a majority, in the weaker half; negative if they are none.</summary>
+    public int SpareVoters(Predicate<Member> counts)
+    {
+        return IsJoint ? Math.Min(Spare(_voters), Spare(_outgoing)) : Spare(_voters);
+
+        int Spare(Member[] voters)
+        {
+            var spare = -Quorum.Majority(voters.Length);
+            foreach (var voter in voters)
+                spare += counts(voter) ? 1 : 0;
+            return spare;
+        }
+    }
+
     /// <summary>
     /// Returns whether a single change can lead to another membership: no change is under way, there will be a voter, and no present voter
     /// gets another birth id. A voter that lost its disk first loses its birth id, and gets the new one in a second change: otherwise it

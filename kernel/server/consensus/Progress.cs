@@ -70,6 +70,14 @@ internal sealed class Progress(Member member, Limits limits)
     /// <summary>The time of its last answer in this term.</summary>
     public Instant HeardAt { get; set; }
 
+    /// <summary>The latest time whose committed entries it is known to hold; never until it has caught up on this link.</summary>
+    public Instant SyncedAt { get; private set; } = Instant.Never;
+
+    /// <summary>Whether it needed a snapshot since its link or the term began.</summary>
+    public bool NeededSnapshot { get; private set; }
+
+    private (LogIndex Committed, Instant At) _syncTarget = (LogIndex.Max, default);
+
     /// <summary>Whether the member pauses repeatedly, or did so recently.</summary>
     public bool IsUnreliable { get; set; }
 
@@ -138,7 +146,26 @@ internal sealed class Progress(Member member, Limits limits)
         (_stepsBack, _lowestRejected) = (0, LogIndex.Max);
         EndRepair();
         ForgetPending();
+        ForgetSync();
         BecomeProbe(Next);
+    }
+
+    /// <summary>Forgets that it had caught up, since its link or the term has changed.</summary>
+    public void ForgetSync() => (SyncedAt, NeededSnapshot, _syncTarget) = (Instant.Never, false, (LogIndex.Max, default));
+
+    /// <summary>
+    /// Updates <see cref="SyncedAt"/> after an answer. Under writes, a follower outside of the fastest majority may never hold the newest
+    /// commit, so it is measured against an earlier one. Returns whether it has caught up for the first time.
+    /// </summary>
+    public bool ReviewSync(LogIndex committed, Instant now)
+    {
+        var wasBehind = SyncedAt == Instant.Never;
+        if (Match >= committed || Match >= _syncTarget.Committed)
+            SyncedAt = Match >= committed ? now : _syncTarget.At;
+        else if (_syncTarget.Committed != LogIndex.Max)
+            return false;
+        _syncTarget = (committed, now);
+        return wasBehind && SyncedAt != Instant.Never;
     }
 
     /// <summary>Begins to search for the position where the logs agree, with the entry before <paramref name="next"/>.</summary>
@@ -223,6 +250,7 @@ internal sealed class Progress(Member member, Limits limits)
     public void BecomeSnapshot()
     {
         State = ProgressState.Snapshot;
+        NeededSnapshot = true;
         IsPaused = true;
         Inflights.Clear();
     }

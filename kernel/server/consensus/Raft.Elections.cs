@@ -68,7 +68,7 @@ internal sealed partial class Raft
     }
 
     /// <summary>Whether this member and those linked with it are a majority.</summary>
-    public bool IsMajorityLinked => ReachedByMajority(VoterValue.Linked, own: 1) == 1;
+    private bool IsMajorityLinked => ReachedByMajority(VoterValue.Linked, own: 1) == 1;
 
     /// <summary>
     /// Whether this member may start an election: it may be needed as leader, holds what it acknowledged, and has applied all committed

@@ -148,6 +148,7 @@ internal sealed partial class Raft
         if (_progress[id.Value] is not { } peer)
             return;
         peer.LastSent = default;
+        peer.ForgetSync();
         peer.ProbeAgain();
         peer.IsPaused = !up;
     }
@@ -258,6 +259,7 @@ internal sealed partial class Raft
         if (!counted && peer.Counts)
             Commit();   // it may have acknowledged the last entry while it did not count
         peer.Holds(answer.Held, Committed);
+        ReviewSync(peer, now);
         if (message.Kind == PeerKind.HeartbeatAnswer || peer.IsLossSuspected)
             ResendIfLost(peer, answer);
     }

@@ -91,29 +91,6 @@ internal sealed partial class Raft
         Commit();
     }
 
-    /// <summary>Leader only: returns the number of members linked with it, or only of those that hold all committed entries.</summary>
-    public int Followers(bool isSynced)
-    {
-        var count = 0;
-        foreach (var peer in _peers)
-            if (_linked[peer.Id.Value] && Membership.Find(peer.Id) is not null && (!isSynced || peer.Match >= Committed))
-                count++;
-        return count;
-    }
-
-    /// <summary>Leader only: the number of committed entries that the slowest linked member is not known to hold.</summary>
-    public ulong FurthestBehind
-    {
-        get
-        {
-            var most = 0UL;
-            foreach (var peer in _peers)
-                if (Role == Role.Leader && _linked[peer.Id.Value] && peer.Match < Committed)
-                    most = Math.Max(most, Committed.Value - peer.Match.Value);
-            return most;
-        }
-    }
-
     private void ResetMembership(Membership membership, ClockReading now)
     {
         AppliedMembership = membership;

@@ -51,6 +51,7 @@ internal sealed class Handshake(
         connection.Password = request.Session == SessionId.None ? NewPassword() : PasswordOf(request);
         if (request.Session != SessionId.None)
         {
+            context.Statistics.ResumeRequests++;
             if (request.Password.Length != ConnectResponse.PasswordLength)
             {
                 Refuse(connection, effects);

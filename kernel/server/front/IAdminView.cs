@@ -70,11 +70,17 @@ internal interface IAdminView
 /// </param>
 /// <param name="Rounds">The number of confirmation rounds completed for the member's clients.</param>
 /// <param name="Followers">On a leader, the number of linked members, voters and observers.</param>
-/// <param name="SyncedFollowers">On a leader, the number of linked members that hold all committed entries.</param>
+/// <param name="SyncedFollowers">On a leader, the number of other voters that keep up with the commits.</param>
 /// <param name="ElectionTimeout">The current time that the member waits for a leader, or as leader for a majority.</param>
 internal readonly record struct EnsembleStatus(
     Term Term, ulong Lag, ulong Rounds, int Followers, int SyncedFollowers, TimeSpan ElectionTimeout)
 {
+    /// <summary>On a leader, the number of observers that keep up with the commits.</summary>
+    public int SyncedObservers { get; init; }
+    /// <summary>On a leader, the number of servers that keep up with the commits and are not members.</summary>
+    public int SyncedNonMembers { get; init; }
+    /// <summary>How often a follower has caught up with this member by entries alone, and with a snapshot.</summary>
+    public (long Diff, long Snapshot) Syncs { get; init; }
     /// <summary>The number of members that elect and commit.</summary>
     public int Voters { get; init; }
     /// <summary>The leader that the member knows, possibly the member itself; 0 without a leader.</summary>

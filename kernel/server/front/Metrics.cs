@@ -46,8 +46,14 @@ public static class Metrics
             ensemble => Milliseconds(ensemble.ElectionTimeout), "ms", isOwn: true),
         Member("learners", "quorate.followers", "The leader's followers and observers.", ensemble => ensemble.Followers, onlyLeader: true),
         Member(
-            "synced_followers", "quorate.followers.synced", "Followers and observers that have all committed entries.",
+            "synced_followers", "quorate.followers.synced", "Other voters that keep up with the commits.",
             ensemble => ensemble.SyncedFollowers, onlyLeader: true),
+        Member(
+            "synced_observers", "quorate.observers.synced", "Observers that keep up with the commits.",
+            ensemble => ensemble.SyncedObservers, onlyLeader: true),
+        Member(
+            "synced_non_voting_followers", "quorate.non_members.synced", "Servers that keep up with the commits and are not members.",
+            ensemble => ensemble.SyncedNonMembers, onlyLeader: true),
         Member(
             "pending_syncs", "quorate.syncs.pending", "Confirmations of the leader for which syncs and pings of clients wait.",
             ensemble => ensemble.PendingSyncs, onlyLeader: true),
@@ -78,7 +84,19 @@ public static class Metrics
         Counter("outstanding_changes_queued", null, "The same as proposal_count.", all => ref all.Proposals),
         Counter("proposal_count", "quorate.log.proposals", "Entries proposed by this member.", all => ref all.Proposals),
         Counter("commit_count", "quorate.log.commits", "Entries applied by this member.", all => ref all.Commits),
-        Counter("snap_count", null, "The number of snapshots, as in snapshottime.", all => ref all.Snapshots),
+        new(
+            MetricKind.Counter, "diff_count", "quorate.syncs.diff", "Followers that caught up with this member by entries alone.", null,
+            view => new(view.Ensemble?.Syncs.Diff ?? 0)),
+        new(
+            MetricKind.Counter, "snap_count", "quorate.syncs.snapshot", "Followers that caught up with this member by a snapshot.", null,
+            view => new(view.Ensemble?.Syncs.Snapshot ?? 0)),
+        Counter("looking_count", "quorate.elections.begun", "Times that the member was left without a leader.", all => ref all.LeadersLost),
+        Counter(
+            "connection_revalidate_count", "quorate.handshakes.resumed", "ConnectRequests for an existing session.",
+            all => ref all.ResumeRequests),
+        Counter(
+            "revalidate_count", "quorate.handshakes.forwarded", "ConnectRequests for an existing session that followers passed on.",
+            all => ref all.ForwardedResumes),
         Sizes("proposal_size", "quorate.log.proposals.size", "Size of a proposed entry.", all => ref all.ProposalSize, onlyLeader: true),
 
         Summary("readlatency", "quorate.reads", "Reads, from arrival to reply.", all => all.Reads),
@@ -155,7 +173,9 @@ internal sealed class ServerStatistics
     public long AuthFailures;
     public long Proposals;
     public long Commits;
-    public long Snapshots;
+    public long LeadersLost;
+    public long ResumeRequests;
+    public long ForwardedResumes;
     public SizeStatistics ResponseSize;
     public SizeStatistics ProposalSize;
     public readonly Latencies Requests = new();

@@ -34,17 +34,20 @@ internal sealed class AdminView(ServerContext context, OperatorNotes notes, Read
         : _raft.IsVoter ? "follower" : "observer";
 
     /// <inheritdoc/>
-    public EnsembleStatus? Ensemble => _raft.IsAlone
-        ? null
-        : new(
+    public EnsembleStatus? Ensemble => !_raft.IsAlone && _raft.CountFollowers(context.Now.Instant) is var followers
+        ? new(
             _raft.Term, Math.Max(_raft.Committed.Value - _raft.Applied.Value, _raft.FurthestBehind), readIndex.Confirmed,
-            _raft.Followers(isSynced: false), _raft.Followers(isSynced: true), _raft.ElectionTimeout)
+            followers.Linked, followers.Voters, _raft.ElectionTimeout)
         {
+            SyncedObservers = followers.Observers,
+            SyncedNonMembers = followers.NonMembers,
+            Syncs = _raft.Syncs,
             Voters = _raft.Membership.Voters.Count,
             Leader = _raft.Leader,
             PendingSyncs = readIndex.Pending,
             LeaderUptime = _raft.IsEstablishedLeader ? context.Now.Instant - context.FollowedSince : TimeSpan.Zero,
-        };
+        }
+        : null;
 
     /// <inheritdoc/>
     public Zxid Zxid => context.Machine.Zxid;

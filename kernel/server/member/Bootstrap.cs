@@ -16,7 +16,11 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     private readonly Settings _settings = context.Settings;
     private readonly ITrace _trace = context.Trace;
     private BootstrapAgreement? _agreement;   // null once this member belongs to an ensemble
+    private readonly string?[] _obstacles = new string?[byte.MaxValue + 1];   // by the last hello message of each server
     private bool _isUnwanted, _hasRefusedImages, _isContradicted;
+
+    /// <summary>What keeps this server from an ensemble with those it is connected with, and what to do; null if nothing does.</summary>
+    public string? Obstacle => context.IsInEnsemble ? null : Array.Find(_obstacles, static obstacle => obstacle is not null);
 
     /// <summary>When the next hello messages are due.</summary>
     public Instant HelloAt { get; private set; } = Instant.Never;
@@ -86,6 +90,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     public void LinkChanged(ServerId peer, bool isUp, Effects effects)
     {
         nonMembers.Forget(peer);
+        _obstacles[peer.Value] = null;
         if (context.IsInEnsemble)
             _raft.Linked(peer, isUp, context.Now);
         if (isUp)
@@ -136,6 +141,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         }
         if (context.HardState.IsWritten(HardStateChange.Ensemble))
             return;
+        _obstacles[from.Value] = null;
         if (message.Sender.Ensemble == 0)
         {
             _agreement!.SetOffer(from, message.Term);
@@ -229,34 +235,20 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     /// Warns that another member is configured with different members. All configured members must have the same list to bootstrap an
     /// ensemble. A server that joins later lists itself as well, and is a common cause.
     /// </summary>
-    private void Contradict(ServerId from)
-    {
-        if (_isContradicted)
-            return;
-        _isContradicted = true;
-        _trace.Note(NoteLevel.Warning, 0,
-            $"Cannot start a new ensemble with member {from}, because its server lines differ. "
-            + "Use the same server lines on all members.");
-    }
+    private void Contradict(ServerId from) => Obstruct(from, ref _isContradicted, NoteLevel.Warning,
+        $"Cannot start a new ensemble with member {from}, because its server lines differ. Use the same server lines on all members.");
 
-    private void RefuseTwoImages(ServerId from)
-    {
-        if (_hasRefusedImages)
-            return;
-        _hasRefusedImages = true;
-        _trace.Note(NoteLevel.Error, 0,
-            $"Cannot start a new ensemble: member {from} and this member hold or expect different initial states. "
-            + "Decide which state to keep. Stop the members that hold another state, move everything but myid "
-            + "out of their data folders, and start them again.");
-    }
+    private void RefuseTwoImages(ServerId from) => Obstruct(from, ref _hasRefusedImages, NoteLevel.Error,
+        $"Cannot start a new ensemble: member {from} and this member hold or expect different initial states. "
+        + "Decide which state to keep. Stop the members that hold another state, move everything but myid "
+        + "out of their data folders, and start them again.");
 
     private void Decline(ServerId from, Membership membership)
     {
         contacts.Add(membership);
-        if (_isUnwanted || membership.Find(_settings.Id)?.Birth == 0)
-            return;   // already logged, or the leader is about to append the birth id
-        _isUnwanted = true;
-        _trace.Note(NoteLevel.Warning, 0, _agreement!.OwnStatus.HoldsImage
+        if (membership.Find(_settings.Id)?.Birth == 0)
+            return;   // the leader is about to append the birth id
+        Obstruct(from, ref _isUnwanted, NoteLevel.Warning, _agreement!.OwnStatus.HoldsImage
             ? $"Member {from} already belongs to an ensemble of {membership}, but this member holds a state for a new ensemble. "
                 + $"To replace the old one, stop member {from}, move everything but myid out of its data folder, and start it again."
             : membership.Find(_settings.Id) is null
@@ -264,6 +256,15 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
                 + $"Add this member on the machine of member {from}: quorate members add"
             : $"Member {from} belongs to an ensemble where member {_settings.Id} has another data folder. "
                 + $"If the disk of this one was lost, accept it on the machine of member {from}: quorate members replace {_settings.Id}");
+    }
+
+    /// <summary>Keeps an obstacle for reports, and logs the first one of its kind.</summary>
+    private void Obstruct(ServerId from, ref bool isLogged, NoteLevel level, string obstacle)
+    {
+        _obstacles[from.Value] = obstacle;
+        if (!isLogged)
+            _trace.Note(level, 0, obstacle);
+        isLogged = true;
     }
 
     private void JoinEnsemble(ulong ensemble, Membership membership, Term term, uint format, string how, Effects effects)

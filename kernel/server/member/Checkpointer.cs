@@ -149,7 +149,6 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         _lastSnapshotBytes = bytes;
         context.SnapshotFiles.Add(pointer.Number, bytes);
         backup.SnapshotWritten(pointer, bytes);
-        context.Front.Statistics.Snapshots++;
         context.Front.Statistics.SnapshotTimes.Add(context.Now.Instant - _begunAt);
         var state = context.HardState.State.WithSnapshot(pointer, _settings.SnapshotsKept) with { Membership = _membershipAtStart };
         context.HardState.Write(HardStateChange.Snapshot, state, effects);

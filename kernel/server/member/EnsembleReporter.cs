@@ -7,16 +7,18 @@ namespace Quorate.Kernel.Members;
 /// <summary>Reports on the ensemble for operators. The members describe themselves when they are asked.</summary>
 /// <remarks>
 /// An answer has a header and the mode. If the query is not empty, a zero byte and the fields for upgrades follow. Programs of the first
-/// format version send empty queries, and never send these fields.
+/// format version send empty queries, and never send these fields. Then come two lists of ids, each after its length (1 byte), and the
+/// report of the host. A program that does not know them ignores them.
 /// </remarks>
-internal sealed class EnsembleReporter(ServerContext context, AdminView admin, NonMembers nonMembers)
+internal sealed class EnsembleReporter(ServerContext context, AdminView admin, NonMembers nonMembers, Bootstrap bootstrap)
 {
     private const int HeaderBytes = 2 * sizeof(ulong) + sizeof(uint);
     private const int UpgradeBytes = 1 + 2 * sizeof(uint) + sizeof(ulong);
+    private const int HostReportBytesMax = 16 << 10;
 
     private readonly Raft _raft = context.Raft;
     private readonly MemberState?[] _answers = new MemberState?[byte.MaxValue + 1];
-    private readonly uint[] _frameFormats = new uint[byte.MaxValue + 1];   // of the last frame on each link; 0 before the first
+    private byte[] _hostReport = [];
 
     private MemberState OwnState => new(
         admin.IsServing || admin.IsReadOnly ? admin.Mode : "", _raft.Applied, admin.ConnectionCount,
@@ -25,13 +27,16 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         Format = context.HardState.DurableFormat,
         NewestFormat = context.Settings.NewestFormat,
         MembersHash = BootstrapAgreement.IdOf(_raft.Membership),
+        Unlinked = OtherMembers(id => !context.IsLinked[id.Value]),
+        Behind = OtherMembers(id => _raft.Role == Role.Leader && !_raft.KeepsUp(id, context.Now.Instant)),
+        HostReport = _hostReport,
     };
 
-    /// <summary>Records the format version of a frame of another server.</summary>
-    public void FrameReceived(ServerId from, uint format) => _frameFormats[from.Value] = format;
+    /// <summary>Keeps what the host says about its machine.</summary>
+    public void DescribeHost(ReadOnlySpan<byte> report) => _hostReport = report.Length <= HostReportBytesMax ? report.ToArray() : [];
 
     /// <summary>Forgets what a server has said. After a restart it may run another release.</summary>
-    public void LinkChanged(ServerId peer) => (_answers[peer.Value], _frameFormats[peer.Value]) = (null, 0);
+    public void LinkChanged(ServerId peer) => _answers[peer.Value] = null;
 
     /// <summary>Asks the connected members for their state.</summary>
     public void Ask(Effects effects)
@@ -46,7 +51,8 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
     public void Answer(ServerId to, ReadOnlySpan<byte> query, Effects effects)
     {
         var state = OwnState;
-        var body = new byte[HeaderBytes + state.Mode.Length + UpgradeBytes];
+        byte[] health = [(byte)state.Unlinked.Length, .. state.Unlinked, (byte)state.Behind.Length, .. state.Behind, .. state.HostReport];
+        var body = new byte[HeaderBytes + state.Mode.Length + UpgradeBytes + health.Length];
         var fields = new FieldWriter(body);
         fields.ULong(state.Applied.Value);
         fields.ULong((ulong)state.DiskBytes);
@@ -58,6 +64,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             fields.UInt(state.Format);
             fields.UInt(state.NewestFormat);
             fields.ULong(state.MembersHash);
+            fields.Bytes(health);
         }
         context.SendPeer(to, PeerKind.State, body.AsSpan(0, fields.Length), effects);
     }
@@ -76,8 +83,27 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         {
             fields.Byte();
             state = state with { Format = fields.UInt(), NewestFormat = fields.UInt(), MembersHash = fields.ULong() };
+            rest = rest[(mode.Length + UpgradeBytes)..];
+            state = state with { Unlinked = TakeIds(ref rest), Behind = TakeIds(ref rest) };
+            state = state with { HostReport = rest.Length <= HostReportBytesMax ? rest.ToArray() : [] };
         }
         _answers[from.Value] = state;
+    }
+
+    private static byte[] TakeIds(ref ReadOnlySpan<byte> bytes)
+    {
+        var ids = !bytes.IsEmpty && bytes[0] < bytes.Length ? bytes.Slice(1, bytes[0]) : [];
+        bytes = bytes[Math.Min(bytes.Length, 1 + ids.Length)..];
+        return ids.ToArray();
+    }
+
+    private byte[] OtherMembers(Predicate<ServerId> matches)
+    {
+        var ids = new List<byte>();
+        foreach (var member in _raft.Membership.Members)
+            if (member.Id != context.Settings.Id && matches(member.Id))
+                ids.Add(member.Id.Value);
+        return [.. ids];
     }
 
     /// <summary>Creates the report.</summary>
@@ -86,10 +112,12 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         var members = new List<MemberReport>();
         var isComplete = true;
         var newest = context.Settings.NewestFormat;
+        var leader = StateOf(_raft.Leader) is { Mode: "leader" or "standalone" } leading ? leading : null;
         foreach (var member in _raft.Membership.Members)
         {
-            members.Add(ReportOn(member));
-            isComplete &= members[^1] is { State: not null } or { IsConnected: false } or { HasOtherDisk: true };
+            members.Add(ReportOn(member, leader));
+            isComplete &= members[^1] is { State: not null } or { IsConnected: false } or { HasOtherDisk: true }
+                or { HasOtherEnsemble: true };
             newest = Math.Max(newest, members[^1].State?.NewestFormat ?? 0);
         }
         return new()
@@ -98,12 +126,25 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             Leader = _raft.Leader,
             Term = _raft.Term,
             Missing = admin.Missing,
+            JoinObstacle = bootstrap.Obstacle,
+            FailuresSurvived = leader is null ? null : FailuresSurvived(members),
             Members = members,
             IsComplete = isComplete,
             Format = context.HardState.DurableFormat,
             NewestFormat = newest,
             UpgradeObstacles = UpgradeObstacles(members, newest),
         };
+    }
+
+    private int? FailuresSurvived(List<MemberReport> members)
+    {
+        var working = new List<ServerId>();
+        // Of two voters without a link only one counts: they are no majority together once the leader has failed.
+        foreach (var member in members)
+            if (member is { State: { Mode: "leader" or "follower" or "standalone" } state, HasOtherDisk: false, IsBehind: false }
+                && !working.Exists(other => state.Unlinked.AsSpan().Contains(other.Value)))
+                working.Add(member.Member.Id);
+        return _raft.Membership.SpareVoters(voter => working.Contains(voter.Id)) is >= 0 and var spare ? spare : null;
     }
 
     private List<string> UpgradeObstacles(List<MemberReport> members, uint format)
@@ -127,8 +168,15 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         : state.MembersHash != BootstrapAgreement.IdOf(_raft.Membership) ? "has another member list. Wait until the change is complete."
         : null;
 
-    private MemberReport ReportOn(Member member)
+    private MemberState? StateOf(ServerId id) => id == context.Settings.Id ? OwnState : _answers[id.Value];
+
+    private MemberReport ReportOn(Member member, MemberState? leader)
     {
+        var (state, sender) = (StateOf(member.Id), context.Senders[member.Id.Value]);
+        var unlinked = new List<ServerId>();
+        foreach (var id in state?.Unlinked ?? [])
+            if (StateOf(new(id)) is not null)
+                unlinked.Add(new(id));
         var isSelf = member.Id == context.Settings.Id;
         var present = isSelf ? _raft.Identity.Birth : nonMembers.PresentBirth(member.Id);
         var isConnected = isSelf || context.IsLinked[member.Id.Value];
@@ -137,9 +185,12 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             Member = new(member.Id, member.PeerAddress, member.ClientAddress, _raft.Membership.IsObserver(member.Id)),
             IsConnected = isConnected,
             HasOtherDisk = isConnected && present != 0 && present != member.Birth,
-            SendsOlderFormat = _answers[member.Id.Value] is null && _frameFormats[member.Id.Value] is > 0 and var sent
-                && sent < context.Format,
-            State = isSelf ? OwnState : _answers[member.Id.Value],
+            HasOtherEnsemble = sender.Ensemble != 0 && sender.Ensemble != _raft.Identity.Ensemble,
+            IsBehind = leader is not null && leader.Behind.AsSpan().Contains(member.Id.Value),
+            NotConnectedTo = unlinked,
+            HostReport = state?.HostReport,
+            SendsOlderFormat = state is null && sender != default && sender.Format < context.Format,
+            State = state,
         };
     }
 }

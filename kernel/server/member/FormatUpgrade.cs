@@ -18,9 +18,8 @@ internal sealed class FormatUpgrade(ServerContext context, EnsembleReporter repo
     }
 
     /// <summary>Changes to the version of a frame of this ensemble, if that is newer. Call it before the frame is processed.</summary>
-    public void Follow(ServerId from, in PeerIdentity sender, Effects effects)
+    public void Follow(in PeerIdentity sender, Effects effects)
     {
-        reporter.FrameReceived(from, sender.Format);
         if (sender.Format > context.Format && context.IsInEnsemble && sender.Ensemble == context.Raft.Identity.Ensemble)
             Adopt(sender.Format, effects);
     }

@@ -34,7 +34,10 @@ internal sealed class LeaderTracker(
         // the leader has, too.
         var leader = _raft.IsEstablishedLeader ? context.Settings.Id : FollowsEstablishedLeader ? _raft.Leader : default;
         if (leader == default && _leaderlessSince == Instant.Never)
+        {
             _leaderlessSince = context.Now.Instant;
+            context.Front.Statistics.LeadersLost += _raft.IsAlone ? 0 : 1;
+        }
         if (context.Followed == (leader, _raft.Term))
             return;
         if (leader != default)

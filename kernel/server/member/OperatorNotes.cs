@@ -26,7 +26,8 @@ internal sealed class OperatorNotes(ServerContext context)
     public string? Missing => IsMajorityMissing ? $"A majority is missing: {MissingMembers()}" : null;
 
     private bool IsMajorityMissing =>
-        context.IsInEnsemble && context.State is ServerState.Looking && _raft.Leader == default && !_raft.IsMajorityLinked;
+        context.IsInEnsemble && context.State is ServerState.Looking && _raft.Leader == default
+        && _raft.Membership.SpareVoters(voter => IsLinked(voter) && !HasOtherData(voter)) < 0;
 
     /// <summary>
     /// Logs which members are missing, and what to do if they are lost for good. No leader can be elected without a majority, and the
@@ -53,12 +54,18 @@ internal sealed class OperatorNotes(ServerContext context)
 
     private string MissingMembers()
     {
-        var missing = "";
+        var (unlinked, others) = ("", "");
         foreach (var member in _raft.Membership.Members)
-            if (_raft.Membership.IsVoter(member.Id) && member.Id != context.Settings.Id && !context.IsLinked[member.Id.Value])
-                missing += (missing.Length > 0 ? ", " : "") + member.Id;
-        return $"member {context.Settings.Id} of {_raft.Membership} is not connected to {missing}.";
+            if (_raft.Membership.IsVoter(member.Id) && !IsLinked(member))
+                unlinked += (unlinked.Length > 0 ? ", " : " is not connected to ") + member.Id;
+            else if (_raft.Membership.IsVoter(member.Id) && HasOtherData(member))
+                others += (others.Length > 0 ? ", " : " finds other data folders at ") + member.Id;
+        return $"member {context.Settings.Id} of {_raft.Membership}{unlinked}{(unlinked == "" || others == "" ? "" : " and")}{others}.";
     }
+
+    private bool IsLinked(Member member) => member.Id == context.Settings.Id || context.IsLinked[member.Id.Value];
+
+    private bool HasOtherData(Member member) => context.Senders[member.Id.Value].Birth is not 0 and var birth && birth != member.Birth;
 
     /// <summary>
     /// Logs a step of the wall clock between the last input and the next. Correctness does not depend on the wall clock, but an operator

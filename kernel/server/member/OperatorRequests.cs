@@ -36,6 +36,9 @@ internal sealed class OperatorRequests(
             case OperatorRequest.AskMembers:
                 reporter.Ask(effects);
                 break;
+            case OperatorRequest.DescribeHost:
+                reporter.DescribeHost(bytes);
+                break;
             case OperatorRequest.CommitUpgrade:
                 upgrade.Commit(effects);
                 break;

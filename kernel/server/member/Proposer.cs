@@ -202,10 +202,18 @@ internal sealed class Proposer(
                 context.SendPeer(from, PeerKind.Refused, [], effects);
                 return;
             }
-            else if (!MayPropose)
-                context.Front.Postponed(CommandCodec.Read(rest[..length]), context.Now);
+            else
+                Queued(CommandCodec.Read(rest[..length]));
             rest = rest[length..];
         }
+    }
+
+    private void Queued(in Command forwarded)
+    {
+        if (forwarded.Kind == CommandKind.Attach)
+            context.Front.Statistics.ForwardedResumes++;
+        if (!MayPropose)
+            context.Front.Postponed(forwarded, context.Now);
     }
 
     private static bool IsForwardable(ReadOnlySpan<byte> bytes, ServerId from, ulong birth) =>

@@ -209,7 +209,9 @@ internal sealed class Reconfigurer(
             return wrong;
         }
         next = wanted.With(server => BirthOf(server.Member, wanted.HasNewDisk(server.Member.Id)));
-        var (canTakeOver, withoutAddress) = (CanTakeOver(next), next.Members.Count > 1 ? WithoutAddress(next) : null);
+        // ZooKeeper's clients may add a voter that is down. An operator who does so has usually made a mistake.
+        var canTakeOver = CanTakeOver(next) && !(new Identities(command.Identities).IsLocalOperator && AddsMissingVoter(next));
+        var withoutAddress = next.Members.Count > 1 ? WithoutAddress(next) : null;
         if (!(canTakeOver && withoutAddress is null && HaveJoinersCome(wanted)) && IsPatient(wanted))
             return WaitBeforeRound();
         if (canTakeOver && withoutAddress is not null)
@@ -241,7 +243,7 @@ internal sealed class Reconfigurer(
             if (wanted.HasNewDisk(member.Id) && member.Birth != 0 && !HasAnswered(member) && !IsRoundOverdue)
                 return null;   // the former disk may still answer
         var joint = _raft.Membership.EnterJoint(next);
-        if (IsMajority(joint.Voters, HasAnswered) && IsMajority(joint.Outgoing, HasAnswered))
+        if (joint.SpareVoters(HasAnswered) >= 0)
             return ErrorCode.Ok;
         if (!IsRoundOverdue)
             return null;
@@ -296,14 +298,14 @@ internal sealed class Reconfigurer(
     private bool IsAwaited(Member server) => server.Birth == 0 && !_raft.IsSynced(server.Id, nonMembers.BirthSinceChange(server.Id));
 
     /// <summary>Whether a majority of the new voters is connected and up to date.</summary>
-    private bool CanTakeOver(Membership next) => IsMajority(next.Voters, voter => _raft.IsSynced(voter.Id, voter.Birth));
+    private bool CanTakeOver(Membership next) => next.SpareVoters(voter => _raft.IsSynced(voter.Id, voter.Birth)) >= 0;
 
-    private static bool IsMajority(IReadOnlyList<Member> voters, Predicate<Member> counts)
+    private bool AddsMissingVoter(Membership next)
     {
-        var counted = 0;
-        foreach (var voter in voters)
-            counted += counts(voter) ? 1 : 0;
-        return counted >= Quorum.Majority(voters.Count);
+        foreach (var voter in next.Voters)
+            if (!_raft.Membership.IsVoter(voter.Id) && (voter.Birth == 0 || !_raft.KeepsUp(voter.Id, context.Now.Instant)))
+                return true;
+        return false;
     }
 
     /// <summary>

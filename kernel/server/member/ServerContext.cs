@@ -90,6 +90,9 @@ internal sealed class ServerContext(Settings settings, Limits limits, SeededRand
     /// <summary>The members to which a link is established, by id.</summary>
     public bool[] IsLinked { get; } = new bool[byte.MaxValue + 1];
 
+    /// <summary>The sender of the last frame on each link, by id; default before the first frame.</summary>
+    public PeerIdentity[] Senders { get; } = new PeerIdentity[byte.MaxValue + 1];
+
     /// <summary>
     /// The established leader whose first entry this member has applied, possibly this member; 0 without such a leader. And the current
     /// term, also without a leader.

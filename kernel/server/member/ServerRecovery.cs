@@ -198,10 +198,24 @@ internal sealed class ServerRecovery : IRecoverySink
             _context.Fail(RecoveryText.Outdated, effects);
             return;
         }
+        if (state.Ensemble != 0 && OwnerOf(state) is { } owner && owner != _settings.Id)
+        {
+            _context.Fail(RecoveryText.OtherId(owner, _settings.Id), effects);
+            return;
+        }
         if (BootstrapsAlone(state) && !TryBootstrapOn(ref state, effects))
             return;
         state = state.After(_context.Machine.LastStartOf(_settings.Id, state.Birth));
         Begin(state with { Starts = state.Starts + 1 }, folder.Superblock, folder.Journal, folder.Snapshots, folder.NextSnapshot, effects);
+    }
+
+    /// <summary>Returns the member that has the birth id of this data folder; null if none has.</summary>
+    private ServerId? OwnerOf(SuperblockState state)
+    {
+        foreach (var member in Membership.Decode(HardState.MembershipOf(_context.Machine, state)).Members)
+            if (member.Birth == state.Birth)
+                return member.Id;
+        return null;
     }
 
     /// <summary>Starts a new incarnation. It is durable before anything is proposed under it (docs/design.md#member-proposals).</summary>

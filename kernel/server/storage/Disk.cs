@@ -55,4 +55,6 @@ public enum DiskOutcome : byte
     Full,
     /// <summary>Any other error. After a write or flush the state of the file is unknown. After a read it may be intact.</summary>
     Failed,
+    /// <summary>The user of the server has no permission for the file or its folder.</summary>
+    Denied,
 }

@@ -54,7 +54,7 @@ public sealed class KernelMetersTests : IDisposable
         Assert.Equal(
             [
                 "num_alive_connections", "local_sessions", "connection_drop_probability", "unrecoverable_error_count", "throttled_ops",
-                "outstanding_changes_queued", "snap_count",
+                "outstanding_changes_queued",
             ],
             Metrics.All.Where(static metric => metric.Instrument is null).Select(static metric => metric.Name));
     }

@@ -8,6 +8,9 @@ namespace Quorate.Tests.Fronts;
 /// <summary>The table of metrics is complete, and mntr shows all of it.</summary>
 public class MetricTableTests
 {
+    private const string OfLeaders = "learners synced_followers synced_observers synced_non_voting_followers pending_syncs leader_uptime "
+        + "last_proposal_size min_proposal_size max_proposal_size";
+
     private static readonly FieldInfo[] Fields = typeof(ServerStatistics).GetFields(BindingFlags.Instance | BindingFlags.Public);
 
     private readonly ExampleView _view = new()
@@ -16,6 +19,7 @@ public class MetricTableTests
         Ensemble = new(new(7), Lag: 8, Rounds: 9, Followers: 2, SyncedFollowers: 1, TimeSpan.FromMilliseconds(650))
         {
             Voters = 3,
+            Syncs = (Diff: 6, Snapshot: 9),
             PendingSyncs = 4,
             LeaderUptime = TimeSpan.FromSeconds(5),
         },
@@ -69,9 +73,8 @@ public class MetricTableTests
     }
 
     [Theory]
-    [InlineData("follower", "learners synced_followers pending_syncs leader_uptime last_proposal_size min_proposal_size max_proposal_size")]
-    [InlineData("standalone", "quorum_size term log_lag confirmation_rounds election_timeout_ms "
-        + "learners synced_followers pending_syncs leader_uptime last_proposal_size min_proposal_size max_proposal_size")]
+    [InlineData("follower", OfLeaders)]
+    [InlineData("standalone", "quorum_size term log_lag confirmation_rounds election_timeout_ms " + OfLeaders)]
     public void A_server_omits_metrics_that_do_not_apply_to_it(string mode, string missing)
     {
         var all = Mntr().Select(static line => line.Split('=')[0]).ToArray();

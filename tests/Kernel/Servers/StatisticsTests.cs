@@ -71,7 +71,7 @@ public class StatisticsTests
             AssertBytes(world);
         }
         var statistics = world.Server.Admin.Statistics;
-        Assert.Equal((3, 3), (statistics.Snapshots, statistics.SnapshotTimes.Count));
+        Assert.Equal(3, statistics.SnapshotTimes.Count);
         Assert.True(statistics.SnapshotTimes.Min >= TimeSpan.FromMilliseconds(100));
         Assert.Single(world.Disk.Files, file => file.Kind == DiskFileKind.Snapshot);
         world.KillAndRestart();
