@@ -19,7 +19,7 @@ internal sealed class ShellPrompt(RootCommand root) : PromptCallbacks
     public async Task<string> Read()
     {
         using var drawing = Terminal.Unescaped();
-        _prompt ??= new(callbacks: this, configuration: new(
+        _prompt ??= new(callbacks: this, console: new LineConsole(), configuration: new(
             prompt: "quorate> ", minCompletionItemsCount: 1, proportionOfWindowHeightForCompletionPane: ListHeight));
         var line = await _prompt.ReadLineAsync();
         return line.IsSuccess ? line.Text : "";

@@ -71,6 +71,33 @@ public sealed class DataCommandTests : IAsyncLifetime
         Assert.Equal(0, shell.ExitCode);
     }
 
+    [Theory(Timeout = 300_000)]
+    [InlineData("\r")]
+    [InlineData("\n")]
+    public async Task The_shell_runs_each_line_that_is_pasted_into_its_terminal(string lineEnd)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Tools.NeedShell("sh");
+        var command = $"stty rows 40 cols 120; '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' shell --server {_server.Endpoint}";
+        using var terminal = Process.Start(new ProcessStartInfo("script", ["-qc", command, "/dev/null"])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            Environment = { ["TERM"] = "xterm" },
+        })!;
+        using var end = cancel.Register(() => terminal.Kill(entireProcessTree: true));
+        var (shown, next, isPasted) = ("", new char[1], false);
+        while (await terminal.StandardOutput.ReadAsync(next, cancel) > 0)
+        {
+            shown += next[0];
+            if (shown.EndsWith("\e[6n", StringComparison.Ordinal))
+                await terminal.StandardInput.WriteAsync("\e[1;1R");   // where the cursor is
+            if (!isPasted && (isPasted = shown.EndsWith("quorate>", StringComparison.Ordinal)))
+                await terminal.StandardInput.WriteAsync("create /a one;create /a/b two;;set /a/b three;quit;".Replace(";", lineEnd));
+        }
+        Assert.Equal((0, "three"), await Run(cancel, "get", "/a/b"));
+    }
+
     [Fact(Timeout = 300_000)]
     public async Task Shells_complete_commands_and_the_paths_of_znodes()
     {
