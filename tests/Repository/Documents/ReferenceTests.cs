@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Documents;
@@ -6,10 +7,25 @@ namespace Quorate.Tests.Documents;
 public sealed partial class ReferenceTests
 {
     [Fact]
-    public void Links_in_documents_lead_to_a_file_and_to_a_heading_in_it()
+    public void Links_in_documents_lead_to_a_file_and_to_a_heading_in_it() => CheckLinks(MarkdownFile.All);
+
+    [Fact]
+    public async Task Links_in_the_documents_of_the_packages_lead_to_files_of_the_packages()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "the packages are built on Linux");
+        using var package = new TempFolder();
+        using var copying = Process.Start(Path.Combine(DotnetCommand.Root, "hosts", "deploy", "documents"), [package.Path]);
+        await copying.WaitForExitAsync(TestContext.Current.CancellationToken);
+        Assert.Equal(0, copying.ExitCode);
+        var documents = Directory.GetFiles(package.Path, "*.md", SearchOption.AllDirectories).Select(static it => MarkdownFile.Find(it)!);
+        Assert.True(documents.Sum(static document => document.Links.Count()) > 100);
+        CheckLinks(documents);
+    }
+
+    private static void CheckLinks(IEnumerable<MarkdownFile> documents)
     {
         var broken = new List<string>();
-        foreach (var document in MarkdownFile.All)
+        foreach (var document in documents)
             foreach (var link in document.Links)
             {
                 var (path, anchor) = Split(link);
