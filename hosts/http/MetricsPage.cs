@@ -121,9 +121,11 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
     {
         try
         {
-            var drive = new DriveInfo(Path.GetFullPath(options.DataLogDir ?? options.DataDir));
-            text.Gauge("quorate_disk_free_bytes", "Free space on the disk of the journal.", drive.AvailableFreeSpace);
-            text.Gauge("quorate_disk_size_bytes", "Size of the disk of the journal.", drive.TotalSize);
+            var drive = ((string[])[options.DataLogDir ?? options.DataDir, options.DataDir])
+                .Select(static folder => new DriveInfo(Path.GetFullPath(folder)))
+                .MinBy(static drive => (double)drive.AvailableFreeSpace / drive.TotalSize)!;
+            text.Gauge("quorate_disk_free_bytes", "Free space on the fuller disk of journal and snapshots.", drive.AvailableFreeSpace);
+            text.Gauge("quorate_disk_size_bytes", "Size of that disk.", drive.TotalSize);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

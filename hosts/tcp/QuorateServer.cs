@@ -121,7 +121,10 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         }
         if (_links is not null)
             await BindAsMember();
-        Operators = new(Queries, _mailbox, _folder, _files, options, _listeners);
+        var host = new HostReporter(_folder, _files, _mailbox);
+        if (_links is not null)
+            _ = host.Run(_kernel.Ended);
+        Operators = new(Queries, _mailbox, _folder, host, options, _listeners, _links);
         _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);
         _listeners.AcceptPeers();
         _links?.Start(settings.Ensemble);

@@ -38,6 +38,7 @@ async function read(path) {
 async function members() {
   const { status, leaders } = await read('status');
   const role = member => !member.isConnected ? element('span', { className: 'bad' }, 'not connected')
+    : member.mode === undefined ? element('span', { className: 'bad' }, 'no answer')
     : member.id === status.leader ? element('span', { className: 'good' }, 'leader')
     : member.mode || 'starting';
   return [

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Quorate.Cli.Operator;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 
@@ -12,7 +13,8 @@ internal static class Snapshot
 
     public static Command Command()
     {
-        var folder = new Argument<string>("DIR") { Description = "The data folder of a member on this machine." };
+        var folder = new Argument<string?>("PATH") { Description = "The same as --dir.", Arity = ArgumentArity.ZeroOrOne };
+        var dir = MemberFolder.Option();
         var to = new Option<string>("--to") { Description = "The file to create.", HelpName = "FILE", Required = true };
         var logs = new Option<string?>("--dataLogDir")
         {
@@ -31,18 +33,20 @@ internal static class Snapshot
             acknowledged. Use it only if you have no running ensemble, for example after the loss of a majority.
 
             To use the backup, run quorate restore. Exit code 0: done. 1: refused, nothing was written. 2: the file could not be written.
-            """) { folder, to, logs, wait, force };
+            """) { folder, dir, to, logs, wait, force };
         command.SetAction((parsed, cancel) => Run(
-            Path.GetFullPath(parsed.GetRequiredValue(folder)), parsed.GetValue(logs), parsed.GetRequiredValue(to),
+            parsed.GetValue(dir) ?? parsed.GetValue(folder), parsed.GetValue(logs), parsed.GetRequiredValue(to),
             TimeSpan.FromSeconds(parsed.GetValue(wait)),
             parsed.GetValue(force), cancel));
         return command;
     }
 
-    private static async Task<int> Run(string folder, string? logs, string to, TimeSpan timeout, bool force, CancellationToken cancel)
+    private static async Task<int> Run(string? place, string? logs, string to, TimeSpan timeout, bool force, CancellationToken cancel)
     {
         try
         {
+            var (dataDir, dataLogDir) = MemberFolder.Find(place);
+            var folder = Path.GetFullPath(dataDir);
             if (!Directory.Exists(folder))
                 throw new StartRefusedException($"{folder} is not a folder.");
             using var file = new BackupFile(to, force);
@@ -50,7 +54,7 @@ internal static class Snapshot
             if (isRunning)
                 await OfRunning(folder, file, timeout, cancel);
             else
-                OfStopped(folder, logs, file);
+                OfStopped(folder, logs ?? dataLogDir, file);
             var summary = file.Finish();
             Console.WriteLine(isRunning
                 ? $"Wrote a backup of the running ensemble, from member {summary.Member}, to {Path.GetFullPath(to)}."

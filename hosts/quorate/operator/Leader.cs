@@ -34,10 +34,10 @@ internal static class Leader
                     return 0;
                 }
                 if (!status.Members.Any(one => one.Id != old && (to == Anyone || one.Id == to)
-                    && one is { IsObserver: false, IsConnected: true, HasOtherDisk: false }))
+                    && one is { IsObserver: false, Mode: not null, HasOtherDisk: false }))
                     return await OperatorCommand.Refuse(
                         (to == Anyone ? "No other member can lead." : $"Member {to} cannot lead.")
-                        + " A leader must be a voter, and connected. See: quorate status");
+                        + " A leader must be a voter, and answer. See: quorate status");
                 var nextRequest = TimeSpan.Zero;
                 for (var waited = TimeSpan.Zero; waited < Timeout; waited += LookEvery)
                 {

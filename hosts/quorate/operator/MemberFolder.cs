@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Operator;
@@ -9,6 +10,10 @@ internal static class MemberFolder
     public const string DefaultHelp = $"Default: the folder that quorate serve has made here, or else that of {Installed}/{ConfigName}.";
 
     private const string ConfigName = "zoo.cfg", Installed = "/etc/quorate";
+
+    /// <summary>Creates the option that names the server.</summary>
+    public static Option<string?> Option() =>
+        new("--dir") { Description = $"The data folder of the server, or its zoo.cfg. {DefaultHelp}", HelpName = "PATH" };
 
     /// <summary>Returns the data folder of a running server.</summary>
     /// <param name="place">The folder, a zoo.cfg, or a folder with a zoo.cfg; null for the default.</param>

@@ -1,14 +1,15 @@
 using System.CommandLine;
-using System.Globalization;
+using System.Diagnostics;
+using Quorate.Cli.Data;
 using Quorate.Hosts.Tcp;
+using Quorate.Kernel.Consensus;
 
 namespace Quorate.Cli.Operator;
 
 /// <summary>quorate members: lists, adds, removes and replaces the members of an ensemble.</summary>
 internal static class Members
 {
-    private const string LinePrefix = "server.";
-    private const int WaitSeconds = 600;
+    private const int AddSeconds = 15, ReplaceSeconds = 600;
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(200);
 
     public static Command Command() => new(
@@ -39,27 +40,40 @@ internal static class Members
 
     private static Command Add()
     {
-        var lines = new Argument<EnsembleServer[]>("LINE")
+        var lines = new Argument<string[]>("LINE")
         {
-            Description = "The server line of the new member, as in server.4=host4:2888:3888;2181",
+            Description = "The server line of the new member, in quotes, as in \"server.4=host4:2888:3888;2181\"",
             Arity = ArgumentArity.OneOrMore,
-            CustomParser = static result => [.. result.Tokens.Select(token => Parse(token.Value, result.AddError))],
         };
+        var wait = RunningMember.Wait("How long to wait until the new server answers and has the data.", AddSeconds);
         return OperatorCommand.Create(
             "add", """
             Adds members, or changes the address or the role of a member.
 
             First start the new server, with an empty data folder, its myid, and the server lines of all members and its own. It copies the
-            data, and serves clients when it has been added.
-            """, [lines],
-            async (member, parsed, output, cancel) =>
+            data, and serves clients when it has been added. A server that cannot be reached is not added.
+            """, [lines, wait],
+            (member, parsed, output, cancel) =>
             {
-                var joining = parsed.GetValue(lines)!;
-                await Change(member, new() { Joining = joining }, cancel);
-                foreach (var server in joining)
-                    output.Line($"Server {server.Id} is a member. Put {server} into the configuration of all members.");
-                return 0;
+                ServerSpec[] joining = [.. parsed.GetValue(lines)!.Select(Parse)];
+                return Repeat(() => TryAdd(member, joining, cancel), parsed.GetValue(wait), output, cancel);
             });
+    }
+
+    private static async Task<Attempt> TryAdd(RunningMember member, ServerSpec[] joining, CancellationToken cancel)
+    {
+        var status = await Changeable(member, cancel);
+        var added = joining.Select(static server => server.Member)
+            .Where(server => status.Members.All(listed => listed.Id != server.Id.Value));
+        foreach (var server in added)
+            if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
+                return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. Check its line, and start it first.");
+        EnsembleServer[] lines = [.. joining.Select(static it => new EnsembleServer(
+            it.Member.Id.Value, $"{it.Member.PeerAddress}{(it.IsObserver ? ":observer" : "")};{it.Member.ClientAddress}"))];
+        var done = lines.Select(static line => $"Server {line.Id} is a member. Put {line} into the configuration of all members.");
+        return await TryChange(member, new() { Joining = lines }, cancel)
+            ? new(string.Join('\n', done), IsDone: true)
+            : new("A new voter is not connected or still copies the data, or too few voters work. Run quorate status on its machine.");
     }
 
     private static Command Remove()
@@ -70,10 +84,12 @@ internal static class Members
             async (member, parsed, output, cancel) =>
             {
                 var leaving = parsed.GetValue(ids)!;
-                var status = await member.Status(cancel);
+                var status = await Changeable(member, cancel);
                 if (Array.Find(leaving, id => status.Members.All(listed => listed.Id != id)) is var unknown and not 0)
                     return await OperatorCommand.Refuse($"Server {unknown} is not a member.");
-                await Change(member, new() { Leaving = leaving }, cancel);
+                if (!await TryChange(member, new() { Leaving = leaving }, cancel))
+                    return await OperatorCommand.Refuse(
+                        "Nothing was changed: too few of the remaining voters work. First correct what this reports: quorate status");
                 foreach (var id in leaving)
                     output.Line($"Server {id} is no longer a member. Stop it, and remove its line from the configuration of all members.");
                 return 0;
@@ -83,12 +99,7 @@ internal static class Members
     private static Command Replace()
     {
         var id = new Argument<int>("ID") { Description = "The id of the member." };
-        var wait = new Option<int>("--wait")
-        {
-            Description = "How long to wait for the new server, and until it has the data.",
-            HelpName = "SECONDS",
-            DefaultValueFactory = static _ => WaitSeconds,
-        };
+        var wait = RunningMember.Wait("How long to wait for the new server, and until it has the data.", ReplaceSeconds);
         return OperatorCommand.Create(
             "replace", """
             Accepts a new server for a member whose disk is lost. Clients can write all the time.
@@ -96,71 +107,84 @@ internal static class Members
             Start the new server with the configuration and the myid of the member, and an empty data folder. Then run this command on the
             machine of another member.
             """, [id, wait],
-            async (member, parsed, output, cancel) =>
-            {
-                using var late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-                late.CancelAfter(TimeSpan.FromSeconds(parsed.GetValue(wait)));
-                var last = "";
-                try
-                {
-                    return await Replace(member, parsed.GetValue(id), text =>
-                    {
-                        if (text != last)
-                            output.Line(last = text);
-                    }, late.Token);
-                }
-                catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
-                {
-                    return await OperatorCommand.Refuse($"That took longer than {parsed.GetValue(wait)} s. Last: {last}");
-                }
-            });
+            (member, parsed, output, cancel) =>
+                Repeat(Replacement(member, parsed.GetValue(id), cancel), parsed.GetValue(wait), output, cancel));
     }
 
-    private static async Task<int> Replace(RunningMember member, int id, Action<string> report, CancellationToken cancel)
+    private static Func<Task<Attempt>> Replacement(RunningMember member, int id, CancellationToken cancel)
     {
-        for (var isAccepted = false; ; await Task.Delay(LookEvery, cancel))
+        var isAccepted = false;
+        return async () =>
         {
-            var status = await member.Status(cancel);
-            if (status.Members.FirstOrDefault(listed => listed.Id == id) is not { } replaced)
-                return await OperatorCommand.Refuse($"Server {id} is not a member. To add it: quorate members add {LinePrefix}{id}=...");
+            var status = await Changeable(member, cancel);
+            var replaced = status.Members.FirstOrDefault(listed => listed.Id == id) ?? throw new ArgumentException(
+                $"Server {id} is not a member. To add it: quorate members add \"server.{id}=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"");
             if (id == status.Id)
-                return await OperatorCommand.Refuse($"This is member {id} itself. Run the command on the machine of another member.");
-            if (!isAccepted && replaced is { IsConnected: true, HasOtherDisk: false })
-                return await OperatorCommand.Refuse(
-                    $"Member {id} runs with its own data. To replace its disk, stop it, and start it with an empty data folder.");
-            if (!isAccepted || replaced.HasOtherDisk)
-            {
-                // A line without addresses accepts the server that runs, or will run, with this id.
-                await Change(member, new() { Joining = [new(id, "")] }, cancel);
-                isAccepted = true;
-            }
-            else if (!replaced.IsConnected)
-                report($"Waiting for the new server {id}. Start it with an empty data folder.");
-            else if (replaced.Mode is not { Length: > 0 })
-                report($"Server {id} copies the data.");
-            else
-            {
-                report($"Member {id} takes part again.");
+                throw new ArgumentException($"This is member {id} itself. Run the command on the machine of another member.");
+            if (replaced.HasOtherEnsemble || (!isAccepted && replaced is { Mode: not null, HasOtherDisk: false }))
+                throw new ArgumentException(
+                    $"Member {id} runs with {(replaced.HasOtherEnsemble ? "the data of another ensemble" : "its own data")}. "
+                    + "To replace its disk, stop it, and start it with an empty data folder.");
+            if (replaced.Obstacle is { } obstacle)
+                return new(obstacle);
+            // A line without addresses accepts the server that runs with this id.
+            if (replaced.HasOtherDisk && !await TryChange(member, new() { Joining = [new(id, "")] }, cancel))
+                return new("Too few of the other voters work. See: quorate status");
+            isAccepted |= replaced.HasOtherDisk;
+            return !isAccepted || !replaced.IsConnected ? new($"Waiting for the new server {id}. Start it with an empty data folder.")
+                : replaced is { Mode.Length: > 0, HasOtherDisk: false, IsBehind: false } ? new($"Member {id} takes part again.", true)
+                : new($"Server {id} copies the data.");
+        };
+    }
+
+    /// <summary>Makes attempts until one is done or the time is over, and prints each new result. Returns the exit code.</summary>
+    private static async Task<int> Repeat(Func<Task<Attempt>> attempt, int seconds, DataOutput output, CancellationToken cancel)
+    {
+        var waited = Stopwatch.StartNew();
+        for (var last = ""; ; await Task.Delay(LookEvery, cancel))
+        {
+            var (text, isDone) = await attempt();
+            if (!isDone && waited.Elapsed.TotalSeconds >= seconds)
+                return await OperatorCommand.Refuse($"Not done after {seconds} s (--wait). {text} Then repeat this command.");
+            if (text != last)
+                Array.ForEach((last = text).Split('\n'), output.Line);
+            if (isDone)
                 return 0;
-            }
         }
     }
 
-    private static async Task Change(RunningMember member, EnsembleChange change, CancellationToken cancel)
+    /// <summary>Returns the state of a server through which the members can be changed.</summary>
+    private static async Task<ServerStatus> Changeable(RunningMember member, CancellationToken cancel) => await member.Status(cancel) switch
     {
-        if ((await member.Status(cancel)).Self is { PeerAddress: "" })
-            throw new ArgumentException(
-                "This is a single server without server lines. See hosts/docs/operating/ensembles.md, From one server to three.");
+        { Self.PeerAddress: "" } => throw new ArgumentException(
+            "This is a single server without server lines. See hosts/docs/operating/ensembles.md, From one server to three."),
+        { Self: null or { HasOtherDisk: true } } => throw new ArgumentException(
+            "This server is not a member of an ensemble. Run the command on the machine of another member."),
+        { Missing: { } missing } => throw new ArgumentException(
+            $"{missing} Only a majority can change the members. Bring enough members back with their data folders. "
+            + $"If these are lost for good: {Diagnosis.LostMajority}."),
+        var status => status,
+    };
+
+    /// <summary>Changes the members. Returns false if too few voters of the new ensemble work, or another change is under way.</summary>
+    private static async Task<bool> TryChange(RunningMember member, EnsembleChange change, CancellationToken cancel)
+    {
         await using var client = await OpenSession(member, cancel);
         try
         {
             await client.ReconfigAsync(change, cancel);
+            return true;
+        }
+        catch (ZooException e) when (e.Code is ErrorCode.NewConfigNoQuorum or ErrorCode.ReconfigInProgress)
+        {
+            return false;
         }
         catch (ZooException e) when (e.Code == ErrorCode.BadArguments)
         {
             throw new ArgumentException(
-                "The members were not changed. At least two voters must remain, and no two members can have the same port. "
-                + "The leader's log may say more.", e);
+                "The members were not changed. At least two voters must remain"
+                + (change.Joining is { Count: > 0 } ? ", and each port of a host can have only one use. The leader's log may say more."
+                    : ", unless all members have standaloneEnabled=false."), e);
         }
     }
 
@@ -176,12 +200,19 @@ internal static class Members
         }
     }
 
-    private static EnsembleServer Parse(string text, Action<string> refuse)
+    private static ServerSpec Parse(string line)
     {
-        if (text.Split('=', 2) is [var name, { Length: > 0 } address] && name.StartsWith(LinePrefix, StringComparison.Ordinal)
-            && byte.TryParse(name.AsSpan(LinePrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var id) && id > 0)
-            return new(id, address);
-        refuse($"{text} is not a server line. Expected: server.4=host4:2888:3888;2181");
-        return default;
+        if (ServerSpec.Parse(line, out var server) != ErrorCode.Ok)
+            throw new ArgumentException(ServerSpec.Parse($"{line};1", out _) == ErrorCode.Ok
+                ? $"{line} has no client port. Add it, in quotes because of the semicolon: quorate members add \"{line};CLIENTPORT\""
+                : $"{line} is not a server line. Expected: quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"");
+        return !HostName.IsUnspecified(HostName.Of(server.Member.PeerAddress)) ? server : throw new ArgumentException(
+            $"{line} has an address for listening. Name the host at which the others reach the server: "
+            + $"quorate members add \"server.{server.Member.Id}=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"");
     }
+
+    /// <summary>The result of an attempt to change the members.</summary>
+    /// <param name="Text">What was done, or what the command waits for.</param>
+    /// <param name="IsDone">Whether the command has succeeded.</param>
+    private readonly record struct Attempt(string Text, bool IsDone = false);
 }

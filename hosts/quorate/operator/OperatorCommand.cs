@@ -25,11 +25,7 @@ internal static class OperatorCommand
         Func<RunningMember, ParseResult, DataOutput, CancellationToken, Task<int>> run)
     {
         var command = new Command(name, description);
-        var folder = new Option<string?>("--dir")
-        {
-            Description = $"The data folder of the server, or its zoo.cfg. {MemberFolder.DefaultHelp}",
-            HelpName = "PATH",
-        };
+        var folder = MemberFolder.Option();
         var config = new Argument<string?>("PATH") { Description = "The same as --dir.", Arity = ArgumentArity.ZeroOrOne };
         var json = new Option<bool>("--json") { Description = "Print JSON." };
         foreach (var symbol in symbols)

@@ -17,6 +17,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     private const string Ready = "ready", Failed = "failed ";
     private static readonly TimeSpan RetryEvery = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(15);
 
     private readonly Stopwatch _waited = Stopwatch.StartNew();
     private readonly ControlSocketPath _path = ControlSocketPath.In(folder)
@@ -25,13 +26,14 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     private string _lastStatus = "";
 
     /// <summary>Creates the option for the timeout of a running member.</summary>
-    public static Option<int> Wait()
+    public static Option<int> Wait(
+        string description = "How long to wait until a running member has caught up and made the backup.", int byDefault = WaitSeconds)
     {
         var wait = new Option<int>("--wait")
         {
-            Description = "How long to wait until a running member has caught up and made the backup.",
+            Description = description,
             HelpName = "SECONDS",
-            DefaultValueFactory = static _ => WaitSeconds,
+            DefaultValueFactory = _ => byDefault,
         };
         wait.Validators.Add(static result =>
         {
@@ -44,11 +46,13 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
 
     /// <summary>Returns the state of the server.</summary>
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
-    public async Task<ServerStatus> Status(CancellationToken cancel)
-    {
-        using var reader = await Ask("status", cancel);
-        return JsonSerializer.Deserialize(await Line(reader, cancel), ControlJson.Default.ServerStatus)!;
-    }
+    public async Task<ServerStatus> Status(CancellationToken cancel) =>
+        JsonSerializer.Deserialize(await Call("status", cancel), ControlJson.Default.ServerStatus)!;
+
+    /// <summary>Returns why the server cannot reach another one with an id at a peer address; null if it can.</summary>
+    /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
+    public async Task<string?> Probe(int id, string address, CancellationToken cancel) =>
+        await Call($"probe {id} {address}", cancel) is var reply and not Ready ? reply : null;
 
     /// <summary>Reads how many requests the clients of the server send, each second.</summary>
     /// <exception cref="StartRefusedException">The server does not answer, or has stopped. The message says why.</exception>
@@ -62,19 +66,11 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
 
     /// <summary>Requests that a member takes over the leadership; 0 for the most advanced one.</summary>
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
-    public async Task MoveLeadership(int to, CancellationToken cancel)
-    {
-        using var reader = await Ask(string.Create(CultureInfo.InvariantCulture, $"move {to}"), cancel);
-        await Line(reader, cancel);
-    }
+    public Task MoveLeadership(int to, CancellationToken cancel) => Call(string.Create(CultureInfo.InvariantCulture, $"move {to}"), cancel);
 
     /// <summary>Requests the commit of an upgrade. The next status shows the result.</summary>
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
-    public async Task CommitUpgrade(CancellationToken cancel)
-    {
-        using var reader = await Ask("commit-upgrade", cancel);
-        await Line(reader, cancel);
-    }
+    public Task CommitUpgrade(CancellationToken cancel) => Call("commit-upgrade", cancel);
 
     /// <summary>Returns the transport for sessions as the operator of a server, who may do everything.</summary>
     public static TcpTransport TransportTo(string folder) => TcpTransport.Over(async (_, closed) =>
@@ -155,10 +151,22 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     }
 
     /// <summary>Changes the level of the log.</summary>
-    public async Task SetLogLevel(string name, CancellationToken cancel)
+    public Task SetLogLevel(string name, CancellationToken cancel) => Call($"log-level {name}", cancel);
+
+    /// <summary>Sends a request, and returns its only reply. The system accepts the connection also for a server that is frozen.</summary>
+    private async Task<string> Call(string request, CancellationToken cancel)
     {
-        using var reader = await Ask($"log-level {name}", cancel);
-        await Line(reader, cancel);
+        using var reader = await Ask(request, cancel);
+        try
+        {
+            return await Line(reader, cancel).WaitAsync(ReplyTimeout, cancel);
+        }
+        catch (TimeoutException e)
+        {
+            throw new StartRefusedException(
+                $"The server on {folder} has not answered for {ReplyTimeout.TotalSeconds:0} s: its process stands still, or is overloaded. "
+                + "Run quorate status on the machine of another member. If that lasts, restart this one.", e);
+        }
     }
 
     /// <summary>Sends a request, and returns the reader of the replies.</summary>

@@ -15,7 +15,7 @@ internal static class Status
         "status", """
         Shows the members of an ensemble, and what is wrong. Run it on the machine of any member.
 
-        Exit code 0: everything is well. 1: something is wrong; the output says what to do. 2: no server answered.
+        Exit code 0: every member has answered, and is well. 1: something is wrong; the output says what to do. 2: no server answered.
         """, [],
         static async (member, _, output, cancel) =>
         {
@@ -30,11 +30,13 @@ internal static class Status
     /// <summary>Prints a table of the members.</summary>
     public static void PrintMembers(DataOutput output, ServerStatus status) => output.Table(
         [
-            ["MEMBER", "ROLE", "ADDRESS", "CLIENTS AT", "CONNECTIONS", "LAG", "DISK"],
+            ["MEMBER", "ROLE", "ADDRESS", "CLIENTS AT", "CONNECTIONS", "LAG", "DISK", "FREE", "CERTIFICATE UNTIL"],
             .. status.Members.Select(member => new[]
             {
                 Text(member.Id), Role(member), member.PeerAddress, member.ClientAddress, Text(member.Connections), Text(member.Lag),
                 member.DiskBytes is { } bytes ? Diagnosis.Bytes(bytes) : Unknown,
+                member.Host is { } host ? Diagnosis.Bytes(host.FreeBytes) : Unknown,
+                member.Host?.CertificateExpires?.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture) ?? Unknown,
             }),
         ]);
 
@@ -47,6 +49,13 @@ internal static class Status
         if (status.Members.Count > 0)
             PrintMembers(output, status);
         output.Line("");
+        output.Line("survives  " + status.FailuresSurvived switch
+        {
+            null when status.Problems.Count == 0 => "unknown: the server runs an older release",
+            null => "nothing: no leader with a majority has answered",
+            0 => "0 more failures: do not stop a voter",
+            var count => ReportRows.Count(count.Value, "more failure"),
+        });
         output.Line($"data      {ReportRows.Count(status.Znodes, "znode")}, {ReportRows.Count(status.Sessions, "session")}");
         output.Line($"folder    {status.DataDir}, {Diagnosis.Bytes(status.UsedBytes)} used, {Diagnosis.Bytes(status.FreeBytes)} free");
         if (status.DataLogDir is { } journal)
@@ -61,6 +70,7 @@ internal static class Status
 
     private static string Role(MemberStatus member) =>
         !member.IsConnected ? "not connected"
+        : member.HasOtherEnsemble ? "other ensemble"
         : member.HasOtherDisk ? "not accepted"
         : member.Mode switch
         {

@@ -17,6 +17,7 @@ namespace Quorate.Hosts.Tcp;
 /// number of the snapshot, and the header in Base64) or <c>failed WHY</c>. The snapshot is kept until the connection is closed.</para>
 /// <para><c>status</c>: the reply is a <see cref="ServerStatus"/> as JSON. <c>top</c>: each second a <see cref="TrafficSample"/>.</para>
 /// <para><c>move ID</c>: leadership is transferred to this member, or with 0 to the most advanced one. The reply is <c>ready</c>.</para>
+/// <para><c>probe ID ADDRESS</c>: the reply is <c>ready</c> if that server answers at the peer address, otherwise the reason.</para>
 /// <para><c>commit-upgrade</c>: the upgrade is committed if the last status had no obstacles. The reply is <c>ready</c>.</para>
 /// <para><c>log-level NAME</c>: the log has messages of this level and above. The reply is <c>ready</c>.</para>
 /// <para><c>client</c>: after the reply <c>ready</c> the connection is one of a ZooKeeper client, as the super user who may also change the
@@ -124,6 +125,9 @@ internal sealed class ControlSocket : IDisposable
                 case ["move", var id] when byte.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var to):
                     _queries.MoveLeadership(to);
                     await Send(stream, "ready", over);
+                    break;
+                case ["probe", var id, var address] when byte.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var of):
+                    await Send(stream, await _queries.Probe(new(of), address) ?? "ready", over);
                     break;
                 case ["commit-upgrade"]:
                     _queries.CommitUpgrade();

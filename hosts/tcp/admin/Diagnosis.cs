@@ -6,20 +6,41 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Finds what is wrong with a member and its ensemble, and what to do.</summary>
 internal static class Diagnosis
 {
+    /// <summary>Where an operator finds the way out if too many disks are lost.</summary>
+    public const string LostMajority = "hosts/docs/operating/recovery.md, Lost majority";
+
     private const long LagMax = 10_000;
     private const long FreeBytesMin = 256 << 20;
+    private const string EmptyIt = "move everything but myid out of its data folder, start it again";
 
-    /// <summary>Returns a sentence or two for each problem.</summary>
-    public static IEnumerable<string> Problems(ServerStatus status)
+    /// <summary>Returns a sentence or two for each problem. There is none only if every member has answered that it works.</summary>
+    /// <param name="status">The state of the server.</param>
+    /// <param name="joinObstacle">What keeps a server without an ensemble from those it is connected with.</param>
+    /// <param name="awaited">The servers in the configuration of such a server with which it is not connected.</param>
+    public static IEnumerable<string> Problems(ServerStatus status, string? joinObstacle, IReadOnlyList<MemberStatus> awaited)
     {
-        if (OwnProblem(status) is { } problem)
-            yield return problem;
-        foreach (var member in status.Members)
-            if (ProblemOf(member, status.Missing is null) is { } other)
-                yield return other;
-        if (status.FreeBytes < Math.Max(FreeBytesMin, status.Self?.DiskBytes ?? 0))
-            yield return $"Only {Bytes(status.FreeBytes)} are free for {status.DataDir}. A server that cannot write stops. Make room.";
+        var problems = new List<string?> { joinObstacle ?? OwnProblem(status) };
+        problems.AddRange(status.Members.Concat(awaited).Select(member => ProblemOf(member, status)));
+        if (status.FailuresSurvived is null && problems.TrueForAll(static problem => problem is null))
+            problems.Add("No leader has answered. An election may be under way: run quorate status again.");
+        foreach (var member in status.Members.Where(member => member.Id != status.Id && member.Host is not null))
+        {
+            problems.Add(DiskProblem(member.Host!.FreeBytes, member, $"the data of member {member.Id}"));
+            problems.AddRange(member.Host.Problems?.Select(problem => $"Member {member.Id}: {problem}") ?? []);
+        }
+        problems.Add(DiskProblem(status.FreeBytes, status.Self, status.DataDir));
+        return problems.OfType<string>();
     }
+
+    /// <summary>Describes a server that runs at the address of a member, and with which the handshake fails.</summary>
+    public static string Refused(MemberStatus member, LinkFailure failure) =>
+        $"Member {member.Id} is not connected, although a server runs at {failure.Address}: {failure.Why}. {failure.Remedy}";
+
+    /// <summary>Describes a server that has connected under the id of a member, with another data folder and from elsewhere.</summary>
+    public static string Misplaced(MemberStatus member, string from) =>
+        $"The server that has connected from {from} claims to be member {member.Id}, but has another data folder and does not answer at "
+        + $"{member.PeerAddress}. If its myid is wrong, correct it and restart that server. If the member has moved there: "
+        + $"quorate members add \"server.{member.Id}=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"";
 
     /// <summary>Returns a few sentences for each mistake that keeps a server apart from the members in its server lines.</summary>
     /// <param name="status">The state of the server.</param>
@@ -29,8 +50,9 @@ internal static class Diagnosis
     public static IEnumerable<string> SetupProblems(ServerStatus status, ServerOptions options, MemberList? list, IPEndPoint? listening)
     {
         if (list is { IsReconfigured: false, Members.Count: 1 } && options.Settings.Ensemble.Count > 1 && status.Self is not null)
-            yield return "This server serves alone in spite of its server lines, because it has the data of a single server. Keep the data "
-                + "of one server only. Start the others with empty data folders, and add them: quorate members add.";
+            yield return "This server serves alone in spite of its server lines, because it has the data of a single server. To keep these "
+                + "data, start the others with empty data folders, and add them: quorate members add. "
+                + $"Otherwise stop it, {EmptyIt}, and run quorate status.";
         if ((status.Members.Count == 0 || status.Missing is not null) && listening is not null && IPAddress.IsLoopback(listening.Address)
             && options.Peers?.Listen.Host is { } host and not "localhost" && !IPAddress.TryParse(host, out _))
             yield return $"Members on other machines cannot connect, because {host} is {listening.Address} on this one. "
@@ -52,30 +74,64 @@ internal static class Diagnosis
         : bytes < 1 << 30 ? string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1 << 20):0} MiB")
         : string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1 << 30):0.0} GiB");
 
+    private static string? DiskProblem(long free, MemberStatus? member, string what) =>
+        free < Math.Max(FreeBytesMin, member?.DiskBytes ?? 0)
+            ? $"Only {Bytes(free)} are free for {what}. A server that cannot write stops. Make room." : null;
+
     private static string? OwnProblem(ServerStatus status) =>
         status.Members.Count == 0
-            ? "This server belongs to no ensemble yet. A new ensemble begins when all its members run. To put the server into an existing "
-                + $"one, run this on the machine of a member: quorate members replace {status.Id}, or quorate members add."
-        : status.Self is not { } self || self.HasOtherDisk
-            ? "This server is not a member of the ensemble, and serves no clients. Stop it, or add it: quorate members add."
+            ? "This server belongs to no ensemble yet. A new ensemble begins when all its members run and are connected."
+        : status.Self is not { } self
+            ? "This server is not a member of the ensemble, and serves no clients. Stop it, or add it on the machine of a member: "
+                + $"quorate members add \"server.{status.Id}=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\""
+        : status.Leader is null && status.Members.Any(static member => member.HasOtherEnsemble)
+            ? "This server has no leader, and other members have the data of another ensemble. Run quorate status on their machines. If "
+                + $"they have a leader and the right data, stop this server, {EmptyIt}, and run there: quorate members replace {status.Id}"
         : status.Missing is { } missing
-            ? $"{missing} Nothing can be written. Start the missing members. If their disks are lost for good: "
-                + "hosts/docs/operating/recovery.md, Lost majority."
-        : self.Mode is "" ? "This member serves no clients: it has no leader, or has to catch up. If that lasts, its log says why."
+            ? $"{missing} Nothing can be written until enough members are back with their data folders. If these are lost for good: "
+                + $"{LostMajority}."
+        : self.Mode is "" && !self.HasOtherDisk
+            ? "This member serves no clients: it has no leader, or has to catch up. If that lasts, its log says why."
         : self.Mode is "read-only" ? "This member has no leader, and serves only reads."
         : null;
 
-    private static string? ProblemOf(MemberStatus member, bool hasMajority) =>
-        member.HasOtherDisk
-            ? $"Member {member.Id} runs with another data folder than before, and counts for nothing. Accept it: "
-                + $"quorate members replace {member.Id}"
-        : !member.IsConnected
-            ? $"Member {member.Id} is not connected. Start it."
-                + (hasMajority
-                    ? $" If its disk is lost, start it with an empty data folder and run: quorate members replace {member.Id}" : "")
-        : member.SendsOlderFormat
-            ? $"Member {member.Id} has not followed the committed upgrade, and cannot take part. Restart it with the new release."
-        : member.Lag > LagMax
-            ? $"Member {member.Id} lacks {member.Lag} entries. It catches up, or its disk or network is too slow."
-        : null;
+    private static string? ProblemOf(MemberStatus member, ServerStatus status) =>
+        member.Obstacle ?? (Absence(member, status) ?? Weakness(member, status.Id)) switch
+        {
+            null => null,
+            var text => $"Member {member.Id} {text}",
+        };
+
+    /// <summary>Says why a member does not take part at all. Only a leader can accept another data folder.</summary>
+    private static string? Absence(MemberStatus member, ServerStatus status)
+    {
+        var replace = status.Leader is null ? null
+            : $"{(member.Id == status.Id ? " on the machine of another member" : "")}: quorate members replace {member.Id}";
+        return member switch
+        {
+            { HasOtherEnsemble: true } => "belongs to another ensemble, and counts for nothing." + (replace is null ? ""
+                : $" If its address is right and its data are not needed, stop it, {EmptyIt}, and run{replace}"),
+            { HasOtherDisk: true } => "runs with another data folder than before, and counts for nothing." + (replace is null ? ""
+                : $" If the former one is not mounted, mount it and restart the member. If it is lost, accept the new one{replace}"),
+            { IsConnected: false } => $"is not connected{(member.Unreached is { } why ? $" ({why})" : "")}. "
+                + "Start it. If it runs, check its address and the firewall."
+                + (replace is null ? "" : $" If its disk is lost, start it with an empty data folder and run{replace}"),
+            { SendsOlderFormat: true } => "has not followed the committed upgrade, and cannot take part. Restart it with the new release.",
+            { Mode: null } => "is connected, but does not answer: its process or its machine stands still, or is overloaded. "
+                + "If that lasts, restart it.",
+            _ => null,
+        };
+    }
+
+    private static string? Weakness(MemberStatus member, int self) => member switch
+    {
+        { Mode: "" or "read-only" } when member.Id == self => null,   // OwnProblem has said it
+        { Mode: "" or "read-only" } => "has no leader, or has to catch up. If that lasts, run quorate status on its machine.",
+        { NotConnectedTo: [_, ..] others } =>
+            $"is not connected to member {string.Join(", ", others)}. If that lasts, run quorate status on its machine.",
+        { Lag: > LagMax } => $"lacks {member.Lag} entries. It catches up, or its disk or network is too slow.",
+        { IsBehind: true } => "does not keep up with the leader: it catches up or is being repaired, or its disk hangs. "
+            + "If that lasts, its log says why.",
+        _ => null,
+    };
 }

@@ -2,35 +2,30 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>Answers the commands of an operator on this machine.</summary>
 internal sealed class OperatorQueries(
-    KernelQueries queries, Mailbox<QueuedInput> mailbox, DataFolder folder, FileReloader files, ServerOptions options,
-    ServerListeners listeners)
+    KernelQueries queries, Mailbox<QueuedInput> mailbox, DataFolder folder, HostReporter host, ServerOptions options,
+    ServerListeners listeners, PeerLinks? links)
 {
     private const string ReadMetric = "readlatency", WriteMetric = "updatelatency";
 
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(5);
 
+    private readonly Lock _gate = new();
+    private Task<ServerStatus>? _status;
+
     /// <summary>Returns the state of the server and of its ensemble.</summary>
-    public async Task<ServerStatus> Status()
+    /// <remarks>Callers at the same time share one inquiry, because a second one would discard the answers to the first.</remarks>
+    public Task<ServerStatus> Status()
     {
-        mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.AskMembers));
-        // The first query may run at the end of a batch that began before the request, and would see the former answers.
-        await queries.Ask(static _ => true);
-        var begun = SystemClock.Instant();
-        while (!await queries.Ask(static server => server.ReportEnsemble().IsComplete) && SystemClock.Instant() - begun < AnswerTimeout)
-            await Task.Delay(LookInterval);
-        var (status, list) = await queries.Ask(server => (Read(server), server.MemberList));
-        status = status with
-        {
-            DataLogDir = folder.LogPath == folder.Path ? null : folder.LogPath,
-            UsedBytes = DiskSpace.OfFolders(folder.Path, folder.LogPath),
-            FreeBytes = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace),
-        };
-        var setup = Diagnosis.SetupProblems(status, options, list, listeners.Peers);
-        var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
-        return status with { Problems = [.. setup, .. Diagnosis.Problems(status), .. setAside, .. files.Warnings()] };
+        lock (_gate)
+            return _status is { IsCompleted: false } running ? running : _status = Task.Run(Inquire);
     }
+
+    /// <summary>Returns why no server with an id can be reached at a peer address; null if one can.</summary>
+    public async Task<string?> Probe(ServerId id, string address) =>
+        links is not null && PeerAddress.TryParse(address, out var parsed) ? await links.Probe(id, parsed) : "that is no peer address";
 
     /// <summary>Requests a transfer of leadership; 0 for the most advanced member.</summary>
     public void MoveLeadership(byte to)
@@ -68,9 +63,53 @@ internal sealed class OperatorQueries(
         }
     }
 
-    private ServerStatus Read(Server server)
+    private async Task<ServerStatus> Inquire()
     {
-        var report = server.ReportEnsemble();
+        mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.AskMembers));
+        // The first query may run at the end of a batch that began before the request, and would see the former answers.
+        await queries.Ask(static _ => true);
+        var begun = SystemClock.Instant();
+        while (!await queries.Ask(static server => server.ReportEnsemble().IsComplete) && SystemClock.Instant() - begun < AnswerTimeout)
+            await Task.Delay(LookInterval);
+        var (report, list, sessions, znodes) =
+            await queries.Ask(static server => (server.ReportEnsemble(), server.MemberList, server.SessionCount, server.ZnodeCount));
+        var own = host.Examine();
+        var status = Read(report, own) with { Sessions = sessions, Znodes = znodes };
+        status = status with { Members = await Task.WhenAll(status.Members.Select(WithLink)) };
+        var awaited = await Task.WhenAll(options.Settings.Ensemble
+            .Where(line => report.Members.Count == 0 && line.Id != report.Id && links?.IsLinked(line.Id) == false)
+            .Select(line => WithLink(new() { Id = line.Id.Value, PeerAddress = line.PeerAddress, ClientAddress = line.ClientAddress })));
+        return status with
+        {
+            Problems =
+            [
+                .. Diagnosis.SetupProblems(status, options, list, listeners.Peers),
+                .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
+                .. own.Problems!,
+            ],
+        };
+    }
+
+    /// <summary>Adds what the links know about a member that does not take part.</summary>
+    private async Task<MemberStatus> WithLink(MemberStatus member)
+    {
+        var id = new ServerId((byte)member.Id);
+        if (links is null || member is { IsConnected: true, HasOtherDisk: false })
+            return member;
+        if (member.IsConnected)
+            return await links.FindMisplaced(id) is { } from ? member with { Obstacle = Diagnosis.Misplaced(member, from) } : member;
+        var failure = links.FailureOf(id);
+        if (failure?.Remedy is not null)
+            return member with { Obstacle = Diagnosis.Refused(member, failure) };
+        // The last attempt to connect may be older than the start of that server.
+        var probe = Probe(id, member.PeerAddress);
+        return await Task.WhenAny(probe, Task.Delay(ProbeTimeout)) == probe && await probe is null
+            ? member with { Obstacle = $"Member {id} runs, but has not connected yet. If that lasts, run quorate status on its machine." }
+            : member with { Unreached = failure is null ? null : $"{failure.Address}: {failure.Why}" };
+    }
+
+    private ServerStatus Read(EnsembleReport report, HostStatus own)
+    {
         var newest = report.Members.FirstOrDefault(member => member.Member.Id == report.Leader)?.State?.Applied.Value;
         return new()
         {
@@ -78,9 +117,11 @@ internal sealed class OperatorQueries(
             Leader = report.Leader == default ? null : report.Leader.Value,
             Term = report.Term.Value,
             Missing = report.Missing,
-            Sessions = server.SessionCount,
-            Znodes = server.ZnodeCount,
+            FailuresSurvived = report.FailuresSurvived,
             DataDir = folder.Path,
+            DataLogDir = folder.LogPath == folder.Path ? null : folder.LogPath,
+            UsedBytes = DiskSpace.OfFolders(folder.Path, folder.LogPath),
+            FreeBytes = own.FreeBytes,
             Upgrade = report.Members.Count == 0 ? null : UpgradeOf(report),
             Members = [.. report.Members.Select(member => new MemberStatus
             {
@@ -90,6 +131,10 @@ internal sealed class OperatorQueries(
                 IsObserver = member.Member.IsObserver,
                 IsConnected = member.IsConnected,
                 HasOtherDisk = member.HasOtherDisk,
+                HasOtherEnsemble = member.HasOtherEnsemble,
+                IsBehind = member.IsBehind,
+                NotConnectedTo = member.State is null ? null : [.. member.NotConnectedTo.Select(static id => (int)id.Value)],
+                Host = member.Member.Id == report.Id ? own : HostReporter.Parse(member.HostReport.Span),
                 SendsOlderFormat = member.SendsOlderFormat,
                 Mode = member.State?.Mode,
                 // The answers are not from the same moment, so a member can seem to be ahead of the leader.

@@ -15,6 +15,9 @@ internal sealed record ServerStatus
     /// <summary>Which members are missing for a majority; null if there is one.</summary>
     public string? Missing { get; init; }
 
+    /// <summary>How many more voters can fail until no majority is left; null if no majority is known to work.</summary>
+    public int? FailuresSurvived { get; init; }
+
     public int Sessions { get; init; }
 
     public int Znodes { get; init; }
@@ -80,6 +83,18 @@ internal sealed record MemberStatus
     /// <summary>Whether another data folder than the member's is in use under its id.</summary>
     public bool HasOtherDisk { get; init; }
 
+    /// <summary>Whether a server of another ensemble runs under its id.</summary>
+    public bool HasOtherEnsemble { get; init; }
+
+    /// <summary>Why no server answers at its address; null if one does, or that is not known.</summary>
+    public string? Unreached { get; init; }
+
+    /// <summary>Why a server that runs cannot be this member, and what to do; null if there is no such server.</summary>
+    public string? Obstacle { get; init; }
+
+    /// <summary>Whether the leader says that it does not keep up, or is being repaired.</summary>
+    public bool IsBehind { get; init; }
+
     /// <summary>Whether it did not answer, and sends frames in a format version older than the committed version.</summary>
     public bool SendsOlderFormat { get; init; }
 
@@ -96,7 +111,19 @@ internal sealed record MemberStatus
 
     /// <summary>The size of its journal and its snapshots, with the space that is reserved for the open segment.</summary>
     public long? DiskBytes { get; init; }
+
+    /// <summary>The members that have answered, and with which it has no link.</summary>
+    public IReadOnlyList<int>? NotConnectedTo { get; init; }
+
+    /// <summary>Its disk and its certificates; also null for a release that does not tell them.</summary>
+    public HostStatus? Host { get; init; }
 }
+
+/// <summary>What a server knows about its machine. Members send it to each other as JSON.</summary>
+/// <param name="FreeBytes">The free space on the device of the data folder, or of the journal if that has less, in whole MiB.</param>
+/// <param name="CertificateExpires">When its first certificate expires; null if it has none.</param>
+/// <param name="Problems">What is wrong with its files, and what to do; null for nothing.</param>
+internal sealed record HostStatus(long FreeBytes, DateTimeOffset? CertificateExpires, IReadOnlyList<string>? Problems);
 
 /// <summary>The requests of a server's clients in a short time.</summary>
 internal sealed record TrafficSample
@@ -131,5 +158,6 @@ internal sealed record RequestCount(string Name, long Count);
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(ServerStatus))]
+[JsonSerializable(typeof(HostStatus))]
 [JsonSerializable(typeof(TrafficSample))]
 internal sealed partial class ControlJson : JsonSerializerContext;

@@ -47,6 +47,8 @@ public sealed class DataFolder : IDisposable
         {
             Make(Path, "dataDir");
             Make(LogPath, "dataLogDir");
+            FolderAccess.Check(Path, "dataDir");
+            FolderAccess.Check(LogPath, "dataLogDir");
             if (!isImport)
             {
                 RefuseZooKeeper(Path, config, isMember);
@@ -175,7 +177,8 @@ public sealed class DataFolder : IDisposable
         return LogPath == Path ? Quoted(Path) : $"{Quoted(Path)} --dataLogDir {Quoted(LogPath)}";
     }
 
-    private static string Quoted(string path) => path.Contains(' ', StringComparison.Ordinal) ? $"\"{path}\"" : path;
+    /// <summary>Returns a path as an argument of a command.</summary>
+    internal static string Quoted(string path) => path.Contains(' ', StringComparison.Ordinal) ? $"\"{path}\"" : path;
 
     private void RefuseNonEmpty(string verb)
     {

@@ -360,6 +360,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     private DiskOutcome Report(DiskFile file, string verb, Exception problem)
     {
         HostLog.DiskTrouble(log, PathOrFolder(file), verb, DiskErrors.Describe(problem));
-        return DiskErrors.IsFull(problem) ? DiskOutcome.Full : DiskOutcome.Failed;
+        return DiskErrors.IsFull(problem) ? DiskOutcome.Full
+            : problem is UnauthorizedAccessException ? DiskOutcome.Denied : DiskOutcome.Failed;
     }
 }

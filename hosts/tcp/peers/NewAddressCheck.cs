@@ -14,6 +14,20 @@ internal sealed class NewAddressCheck(PeerSlot slot, PeerAddress address, PeerSe
     /// <summary>The member applies the same reconfig, perhaps later than this one.</summary>
     private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(5);
 
+    private ulong _foundProcess;
+
+    /// <summary>Returns whether a process listens at one of the addresses of a member.</summary>
+    public static async Task<bool> Listens(PeerSlot slot, ulong process, PeerServices services)
+    {
+        foreach (var address in slot.Addresses)
+        {
+            var check = new NewAddressCheck(slot, address, services);
+            if (await check.FindProblem() is null && check._foundProcess == process)
+                return true;
+        }
+        return false;
+    }
+
     /// <summary>Retries until the member answers or the link ends. Logs a warning if that takes too long.</summary>
     public async Task Run()
     {
@@ -29,7 +43,8 @@ internal sealed class NewAddressCheck(PeerSlot slot, PeerAddress address, PeerSe
         }
     }
 
-    private async Task<string?> FindProblem()
+    /// <summary>Tries once. Returns why the member cannot be reached at the address; null if it can.</summary>
+    public async Task<string?> FindProblem()
     {
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         using var late = new CancellationTokenSource(PeerLinks.HandshakeTimeout);
@@ -40,7 +55,9 @@ internal sealed class NewAddressCheck(PeerSlot slot, PeerAddress address, PeerSe
             using var transport = services.Tls is { } tls
                 ? await tls.AuthenticateAsClient(socket, address.Host)
                 : new PlainTransport(socket);
-            var fault = await new PeerHandshake(services.Self, transport).Probe(slot.Id);
+            var handshake = new PeerHandshake(services.Self, transport);
+            var fault = await handshake.Probe(slot.Id);
+            _foundProcess = handshake.ProcessId;
             return fault == PeerFault.None ? null : PeerFaults.Describe(fault);
         }
         catch (Exception e) when (e is AuthenticationException or OperationCanceledException || Transport.IsEnd(e))

@@ -76,7 +76,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         }
         catch (AuthenticationException e)
         {
-            Refused(address, e.Message);
+            Refused(address, e.Message, PeerFaults.CompareTls);
         }
         catch (Exception e) when (Transport.IsEnd(e))
         {
@@ -97,29 +97,32 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
             return Unreached(address, "no server listens there");
         services.Prepare(socket);
         if (!services.AcceptsRemote && !PeerServices.IsLocal(socket))
-            return Refused(address, PeerFaults.Describe(PeerFault.NotAuthenticated));
+            return Refused(address, PeerFaults.Describe(PeerFault.NotAuthenticated), "Then restart them.");
         var transport = services.Tls is { } tls ? await tls.AuthenticateAsClient(socket, address.Host) : new PlainTransport(socket);
         var greeting = new PeerHandshake(services.Self, transport);
         var fault = await greeting.Initiate(slot.Id);
+        var remedy = PeerFaults.Remedy(fault, slot.Id, greeting.Sender);
         if (fault == PeerFault.Incomplete)
-            return Unreached(address, PeerFaults.Describe(fault));
+            return Unreached(address, PeerFaults.Describe(fault), remedy);
         if (fault != PeerFault.None)
-            return Refused(address, PeerFaults.Describe(fault) + (greeting.IsRefusedByPeer ? " (reported by that member)" : ""));
+            return Refused(address, PeerFaults.Describe(fault) + (greeting.IsRefusedByPeer ? " (reported by that member)" : ""), remedy);
         var (link, _) = await slot.Link(
             greeting.ProcessId,
             () => Task.FromResult<PeerSocket>(new(slot.Id, greeting.ProcessId, address.ToString(), transport, services)));
         return link;
     }
 
-    private PeerSocket? Refused(PeerAddress address, string why)
+    private PeerSocket? Refused(PeerAddress address, string why, string remedy)
     {
+        slot.Failure = new(address, why, remedy);
         if (services.LogLimiter.Allows($"{slot.Id} {address} {why}"))
             HostLog.PeerRefused(services.Log, slot.Id, address.ToString(), why);
         return null;
     }
 
-    private PeerSocket? Unreached(PeerAddress address, string why)
+    private PeerSocket? Unreached(PeerAddress address, string why, string? remedy = null)
     {
+        slot.Failure = new(address, why, remedy);
         if (services.LogLimiter.Allows($"{slot.Id} {address} {why}"))
             HostLog.PeerUnreached(services.Log, slot.Id, address.ToString(), why);
         return null;

@@ -33,9 +33,37 @@ internal enum PeerFault : byte
     ProbeOnly = 14,
 }
 
+/// <summary>Why the last attempt to connect to a member failed.</summary>
+/// <param name="Address">The address of the attempt.</param>
+/// <param name="Why">The reason, as the end of a sentence.</param>
+/// <param name="Remedy">What to do about the server that answered; null if none did.</param>
+internal sealed record LinkFailure(PeerAddress Address, string Why, string? Remedy);
+
 /// <summary>Log messages for each <see cref="PeerFault"/>, correct on both sides.</summary>
 internal static class PeerFaults
 {
+    /// <summary>What to do if the TLS handshake fails, or the peer gives no reason.</summary>
+    public const string CompareTls =
+        "The log of that server may say more. sslQuorum must be the same on all members, and their certificates of a trusted authority.";
+
+    /// <summary>Says what to do about a fault of the handshake with the server at the address of a member.</summary>
+    /// <param name="fault">The fault.</param>
+    /// <param name="member">The member that was expected.</param>
+    /// <param name="found">The id of the server that answered.</param>
+    public static string Remedy(PeerFault fault, ServerId member, ServerId found) => fault switch
+    {
+        PeerFault.WrongMember =>
+            $"The server there has the id {found}. Write {member} into its myid and restart it, or correct the line server.{member}.",
+        PeerFault.SecretMissing or PeerFault.SecretMismatch =>
+            "Give all members the same secret (quorate.peerSecretFile), and restart those that had another one.",
+        PeerFault.AlreadyLinked => "If the myid of this server is wrong, correct it and restart. Otherwise stop the other process.",
+        PeerFault.WrongCertificate => "Give this server a certificate for the host in its server line, and restart it.",
+        PeerFault.Incomplete or PeerFault.UnexpectedTls => CompareTls,
+        PeerFault.UnknownProtocol => $"Stop the program that has this port, or correct the line server.{member}. {CompareTls}",
+        PeerFault.VersionMismatch => "Run the same release on all members.",
+        _ => "The log of that server may say more.",
+    };
+
     /// <summary>Describes a fault.</summary>
     public static string Describe(PeerFault fault) => fault switch
     {

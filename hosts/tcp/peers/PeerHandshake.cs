@@ -31,6 +31,9 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
     /// <summary>The id of the peer's process.</summary>
     public ulong ProcessId { get; private set; }
 
+    /// <summary>The id in the last record of the peer, also in a refusal. It is not authenticated.</summary>
+    public ServerId Sender => new HandshakeRecord(_record).From;
+
     /// <summary>Whether the peer refused the link.</summary>
     public bool IsRefusedByPeer { get; private set; }
 

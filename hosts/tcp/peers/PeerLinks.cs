@@ -92,6 +92,20 @@ internal sealed class PeerLinks : IDisposable
         }
     }
 
+    /// <summary>Returns whether there is a link with a server.</summary>
+    public bool IsLinked(ServerId id) => SlotOf(id).LinkedAddress is not null;
+
+    /// <summary>Returns why the last attempt to connect to a server failed; null if there was a link since.</summary>
+    public LinkFailure? FailureOf(ServerId id) => SlotOf(id).Failure;
+
+    /// <summary>Returns from where a linked server has connected, if it does not listen at the member's address; otherwise null.</summary>
+    public async Task<string?> FindMisplaced(ServerId id) =>
+        SlotOf(id) is { LinkedProcess: { } process, LinkedAddress: { } from } slot
+        && !await NewAddressCheck.Listens(slot, process, _services) ? from : null;
+
+    /// <summary>Returns why no server with an id can be reached at an address; null if one can.</summary>
+    public Task<string?> Probe(ServerId id, PeerAddress address) => new NewAddressCheck(SlotOf(id), address, _services).FindProblem();
+
     /// <summary>Stops connecting, and waits for the links to end, up to a timeout.</summary>
     public async Task Disconnect(TimeSpan waitMax)
     {

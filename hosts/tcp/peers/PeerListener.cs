@@ -129,7 +129,7 @@ internal sealed class PeerListener : IListener
         {
             await greeting.Accept();
             return new(greeting.Peer, greeting.ProcessId, place, transport, _services);
-        });
+        }, () => NewAddressCheck.Listens(slot, greeting.ProcessId, _services));
         if (fault != PeerFault.None)
             Refuse(caller, $"{PeerFaults.Describe(await greeting.Refuse(fault))} (the connected one is at {slot.LinkedAddress})");
         return link;

@@ -7,8 +7,8 @@ namespace Quorate.Hosts.Tcp;
 /// A member connects only if it has no link. So if a connection arrives while a link exists, either the peer has lost its end, or it is
 /// another process. If it is the same process, the new connection replaces the old link. If it is another process, the old link is pinged.
 /// Without an answer the old process is gone, and its link is replaced. With an answer two members have the same id, and the new one is
-/// refused, so that a configuration error does not disturb the running member. Two simultaneous connects can close each other; then the
-/// member with the higher id connects first.
+/// refused, so that a configuration error does not disturb the running member. But if the new one listens at the member's address, it is
+/// the member, and replaces the other. Two simultaneous connects can close each other; then the member with the higher id connects first.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "Only tasks wait for the semaphore, so it holds nothing to dispose of.")]
 internal sealed class PeerSlot(ServerId id)
@@ -33,27 +33,35 @@ internal sealed class PeerSlot(ServerId id)
     /// <summary>The peer's address on the current link; null if there is none.</summary>
     public string? LinkedAddress => _link is { Ended.IsCompleted: false } link ? link.RemoteAddress : null;
 
+    /// <summary>The id of the peer's process on the current link; null if there is none.</summary>
+    public ulong? LinkedProcess => _link is { Ended.IsCompleted: false } link ? link.ProcessId : null;
+
+    /// <summary>Why the last attempt to connect failed; null if there was a link since.</summary>
+    public LinkFailure? Failure { get; set; }
+
     /// <summary>Completes when there is no link.</summary>
     public Task LinkEnded => _link?.Ended ?? Task.CompletedTask;
 
     /// <summary>Establishes a new link, after the previous one has ended.</summary>
     /// <param name="run">The id of the peer's process.</param>
     /// <param name="connect">Creates the link; called if nothing prevents it.</param>
+    /// <param name="isAtAddress">Finds out whether the peer's process listens at the member's address.</param>
     /// <returns>The link, or the fault that prevents it.</returns>
-    public async Task<(PeerSocket? Link, PeerFault Fault)> Link(ulong run, Func<Task<PeerSocket>> connect)
+    public async Task<(PeerSocket? Link, PeerFault Fault)> Link(
+        ulong run, Func<Task<PeerSocket>> connect, Func<Task<bool>>? isAtAddress = null)
     {
         await _gate.WaitAsync();
         try
         {
             if (_link is { Ended.IsCompleted: false } current)
             {
-                if (current.ProcessId != run && await current.Answers(ReplaceTimeout))
+                if (current.ProcessId != run && await current.Answers(ReplaceTimeout) && (isAtAddress is null || !await isAtAddress()))
                     return (null, PeerFault.AlreadyLinked);
                 current.Abort("a newer connection replaces it");
                 await current.Ended;
             }
             var link = await connect();
-            _link = link;
+            (_link, Failure) = (link, null);
             if (_isClosed)
                 link.Abort();
             return (link, PeerFault.None);

@@ -96,7 +96,7 @@ public sealed class OperatorCommandTests
             await client.Create("no path", [], 0, cancel);
         Assert.Equal(quiet, server.Output.Length);
         Assert.Equal(0, (await Run(server, "log-level", "debug")).Code);
-        Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", server.Data, "--to", server.Folder + "/backup")).Code);
+        Assert.Equal(0, (await Run(server, "snapshot", "--to", server.Folder + "/backup")).Code);
         Assert.True(await server.Prints("Creating a backup for an operator.", TimeSpan.FromSeconds(60), cancel), server.Output);
     }
 

@@ -102,7 +102,7 @@ public sealed class DiskFilesTests : IDisposable
         File.Delete(_folder["superblock"]);
         Directory.CreateDirectory(_folder["superblock"]);
         Assert.Equal(DiskOutcome.Failed, _files.List(new()));
-        Assert.Equal(DiskOutcome.Failed, _files.Read(Superblock, 0, new byte[1], out _));
+        Assert.Equal(DiskOutcome.Denied, _files.Read(Superblock, 0, new byte[1], out _));
     }
 
     [Fact]
@@ -161,7 +161,7 @@ public sealed class DiskFilesTests : IDisposable
         File.CreateSymbolicLink(_folder["superblock"], "/dev/full");
         Assert.Equal(DiskOutcome.Full, _files.Write(Superblock, 0, ["x"u8.ToArray()]));
         Directory.CreateDirectory(_folder["log/tailmark"]);
-        Assert.Equal(DiskOutcome.Failed, _files.Write(new(DiskFileKind.TailMark, 0), 0, ["x"u8.ToArray()]));
+        Assert.Equal(DiskOutcome.Denied, _files.Write(new(DiskFileKind.TailMark, 0), 0, ["x"u8.ToArray()]));
     }
 
     [Fact]

@@ -146,7 +146,7 @@ public sealed class EnsembleConfigTests : IDisposable
     [InlineData(
         null,
         "myid is missing. It tells the server which server line is its own. Write the id of this server, the N of its own server.N line, "
-        + "as in: echo 1 > ")]
+        + "as in: echo N > ")]
     [InlineData("", "myid: \"\" is not allowed: the id of this server")]
     [InlineData("x1", "myid: \"x1\" is not allowed: the id of this server")]
     [InlineData("0", "myid: \"0\" is not allowed: the id of this server")]

@@ -37,6 +37,15 @@ internal sealed class Certificates : IDisposable
         return issued.CopyWithPrivateKey(key);
     }
 
+    /// <summary>Returns a certificate without an authority that expires after some days, with its key.</summary>
+    public static string SelfSignedPem(int days)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var certificate =
+            new CertificateRequest("CN=localhost", key, HashAlgorithmName.SHA256).CreateSelfSigned(From, From.AddDays(1 + days));
+        return Pem(certificate);
+    }
+
     public static string Pem(X509Certificate2 certificate, string? password = null)
     {
         using var key = certificate.GetECDsaPrivateKey()!;

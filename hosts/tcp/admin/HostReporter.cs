@@ -1,0 +1,53 @@
+using System.Text.Json;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>Reports on the disks and certificates of this server. The kernel passes the report on to members that ask.</summary>
+internal sealed class HostReporter(DataFolder folder, FileReloader files, Mailbox<QueuedInput> mailbox)
+{
+    private const long MiB = 1 << 20;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Parses the report of another member; null if there is none, or it is malformed.</summary>
+    public static HostStatus? Parse(ReadOnlySpan<byte> report)
+    {
+        try
+        {
+            return report.IsEmpty ? null : JsonSerializer.Deserialize(report, ControlJson.Default.HostStatus);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Examines the disks and the certificates. It may block.</summary>
+    public HostStatus Examine()
+    {
+        try
+        {
+            var free = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace);
+            var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
+            return new(free / MiB * MiB, files.FirstExpiry, [.. setAside, .. files.Warnings()]);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return new(0, files.FirstExpiry, [$"The data folder cannot be examined: {e.Message} Check that it exists, and its device."]);
+        }
+    }
+
+    /// <summary>Gives the kernel a report at once, and then each time it changes, until the kernel has ended.</summary>
+    public async Task Run(Task kernelEnded)
+    {
+        for (byte[] last = []; !kernelEnded.IsCompleted; await Task.Delay(Interval))
+        {
+            var report = JsonSerializer.SerializeToUtf8Bytes(Examine(), ControlJson.Default.HostStatus);
+            if (report.AsSpan().SequenceEqual(last))
+                continue;
+            var bytes = ReceiveBuffers.Rent(report.Length);
+            (last = report).CopyTo(bytes, 0);
+            mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.DescribeHost, bytes, report.Length));
+        }
+    }
+}

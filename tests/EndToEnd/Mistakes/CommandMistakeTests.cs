@@ -1,0 +1,82 @@
+namespace Quorate.Tests.Mistakes;
+
+/// <summary>Mistakes with quorate members. Nothing is changed, and the advice leads to a healthy ensemble.</summary>
+[Slow]
+public sealed class CommandMistakeTests : IAsyncLifetime
+{
+    private readonly LiteralOperator _operator = new();
+
+    public async ValueTask InitializeAsync() => await _operator.SetUp();
+
+    public ValueTask DisposeAsync() => _operator.DisposeAsync();
+
+    [Fact]
+    public async Task A_new_server_is_not_added()
+    {
+        await _operator[4].Start();
+        await _operator.Recovers(at: 4, "add");
+    }
+
+    [Theory]
+    [InlineData("add", "server.4=127.0.0.1:2888:3888", "has no client port")]
+    [InlineData("add", "server.4=0.0.0.0:2888:3888;2181", "has an address for listening")]
+    [InlineData("replace", "4", "is not a member")]
+    public async Task A_new_server_is_named_wrongly(string verb, string argument, string reason)
+    {
+        await _operator[4].Start();
+        var message = await _operator.Refused(at: 1, "members", verb, argument);
+        Assert.Contains(reason, message, StringComparison.Ordinal);
+        await _operator.Follow(at: 1, message);
+        await _operator.Recovers(at: 4, "add");
+    }
+
+    [Fact]
+    public async Task A_server_is_added_before_it_runs()
+    {
+        await _operator.Follow(at: 1, await _operator.Refused(at: 1, "members", "add", _operator[4].Line, "--wait", "0"));
+        Assert.Equal(3, (await _operator[1].Status()).Members.Count);
+        await _operator.Recovers(at: 4, "start", "add");
+    }
+
+    [Fact]
+    public async Task A_server_that_has_connected_is_added_with_a_wrong_port()
+    {
+        await _operator[4].Start();
+        await _operator.Reads(at: 4, "is not a member");
+        var message = await _operator.Refused(at: 1, "members", "add", "server.4=127.0.0.1:1:2;3", "--wait", "0");
+        Assert.Contains("Check its line", message, StringComparison.Ordinal);
+        await _operator.Recovers(at: 4, "add");
+    }
+
+    [Fact]
+    public async Task A_server_with_another_secret_is_added()
+    {
+        _operator[4].Settings[Machine.SecretKey] = "the secret of another ensemble";
+        await _operator[4].Start();
+        var message = await _operator.Refused(at: 1, "members", "add", _operator[4].Line, "--wait", "0");
+        Assert.Contains("Run quorate status on its machine", message, StringComparison.Ordinal);
+        await _operator.Recovers(at: 4, "same secret", "add");
+    }
+
+    [Fact]
+    public async Task A_working_member_is_removed_while_another_is_down()
+    {
+        await _operator[3].Stop();
+        await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
+        Assert.Contains("quorate status", await _operator.Refused(at: 1, "members", "remove", "2"), StringComparison.Ordinal);
+        await _operator.Recovers(at: 1, "start");
+    }
+
+    [Fact]
+    public async Task A_lost_majority_is_replaced_by_empty_servers()
+    {
+        await _operator[2].Empty();
+        await _operator[3].Empty();
+        await _operator[2].Start();
+        await _operator[3].Start();
+        await _operator.Reads(at: 1, "finds other data folders at 2, 3");
+        Assert.DoesNotContain("members replace", string.Concat((await _operator[1].Status()).Problems), StringComparison.Ordinal);
+        await _operator.Follow(at: 1, await _operator.Refused(at: 1, "members", "replace", "2"));
+        await _operator.Recovers(at: 1, "lost majority");
+    }
+}

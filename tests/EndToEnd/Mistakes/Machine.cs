@@ -1,0 +1,122 @@
+using System.Globalization;
+using Quorate.Hosts.Tcp;
+using Quorate.Tests.Hosts;
+
+namespace Quorate.Tests.Mistakes;
+
+/// <summary>The machine that is meant to run a member: its files, and its server in this process.</summary>
+internal sealed class Machine : IAsyncDisposable
+{
+    public const string SecretKey = "quorate.peerSecret", Secret = "the secret of all members";
+
+    private readonly IReadOnlyList<Machine> _all;
+    private readonly int _peerPort = ServerProcess.FreePort(), _electionPort = ServerProcess.FreePort();
+    private RunningServer? _running;
+
+    public Machine(int id, IReadOnlyList<Machine> all)
+    {
+        (Id, _all, Data) = (id, all, Files["data"]);
+        Lines = id <= 3 ? [1, 2, 3] : [1, 2, 3, id];
+        Directory.CreateDirectory(Data);
+        MyId = $"{id}";
+    }
+
+    /// <summary>The id that its member should have.</summary>
+    public int Id { get; }
+
+    public TempFolder Files { get; } = new();
+
+    public string Data { get; set; }
+
+    public int ClientPort { get; } = ServerProcess.FreePort();
+
+    public string Address => $"127.0.0.1:{_peerPort}:{_electionPort}";
+
+    public string Line => $"server.{Id}={Address};127.0.0.1:{ClientPort}";
+
+    /// <summary>The ids of the server lines in its configuration.</summary>
+    public int[] Lines { get; set; }
+
+    public Dictionary<string, string> Settings { get; } = new() { [SecretKey] = Secret };
+
+    public string Config => Files["zoo.cfg"];
+
+    /// <summary>The text of the file myid; null if there is none.</summary>
+    public string? MyId
+    {
+        get => File.Exists(MyIdFile) ? File.ReadAllText(MyIdFile) : null;
+        set
+        {
+            if (value is null)
+                File.Delete(MyIdFile);
+            else
+                File.WriteAllText(MyIdFile, value);
+        }
+    }
+
+    /// <summary>Whether the data that its member had are gone for good.</summary>
+    public bool IsLost { get; private set; }
+
+    /// <summary>Why the last start was refused; null if it was not.</summary>
+    public string? Refusal { get; private set; }
+
+    public bool IsRunning => _running is not null;
+
+    public LogLines Log { get; } = new();
+
+    private string MyIdFile => Path.Combine(Data, "myid");
+
+    public Task<ServerStatus> Status() => _running!.Server.Operators!.Status();
+
+    /// <summary>Starts or restarts the server.</summary>
+    public async Task Start()
+    {
+        await Stop();
+        File.WriteAllLines(Config, [
+            $"dataDir={Data}", $"clientPort={ClientPort}", "clientPortAddress=127.0.0.1", "preAllocSize=64",
+            .. Settings.Select(static setting => $"{setting.Key}={setting.Value}"), .. Lines.Select(LineOf)]);
+        try
+        {
+            Refusal = null;
+            _running = await RunningServer.Start(
+                Data, TestContext.Current.CancellationToken, _ => new ZooConfig().AddFile(Config).Build(), Log);
+        }
+        catch (StartRefusedException e)
+        {
+            Refusal = e.Message;
+        }
+    }
+
+    public async Task Stop()
+    {
+        if (_running is { } running)
+        {
+            _running = null;
+            await running.DisposeAsync();
+        }
+    }
+
+    /// <summary>Stops the server, and removes everything but myid from its data folder.</summary>
+    public async Task Empty()
+    {
+        await Stop();
+        foreach (var file in Directory.GetFiles(Data).Where(file => file != MyIdFile))
+            File.Delete(file);
+        IsLost = true;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Stop();
+        TestContext.Current.TestOutputHelper?.WriteLine($"machine {Id}:\n{string.Join('\n', Log.All)}");
+        Files.Dispose();
+    }
+
+    /// <summary>
+    /// With quorumListenOnAllIPs, a server with a wrong myid listens at the address of its machine. On one machine, that takes other lines.
+    /// </summary>
+    private string LineOf(int id) =>
+        id.ToString(CultureInfo.InvariantCulture) == MyId ? $"server.{id}={Address};127.0.0.1:{ClientPort}"
+        : id == Id ? $"server.{id}=localhost:{_peerPort}:{_electionPort}"
+        : _all[id - 1].Line;
+}

@@ -1,0 +1,113 @@
+namespace Quorate.Tests.Mistakes;
+
+/// <summary>Mistakes at the restart of a member. The advice leads to a healthy ensemble that has its data.</summary>
+[Slow]
+public sealed class RestartMistakeTests : IAsyncLifetime
+{
+    private readonly LiteralOperator _operator = new();
+
+    public async ValueTask InitializeAsync() => await _operator.SetUp();
+
+    public ValueTask DisposeAsync() => _operator.DisposeAsync();
+
+    [Fact]
+    public async Task Two_members_are_stopped()
+    {
+        await _operator[2].Stop();
+        await _operator[3].Stop();
+        await _operator.Recovers(at: 1, "start");
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_member_has_another_secret(int at)
+    {
+        _operator[3].Settings[Machine.SecretKey] = "the secret of another ensemble";
+        await _operator[3].Start();
+        await _operator.Recovers(at, "same secret");
+    }
+
+    [Fact]
+    public async Task The_volume_of_a_member_is_not_mounted()
+    {
+        _operator[3].Data = Directory.CreateDirectory(_operator[3].Files["mount point"]).FullName;
+        _operator[3].MyId = "3";
+        await _operator[3].Start();
+        await _operator.Recovers(at: 1, "mount");
+    }
+
+    [Fact]
+    public async Task The_superblock_is_deleted()
+    {
+        await _operator[3].Stop();
+        File.Delete(Path.Combine(_operator[3].Data, "superblock"));
+        await _operator[3].Start();
+        await _operator.Recovers(at: 3, "empty", "replace");
+    }
+
+    [Fact]
+    public async Task The_myid_of_a_member_is_changed()
+    {
+        _operator[3].MyId = "2";
+        await _operator[3].Start();
+        await _operator.Recovers(at: 1, "write myid");
+    }
+
+    [Fact]
+    public async Task The_data_folder_of_another_member_is_copied()
+    {
+        await CopyToThird(_operator[2]);
+        await _operator[2].Start();
+        await _operator[3].Start();
+        await _operator.Recovers(at: 1, "empty", "replace");
+    }
+
+    [Fact]
+    public async Task A_new_disk_has_the_myid_of_a_member_that_is_down()
+    {
+        await StartThirdAsSecond();
+        await _operator.Recovers(at: 1, "write myid", "start", "replace");
+    }
+
+    [Fact]
+    public async Task A_new_disk_has_the_myid_of_a_member_that_returns()
+    {
+        await StartThirdAsSecond();
+        await _operator[2].Start();
+        await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
+        await _operator.Recovers(at: 1, "write myid", "replace");
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_member_has_the_data_of_another_ensemble(int at)
+    {
+        await using (var other = new LiteralOperator())
+        {
+            await other.SetUp();
+            await CopyToThird(other[3]);
+        }
+        await _operator[3].Start();
+        await _operator.Reads(at: 1, "Member 3 belongs to another ensemble");
+        await _operator.Recovers(at, "empty", "replace");
+    }
+
+    private async Task CopyToThird(Machine from)
+    {
+        await _operator[3].Empty();
+        await from.Stop();
+        foreach (var file in new DirectoryInfo(from.Data).GetFiles().Where(static file => file.Name != "myid" && file.Length > 0))
+            file.CopyTo(Path.Combine(_operator[3].Data, file.Name));
+    }
+
+    private async Task StartThirdAsSecond()
+    {
+        await _operator[2].Stop();
+        await _operator[3].Empty();
+        _operator[3].MyId = "2";
+        await _operator[3].Start();
+        await _operator.Reads(at: 1, "claims to be member 2");
+    }
+}

@@ -1,0 +1,119 @@
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+using Quorate.Tests.Hosts;
+
+namespace Quorate.Tests.Mistakes;
+
+/// <summary>Mistakes before the first start. The advice leads to a healthy ensemble.</summary>
+[Slow]
+public sealed class SetupMistakeTests : IAsyncDisposable
+{
+    private readonly LiteralOperator _operator = new();
+
+    public ValueTask DisposeAsync() => _operator.DisposeAsync();
+
+    [Fact]
+    public async Task A_member_is_not_started()
+    {
+        await _operator[1].Start();
+        await _operator[2].Start();
+        await _operator.Recovers(at: 1, "start");
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("server.3")]
+    [InlineData("7")]
+    [InlineData("2")]
+    public async Task The_file_myid_is_missing_or_wrong(string? myId)
+    {
+        _operator[3].MyId = myId;
+        await _operator.StartThree();
+        await _operator.Recovers(at: 1, "write myid");
+    }
+
+    [Fact]
+    public async Task A_member_has_no_secret()
+    {
+        _operator[3].Settings.Remove(Machine.SecretKey);
+        await _operator.StartThree();
+        await _operator.Recovers(at: 3, "same secret");
+    }
+
+    [Fact]
+    public async Task A_member_has_other_server_lines()
+    {
+        _operator[3].Lines = [1, 2, 3, 4];
+        await _operator.StartThree();
+        await _operator.Recovers(at: 1, "same lines");
+    }
+
+    [Fact]
+    public async Task Only_one_member_uses_TLS()
+    {
+        using var authority = new Certificates();
+        using var certificate = authority.Issue("CN=member");
+        var odd = _operator[2];
+        odd.Settings["sslQuorum"] = "true";
+        odd.Settings["ssl.quorum.keyStore.location"] = odd.Files.Write("key.pem", Certificates.Pem(certificate));
+        odd.Settings["ssl.quorum.trustStore.location"] = odd.Files.Write("authority.pem", authority.Authority.ExportCertificatePem());
+        await _operator.StartThree();
+        await _operator.Recovers(at: 3, "same sslQuorum");
+    }
+
+    [Fact]
+    public async Task A_member_has_run_alone_before()
+    {
+        _operator[3].Lines = [];
+        await _operator[3].Start();
+        _operator[3].Lines = [1, 2, 3];
+        await _operator.StartThree();
+        await _operator.Recovers(at: 1, "empty");
+    }
+
+    [Fact]
+    public async Task The_certificate_of_another_member_expires_soon()
+    {
+        var other = _operator[3];
+        other.Settings["secureClientPort"] = $"{ServerProcess.FreePort()}";
+        other.Settings["ssl.clientAuth"] = "none";
+        other.Settings["ssl.keyStore.location"] = other.Files.Write("key.pem", Certificates.SelfSignedPem(days: 3));
+        await _operator.StartThree();
+        await _operator.Recovers(at: 1, "renew");
+        var members = (await _operator[1].Status()).Members;
+        Assert.All(members, static member => Assert.True(member.Host!.FreeBytes > 0));
+        Assert.Equal([false, false, true], members.Select(static it => it.Host!.CertificateExpires > DateTimeOffset.UtcNow.AddDays(300)));
+    }
+
+    [Theory]
+    [InlineData(".")]
+    [InlineData("journal-*")]
+    public async Task Another_user_has_touched_the_data_folder(string files)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "setpriv takes the privileges of root away");
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new UnprivilegedProcess();
+        await (await RunningServer.Start(server.Data, cancel)).DisposeAsync();
+        await Shell($"cd {server.Data}; chmod 555 {files}; [ $(id -u) != 0 ] || chown nobody {files}");
+        server.Launch();
+        Assert.Equal(1, await server.Ended(cancel));
+        Assert.DoesNotContain("device", server.Output, StringComparison.Ordinal);
+        await Shell(Assert.Single(Regex.Matches(server.Output, "run as root: (.+)")).Groups[1].Value);
+        await server.Start(cancel);
+
+        async Task Shell(string command)
+        {
+            using var shell = Process.Start("sh", ["-ec", command]);
+            await shell.WaitForExitAsync(cancel);
+            Assert.Equal(0, shell.ExitCode);
+        }
+    }
+
+    /// <summary>A server for which the permissions of files hold, also if the tests run as root.</summary>
+    private sealed class UnprivilegedProcess() : ServerProcess(ServerSettings.LongSessions)
+    {
+        protected override ProcessStartInfo Command => new("setpriv", [
+            .. Environment.IsPrivilegedProcess ? ["--bounding-set=-all", "--inh-caps=-all"] : (string[])["--no-new-privs"],
+            Tools.Dotnet, QuorateProcess.CommandFile(), "serve", Config]);
+    }
+}
