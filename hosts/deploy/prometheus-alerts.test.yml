@@ -31,6 +31,12 @@ tests:
     input_series:
       - { series: 'election_time_count{instance="a"}', values: '1+1x20' }
       - { series: 'election_time_count{instance="b"}', values: '1x20' }
+      - { series: 'synced_followers{instance="a"}', values: '1x20' }
+      - { series: 'quorum_size{instance="a"}', values: '3x20' }
+      - { series: 'quorate_serving{instance="a"}', values: '1x20' }
+      - { series: 'synced_followers{instance="b"}', values: '2x20' }
+      - { series: 'quorum_size{instance="b"}', values: '3x20' }
+      - { series: 'quorate_serving{instance="b"}', values: '1x20' }
       - { series: 'quorate_log_lag{instance="a"}', values: '20000x20' }
       - { series: 'quorate_log_lag{instance="b"}', values: '20x20' }
       - { series: 'fsynctime_sum{instance="a"}', values: '0+30000x20' }
@@ -60,3 +66,4 @@ tests:
           - { labels: '{alertname="QuorateMemberBehind", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateRefusesConnections", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateSlowDisk", instance="a"}', value: 1 }
+          - { labels: '{alertname="QuorateVoterMissing", instance="a"}', value: 1 }

@@ -21,6 +21,16 @@ groups:
           summary: Member {{ $labels.instance }} runs, but serves no clients.
           description: Its page /readyz says why.
 
+      - alert: QuorateVoterMissing
+        # Also a member that answers Prometheus can be cut off, or belong to another ensemble.
+        expr: synced_followers < quorum_size - 1 and on (instance) quorate_serving
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Only {{ $value }} other voters keep up with the leader {{ $labels.instance }}.
+          description: The ensemble survives fewer failures. quorate status says which member is missing, and why.
+
       - alert: QuorateFrequentElections
         expr: increase(election_time_count[15m]) > 3
         labels:

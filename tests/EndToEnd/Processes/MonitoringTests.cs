@@ -10,6 +10,15 @@ public sealed class MonitoringTests
 {
     private static readonly string Folder = Path.Combine(DotnetCommand.Root, "hosts", "deploy");
 
+    /// <summary>The keys of /commands/monitor that Zabbix's template "Zookeeper by HTTP" reads.</summary>
+    private static readonly string[] ZabbixKeys = """
+        server_state uptime version approximate_data_size max_file_descriptor_count open_file_descriptor_count outstanding_requests
+        commit_count diff_count snap_count looking_count num_alive_connections global_sessions local_sessions connection_drop_count
+        connection_rejected connection_revalidate_count revalidate_count max_latency min_latency avg_latency znode_count ephemerals_count
+        watch_count packets_sent packets_received bytes_received_count avg_election_time cnt_election_time avg_fsynctime cnt_fsynctime
+        avg_snapshottime cnt_snapshottime pending_syncs quorum_size synced_followers synced_non_voting_followers synced_observers learners
+        """.Split([' ', '\n']);
+
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
@@ -53,6 +62,16 @@ public sealed class MonitoringTests
         await trio.Until(async () => (await prometheus.Query("leader_uptime", Cancel)).Count == 1, "a single member leads", Cancel);
         await trio.Until(async () => (await prometheus.Query("quorum_size == 3", Cancel)).Count == 3, "all members report", Cancel);
 
+        using var client = new HttpClient();
+        await trio.Until(
+            async () =>
+            {
+                var monitor = new Uri($"http://127.0.0.1:{ports[await trio.Leader(Cancel)]}/commands/monitor");
+                using var values = JsonDocument.Parse(await client.GetStringAsync(monitor, Cancel));
+                return ZabbixKeys.All(key => values.RootElement.TryGetProperty(key, out _));
+            },
+            "the leader has each key that Zabbix reads", Cancel);
+
         var leader = await trio.Leader(Cancel);
         await leader.Kill();
         await trio.Until(
@@ -64,7 +83,6 @@ public sealed class MonitoringTests
 
         var others = trio.Others(leader);
         await others[0].Kill();
-        using var client = new HttpClient();
         var ready = new Uri($"http://127.0.0.1:{ports[others[1]]}/readyz");
         await trio.Until(
             async () =>

@@ -1,0 +1,173 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using System.Text.RegularExpressions;
+using Quorate.Tests.Foreign;
+using Quorate.Tests.Hosts;
+
+namespace Quorate.Tests.Processes;
+
+/// <summary>Each alert of hosts/deploy fires in a real Prometheus, because a real server has that trouble.</summary>
+[Slow]
+public sealed partial class AlertTests
+{
+    private const int Descriptors = 640;
+
+    /// <summary>A library that makes each flush slow, as a slow device does.</summary>
+    private const string SlowFlushes = """
+        #include <sys/syscall.h>
+        #include <unistd.h>
+        int fsync(int file) { usleep(150000); return syscall(SYS_fsync, file); }
+        int fdatasync(int file) { usleep(150000); return syscall(SYS_fdatasync, file); }
+        """;
+
+    private static readonly string[] OfEnsembles =
+        ["QuorateFrequentElections", "QuorateMemberBehind", "QuorateMemberDown", "QuorateNotServing", "QuorateVoterMissing"];
+
+    /// <summary>The rules as they are shipped, except that a trouble need not last for minutes.</summary>
+    private static readonly string Rules = Duration().Replace(
+        File.ReadAllText(Path.Combine(DotnetCommand.Root, "hosts", "deploy", "prometheus-alerts.yml")), "for: 0s");
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact(Timeout = 600_000)]
+    public async Task The_alerts_about_an_ensemble_fire_and_the_status_names_a_frozen_member()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Tools.NeedPrometheus();
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
+        var targets = trio.Members.Select(OpenMetrics).ToArray();
+        await trio.Start(cancel);
+        using var prometheus = new PrometheusProcess("quorate", targets, Rules);
+        await trio.Until(async () => (await prometheus.Query("election_time_count > 0", cancel)).Count == 3, "all members report", cancel);
+        await trio.Until(async () => !await Fires("Quorate.*"), "no alert fires", cancel);
+
+        for (var moves = 0; moves < 6; moves++)   // more than needed: a member may miss a short term
+            await MoveLeadership(trio);
+        await Expect("QuorateFrequentElections");
+
+        var leader = await trio.Leader(cancel);
+        var (frozen, other) = (trio.Others(leader)[0], trio.Others(leader)[1]);
+        frozen.Signal(Signals.Stop);
+        var (code, status, _) = await QuorateProcess.Run(cancel, "status", other.Data);
+        Assert.True(code == 1 && status.Contains("is connected, but does not answer", StringComparison.Ordinal), status);
+        Assert.DoesNotContain("1 more failure", status, StringComparison.Ordinal);
+        await Write(leader, 10_100);
+        await Expect("QuorateMemberBehind");
+
+        await frozen.Kill();
+        await Expect("QuorateMemberDown");
+        await Expect("QuorateVoterMissing");
+        await leader.Kill();
+        await Expect("QuorateNotServing");
+
+        async Task<bool> Fires(string name) => (await prometheus.Query($"ALERTS{{alertname=~\"{name}\"}}", cancel)).Count > 0;
+
+        Task Expect(string name) => trio.Until(() => Fires(name), $"{name} fires", cancel);
+    }
+
+    [Fact(Timeout = 600_000)]
+    public async Task All_other_alerts_fire_at_a_server_with_all_troubles()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Tools.NeedPrometheus();
+        Tools.NeedCClient();
+        using var files = new TempFolder();
+        Assert.Equal(0, await Run(Tools.CCompiler!, "-shared", "-fPIC", "-o", files["slow.so"], files.Write("slow.c", SlowFlushes)));
+        await using var server = new LimitedProcess(
+            new Dictionary<string, string>(ServerSettings.LongSessions)
+            {
+                ["dataLogDir"] = files["journal"],
+                ["secureClientPort"] = $"{ServerProcess.FreePort()}",
+                ["ssl.clientAuth"] = "none",
+                ["ssl.keyStore.location"] = files.Write("key.pem", Certificates.SelfSignedPem(days: 3)),
+            },
+            Descriptors);
+        server.Variables["LD_PRELOAD"] = files["slow.so"];
+        Assert.SkipUnless(await Run("mount", "-t", "tmpfs", "-o", "size=20m", "none", server.Data) == 0, "may not mount a small device");
+        var idle = new List<Socket>();
+        try
+        {
+            await File.WriteAllBytesAsync(Path.Combine(server.Data, "ballast"), new byte[19 << 20], cancel);
+            using var prometheus = new PrometheusProcess("quorate", [OpenMetrics(server)], Rules);
+            await server.Start(cancel);
+            using var client = await RawClient.Connect(server, 60_000, cancel);
+            var silent = Names().Matches(Rules).Select(static name => name.Groups[1].Value).Except(OfEnsembles).ToHashSet();
+            for (var waited = Stopwatch.StartNew(); silent.Count > 0; await Task.Delay(100, cancel))
+            {
+                Assert.True(waited.Elapsed.TotalSeconds < 120, $"These did not fire: {string.Join(", ", silent)}\n{server.Output}");
+                await client.Create("/n", [], flags: 2, cancel);
+                silent.ExceptWith((await prometheus.Query("ALERTS", cancel)).Select(static alert => alert["alertname"]));
+                // Prometheus has its connection by now. Further ones use up the descriptors, and then are refused.
+                idle.RemoveAll(static socket => IsClosed(socket));
+                while (!silent.Contains("QuorateDiskFull") && idle.Count < Descriptors)
+                {
+                    idle.Add(new(SocketType.Stream, ProtocolType.Tcp));
+                    await idle[^1].ConnectAsync(IPAddress.Loopback, server.Port, cancel);
+                }
+            }
+        }
+        finally
+        {
+            idle.ForEach(static socket => socket.Dispose());
+            await server.Kill();
+            await Run("umount", server.Data);
+        }
+    }
+
+    /// <summary>Does what quorate leader move does, without the cost of a process.</summary>
+    private static async Task MoveLeadership(Trio trio)
+    {
+        var leader = await trio.Leader(Cancel);
+        await trio.Until(
+            async () =>
+            {
+                if (await trio.Leader(Cancel) != leader)
+                    return true;
+                using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+                await socket.ConnectAsync(new UnixDomainSocketEndPoint(Path.Combine(leader.Data, "quorate.sock")), Cancel);
+                await socket.SendAsync((leader == trio.Members[0] ? "move 2\n"u8 : "move 1\n"u8).ToArray(), Cancel);
+                await socket.ReceiveAsync(new byte[1], Cancel);
+                return false;
+            },
+            "another member leads", Cancel);
+    }
+
+    private static bool IsClosed(Socket socket)
+    {
+        if (!socket.Poll(0, SelectMode.SelectRead))
+            return false;
+        socket.Dispose();
+        return true;
+    }
+
+    private static string OpenMetrics(ServerProcess server)
+    {
+        var port = ServerProcess.FreePort();
+        server.Configure("admin.enableServer", "true");
+        server.Configure("admin.serverPort", $"{port}");
+        return $"127.0.0.1:{port}";
+    }
+
+    private static async Task Write(ServerProcess member, int count)
+    {
+        await using var client = await ZooClient.ConnectAsync(member.Endpoint, Cancel);
+        await client.CreateAsync("/n", Array.Empty<byte>(), cancellationToken: Cancel);
+        await Parallel.ForAsync(
+            0, count, new ParallelOptions { MaxDegreeOfParallelism = 500, CancellationToken = Cancel },
+            async (_, cancel) => await client.SetDataAsync("/n", Array.Empty<byte>(), cancellationToken: cancel));
+    }
+
+    private static async Task<int> Run(string tool, params string[] arguments)
+    {
+        using var process = Process.Start(tool, arguments);
+        await process.WaitForExitAsync(CancellationToken.None);
+        return process.ExitCode;
+    }
+
+    [GeneratedRegex(@"for: \d+m")]
+    private static partial Regex Duration();
+
+    [GeneratedRegex(@"- alert: (\w+)")]
+    private static partial Regex Names();
+}
