@@ -10,6 +10,7 @@ namespace Quorate.Simulation.Checking;
 /// The checker of majorities. A member votes once in a term, for a log that is up to date. A leader has the votes of a majority, and
 /// commits only what a majority has acknowledged. A joint membership needs both of its majorities.
 /// It begins only if both have answered since the reconfig reached the leader. The membership in force is the last in the member's log.
+/// The only voter votes for no other member (kernel/docs/design.md#the-only-voter).
 /// </summary>
 /// <remarks>
 /// A wrong majority loses data only if further faults follow at the right moments. So this checker counts the votes and acknowledgements
@@ -21,6 +22,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     private readonly Dictionary<(ulong Birth, Term Term), LogIndex> _acknowledged = [];
     private readonly bool[] _hasNewLog = new bool[byte.MaxValue + 1];
     private readonly (Term Term, LogPosition End, bool HasInstalled)[] _termStarts = new (Term, LogPosition, bool)[byte.MaxValue + 1];
+    private readonly Term[] _enteredAsOnlyVoter = new Term[byte.MaxValue + 1];
     private readonly Dictionary<(ServerId Candidate, Term Term), VoteRequest> _requests = [];
     private readonly (TrueTime At, Term Term)[] _answered = new (TrueTime, Term)[world.Scenario.Servers];
     private readonly Dictionary<ulong, TrueTime> _answeredByBirth = [];
@@ -59,6 +61,8 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
             case PeerKind.VoteAnswer when VoteAnswer.Read(message.Body).Granted:
                 Voted(member, key, to);
                 CheckLogs(member, to, _requests[(to, message.Term)]);
+                if (_enteredAsOnlyVoter[member.Id.Value] == message.Term && IsOnlyVoter(member.Id, member.Server!.Raft))
+                    Report($"Member {member.Id} is the only voter, and votes for member {to} in term {message.Term}.");
                 break;
             case PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer:
                 _answered[member.Node] = (world.Now, new(Math.Max(message.Term.Value, _answered[member.Node].Term.Value)));
@@ -84,7 +88,10 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     {
         var raft = world.Members[world.NodeOf(member)].Server!.Raft;
         if (term > _termStarts[member.Value].Term)
+        {
             _termStarts[member.Value] = (term, raft.Log.LastPosition, HasInstalled: false);
+            _enteredAsOnlyVoter[member.Value] = IsOnlyVoter(member, raft) ? term : default;
+        }
         if (role == Role.Leader
             && !HasMajorities(raft.Membership, birth => birth == raft.Identity.Birth || _votes.GetValueOrDefault((birth, term)) == member))
             Report($"Member {member} leads term {term} without the votes of a majority of {raft.Membership}.");
@@ -150,6 +157,10 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
 
     private bool HaveAnswered(Server leader, TrueTime since) => HasMajorities(
         leader.Membership, birth => birth == leader.Identity.Birth || (_answeredByBirth.TryGetValue(birth, out var at) && at >= since));
+
+    private static bool IsOnlyVoter(ServerId member, Raft raft) =>
+        raft.IsIntact && raft.Membership is { IsJoint: false, Voters: [var voter] }
+        && (voter.Id, voter.Birth) == (member, raft.Identity.Birth);
 
     private static bool HasMajorities(Membership membership, Func<ulong, bool> agrees) =>
         HasMajority(membership.VoterSpan, agrees) && (!membership.IsJoint || HasMajority(membership.OutgoingSpan, agrees));

@@ -58,6 +58,8 @@ public enum FaultKind
     Enable,
     /// <summary>Makes reads and listings of files fail, at a rate per million. The files stay intact.</summary>
     FailReads,
+    /// <summary>Takes a backup, which is restored twice after the run. It has no effect in a world with programs.</summary>
+    Restore,
 }
 
 /// <summary>The flush that a crash or a kill waits for after its start time.</summary>
@@ -222,7 +224,7 @@ public sealed record Fault
     /// <summary>Whether the fault has a duration.</summary>
     public bool Lasts =>
         Kind is not (FaultKind.Restart or FaultKind.Jump or FaultKind.Rot or FaultKind.Misdirect or FaultKind.Snapshot or FaultKind.Transfer
-        or FaultKind.Reconfig);
+        or FaultKind.Reconfig or FaultKind.Restore);
 
     /// <summary>Returns the line of the fault in a scenario.</summary>
     public override string ToString() => FaultText.Print(this);

@@ -243,6 +243,10 @@ internal sealed class Nemesis : IEventTarget
                 _operatorRequests += member.IsUp ? 1 : 0;
                 member.Ask(OperatorRequest.Snapshot);
                 break;
+            case FaultKind.Restore when _world.Restores.ArePlanned:
+                _operatorRequests += member.IsUp ? 1 : 0;
+                member.Ask(OperatorRequest.Backup);
+                break;
             case FaultKind.Transfer:
                 _operatorRequests += member.Leads ? 1 : 0;
                 member.Ask(OperatorRequest.TransferLeadership);

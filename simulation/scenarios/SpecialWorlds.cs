@@ -16,6 +16,8 @@ internal static class SpecialWorlds
         <= 25 => WithFullLog(scenario),
         >= 2985 when scenario.Members <= 3 => WithBusyMembers(Quiet(scenario)),
         >= 2950 when scenario.Members <= 3 => WithBacklog(Quiet(scenario)),
+        >= 2920 and < 2940 => WithRestores(Quiet(scenario)),
+        >= 2940 and < 2950 => WithManyStarts(Quiet(scenario)),
         _ when scenario.Members < 3 => null,
         <= 75 => WithRevertedDisk(Quiet(scenario)),
         <= 100 => WithRepairByObserver(Quiet(scenario)),
@@ -32,6 +34,7 @@ internal static class SpecialWorlds
         <= 450 => WithDamageOfFormerLeader(Quiet(scenario)),
         <= 480 => WithSnapshotsUnderListeners(Quiet(scenario)),
         <= 510 => WithInterruptedRemovalOfLeader(Quiet(scenario)),
+        >= 2895 and < 2920 => WithOnlyVoterAndRival(Quiet(scenario)),
         _ => null,
     };
 
@@ -282,6 +285,44 @@ internal static class SpecialWorlds
         Settings = scenario.Settings with { StandaloneEnabled = false, ReconfigEnabled = true },
         Network = new() { Datagrams = true },
         Faults = [Parse("at 2.5s enable 1,2 for 1s stayJoint"), Parse("at 2.6s reconfig leader remove"), Parse("at 3.4s cut 1 | 2 for 2s")],
+    };
+
+    /// <summary>
+    /// Leaves a follower as the only voter, and loses its answers, so that the change is not committed. Another member asks for its vote,
+    /// before or after a restart in which the follower takes the change for committed.
+    /// </summary>
+    private static Scenario WithOnlyVoterAndRival(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm only voter");
+        return WithInterruptedRemovalOfLeader(scenario) with
+        {
+            Members = 3,
+            Faults =
+            [
+                Parse("at 2.5s enable others for 1s stayJoint"), Parse("at 2.6s reconfig follower only"),
+                Parse("at 3.45s cut follower -> others for 1s"), Parse($"at {3650 + chance.Below(100)}ms enable others for 1s campaignNow"),
+                Parse($"at {3600 + chance.Below(400)}ms kill follower for 10ms"),
+            ],
+        };
+    }
+
+    /// <summary>Takes backups before and after an election, while clients hold a lock. No restore may hand out their tokens again.</summary>
+    private static Scenario WithRestores(Scenario scenario) => WithClients(scenario with
+    {
+        WarmUp = TimeSpan.FromSeconds(2),
+        Storm = TimeSpan.FromSeconds(3),
+        Faults = [Parse("at 2.5s restore leader"), Parse("at 3s kill leader for 200ms"), Parse("at 4.5s restore 1")],
+    }, "locker", 3);
+
+    /// <summary>Starts a member so often that only a snapshot keeps the number of its segments bounded. No other snapshot is due.</summary>
+    private static Scenario WithManyStarts(Scenario scenario) => scenario with
+    {
+        Members = 1,
+        Core = [],
+        Disk = new() { Stalls = 0 },
+        Storm = TimeSpan.FromSeconds(9),
+        Faults = [.. Enumerable.Range(0, 40).Select(static turn => Parse($"at {3000 + 200 * turn}ms kill 1 for 10ms"))],
+        Expectations = [new(ScenarioValueText.Name(RunEvent.SnapshotsWritten), 1)],
     };
 
     /// <summary>Removes all voters but the first, which keeps a single snapshot, and adds further faults.</summary>

@@ -348,6 +348,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Switches.Collect(server.Raft);
         Check(work, input: null);
         CheckIdling(server, now, inputs + frames);
+        World.Restores.Collect(this, server);
         if (server.State is ServerState.Failed or ServerState.Stopped)
             ServerEnded(server);
         else if (server.State is not ServerState.Recovering && !_hasRecovered)

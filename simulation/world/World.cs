@@ -31,6 +31,7 @@ internal sealed class World : IEventTarget
     private readonly ClientComputer[] _actors;
     private readonly Nemesis _nemesis;
     private readonly LogAgreement _logAgreement = new();
+    private readonly WallTime _wallStart;
     private MemberComputer? _elected;
     private int _calmChecks;
 
@@ -38,11 +39,14 @@ internal sealed class World : IEventTarget
     /// <param name="checkers">The checkers, or null for all.</param>
     /// <param name="diagramData">Records what the diagram shows.</param>
     /// <param name="newProgram">Creates the computer of a client that runs user code.</param>
+    /// <param name="wallStart">The wall time at the start, if the world continues another one.</param>
     public World(
         Scenario scenario, IReadOnlyList<Checker>? checkers = null, DiagramData? diagramData = null,
-        Func<World, ClientPlan, int, DriftingClock, ClientComputer>? newProgram = null)
+        Func<World, ClientPlan, int, DriftingClock, ClientComputer>? newProgram = null, WallTime? wallStart = null)
     {
         (Scenario, DiagramData) = (scenario, diagramData);
+        Restores = new(this);
+        _wallStart = wallStart ?? (Restores.ArePlanned ? Restores.WallStart : new(1_700_000_000_000));
         diagramData?.Begin(this);
         Checkers = new(Events);
         HistoryCheckers = new(
@@ -131,6 +135,9 @@ internal sealed class World : IEventTarget
 
     /// <summary>The requests to the operator.</summary>
     public ReconfigQueue ReconfigQueue { get; }
+
+    /// <summary>The backups that are restored after the run.</summary>
+    public Restores Restores { get; }
 
     /// <summary>The locks and leaderships that clients hold.</summary>
     public LockHistory LockHistory { get; }
@@ -224,6 +231,7 @@ internal sealed class World : IEventTarget
             course();
             FaultAtlas.ReportLosses();
             Checkers.EndRun();
+            Restores.Run();
         });
         return new(
             Scenario, Checkers.Violation, Digest.ToString(), Now - TrueTime.Start, Events.ProcessedCount, Counts, Checkers.Log,
@@ -458,7 +466,7 @@ internal sealed class World : IEventTarget
     {
         var chance = new RandomStream(Seed, name);
         var begin = new Instant(chance.Between(TimeSpan.FromHours(1), TimeSpan.FromHours(1000)).Ticks);
-        var wall = new WallTime(1_700_000_000_000 + chance.Below(2_000) - 1_000);
+        var wall = new WallTime(_wallStart.Milliseconds + chance.Below(2_000) - 1_000);
         return new(begin, wall, Scenario.Drift == 0 ? 0 : chance.Below(2 * Scenario.Drift + 1) - Scenario.Drift);
     }
 

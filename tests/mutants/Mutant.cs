@@ -532,6 +532,14 @@ internal enum Mutants
     NothingSetAside,
     [Planted("Files set aside", 3, "Any entry of a later term lets a member delete the files that it has set aside.")]
     LaterTermDeletesSetAside,
+    [Planted("The only voter", 3, "The only voter votes for another member, although its recovery takes its log for committed.")]
+    OnlyVoterVotes,
+    [Planted("Bounded disk use", 3, "The short segments of many starts make no snapshot due, so they are never deleted.")]
+    StartsPileUpSegments,
+    [Planted("Cutover", 3, "A restore continues a fixed number of terms after its backup, so a second restore repeats the zxids.")]
+    RestoreRepeatsTerm,
+    [Planted("Cutover", 3, "A session that a restore or an export leaves out keeps its ephemerals.")]
+    LeftOutKeepsEphemerals,
 }
 
 /// <summary>The description of a planted bug.</summary>

@@ -208,6 +208,14 @@ internal sealed class SimDisk(
         }
     }
 
+    /// <summary>Performs a write or a flush for a command that runs before the server does.</summary>
+    public void PerformAtOnce(in Effect request, ReadOnlySpan<byte> bytes)
+    {
+        var copy = pool.Copy(bytes);
+        Change(new(request.Kind, request.Ticket, request.Place, copy));
+        pool.Return(copy);
+    }
+
     /// <summary>Deletes the files that were set aside, as an operator does.</summary>
     public void RemoveSetAside()
     {
