@@ -288,20 +288,24 @@ internal static class SpecialWorlds
     };
 
     /// <summary>
-    /// Leaves a follower as the only voter, and loses its answers, so that the change is not committed. Another member asks for its vote,
-    /// before or after a restart in which the follower takes the change for committed.
+    /// Leaves a follower as the only voter, and loses its answers, so that the change is not committed. It is too far behind in applying
+    /// to elect itself. Another member asks for its vote, before or after a restart in which it takes the change for committed.
     /// </summary>
     private static Scenario WithOnlyVoterAndRival(Scenario scenario)
     {
         var chance = scenario.Choice("swarm only voter");
-        return WithInterruptedRemovalOfLeader(scenario) with
+        return WithInterruptedRemovalOfLeader(scenario with { Clients = Crowd(16, Writer.Name, TimeSpan.FromMilliseconds(10)) }) with
         {
             Members = 3,
+            Limits = Scenario.SmallLimits,
+            Disk = new() { Stalls = 0 },
+            BatchTime = TimeSpan.FromMilliseconds(8),
+            WarmUp = TimeSpan.FromSeconds(1),
             Faults =
             [
-                Parse("at 2.5s enable others for 1s stayJoint"), Parse("at 2.6s reconfig follower only"),
-                Parse("at 3.45s cut follower -> others for 1s"), Parse($"at {3650 + chance.Below(100)}ms enable others for 1s campaignNow"),
-                Parse($"at {3600 + chance.Below(400)}ms kill follower for 10ms"),
+                Parse("at 1s enable follower for 3s slowApply"), Parse("at 2.5s enable others for 500ms stayJoint"),
+                Parse("at 2.6s reconfig follower only"), Parse("at 2.95s cut follower -> others for 1s"),
+                Parse("at 3.2s enable others for 1s campaignNow"), Parse($"at {3200 + chance.Below(600)}ms kill follower for 10ms"),
             ],
         };
     }

@@ -98,6 +98,7 @@ public class ExportTests
         Assert.Equal(new(Owner), Assert.Single(tree.Sessions).Id);
         Assert.NotNull(tree.Find("/imported"u8));
         Assert.Null(tree.Find("/own"u8));
+        Assert.Equal(1, export.Summary!.Ephemerals);   // an import would hide an ephemeral without its session
         Assert.Equal(TimeSpan.FromSeconds(20), export.Cutover!.Wait);
         // The child watch of the session that continues must fire.
         Assert.InRange(tree.Nodes[0].Pzxid.Value, seen.Value + 1, tree.LastZxid.Value);
