@@ -310,7 +310,7 @@ internal static class SpecialWorlds
         };
     }
 
-    /// <summary>Takes backups before and after an election, while clients hold a lock. No restore may hand out their tokens again.</summary>
+    /// <summary>Takes backups before and after an election, while clients hold a lock. No restore may repeat their tokens.</summary>
     private static Scenario WithRestores(Scenario scenario) => WithClients(scenario with
     {
         WarmUp = TimeSpan.FromSeconds(2),

@@ -61,7 +61,7 @@ internal sealed class Restores(World world)
         }
     }
 
-    /// <summary>Returns a world that begins after the wait of the restore, with the state on its first disk; null if it is refused.</summary>
+    /// <summary>Returns a world that begins after the wait, with the state on its first disk; null if the backup is refused.</summary>
     private World? Restore(ReadOnlySpan<byte> backup, WallTime now, ulong seed)
     {
         var reader = new BackupReader();
