@@ -7,8 +7,8 @@ public sealed class ServiceCall : IDisposable
     private readonly Call<ServiceInstance> _call;
     private bool _isReported, _isDisposed;
 
-    internal ServiceCall(SharedView view, Call<ServiceInstance> call) => (_view, _call, Instance, IsSuspect, IsEjected) =
-        (view, call, call.Callee.Listing.Value, call.Callee.Presence == Presence.Suspect, call.Callee.IsEjected);
+    internal ServiceCall(SharedView view, Call<ServiceInstance> call) => (_view, _call, Instance, IsSuspect, IsTrial) =
+        (view, call, call.Callee.Listing.Value, call.Callee.Presence == Presence.Suspect, call.IsTrial);
 
     /// <summary>The instance to call.</summary>
     public ServiceInstance Instance { get; }
@@ -19,8 +19,8 @@ public sealed class ServiceCall : IDisposable
     /// </summary>
     public bool IsSuspect { get; }
 
-    /// <summary>Whether the instance is ejected. It gets this call as a trial, or because there is no other.</summary>
-    public bool IsEjected { get; }
+    /// <summary>Whether the instance is ejected, and this call is to find out whether it works again.</summary>
+    public bool IsTrial { get; }
 
     /// <summary>Reports the outcome. Only the first report counts. Report nothing for a call that you have cancelled.</summary>
     public void Report(CallOutcome outcome)

@@ -76,4 +76,7 @@ internal static partial class ConnectionLog
 
     [LoggerMessage(15, LogLevel.Warning, "Ignoring the instance {Path}. {Reason} Check its program and QuorateClient:ServicesLayout.")]
     public static partial void EntryUnreadable(ILogger logger, string path, string reason);
+
+    [LoggerMessage(8, LogLevel.Warning, "{Problem}")]
+    public static partial void CacheFailed(ILogger logger, string problem);
 }

@@ -52,7 +52,8 @@ internal sealed record ConnectionRegistration(string? Key)
         {
             if (!Options(provider).DisableHealthChecks)
                 health.Registrations.Add(new(
-                    Key is null ? "quorate" : $"quorate_{Key}", scope => new ConnectionHealthCheck(Connection(scope)), null, ["ready"]));
+                    Key is null ? "quorate" : $"quorate_{Key}", scope => new ConnectionHealthCheck(Connection(scope)), null,
+                    ["ready", HealthProbe.QuorateTag]));
         });
         services.ConfigureOpenTelemetryTracerProvider((provider, tracing) =>
         {
@@ -72,6 +73,10 @@ internal sealed record ConnectionRegistration(string? Key)
         return new(Connection(provider), options.ServicesRoot)
         {
             Layout = options.ServicesLayout,
+            Zone = options.Zone,
+            CacheDirectory = options.ServicesCacheDirectory,
+            CacheMaxAge = options.ServicesCacheMaxAge,
+            CacheFailed = message => ConnectionLog.CacheFailed(logger, message),
             EntryUnreadable = (path, reason) => ConnectionLog.EntryUnreadable(logger, path, reason),
         };
     }

@@ -7,6 +7,9 @@ namespace Quorate;
 /// <summary>Some of the application's health checks, on which a registration or a leadership depends.</summary>
 internal sealed class HealthProbe(HealthCheckService health, Func<HealthCheckRegistration, bool> isIncluded, TimeProvider time)
 {
+    /// <summary>The tag of the checks that this package adds.</summary>
+    public const string QuorateTag = "quorate";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Returns the probe of a single check.</summary>
@@ -17,6 +20,19 @@ internal sealed class HealthProbe(HealthCheckService health, Func<HealthCheckReg
         return services.GetRequiredService<IOptions<HealthCheckServiceOptions>>().Value.Registrations.Any(IsNamed)
             ? new(services.GetRequiredService<HealthCheckService>(), IsNamed, time)
             : throw new InvalidOperationException($"The application has no health check '{name}'. Add it with AddHealthChecks().AddCheck.");
+    }
+
+    /// <summary>
+    /// Returns the probe of the checks with the tag <c>ready</c>, or of all if none has it. Quorate's own checks are left out: an instance
+    /// that has lost the ensemble can still answer calls.
+    /// </summary>
+    public static HealthProbe Readiness(IServiceProvider services)
+    {
+        var own = services.GetRequiredService<IOptions<HealthCheckServiceOptions>>().Value.Registrations
+            .Where(static check => !check.Tags.Contains(QuorateTag)).ToHashSet();
+        if (own.Any(static check => check.Tags.Contains("ready")))
+            own.RemoveWhere(static check => !check.Tags.Contains("ready"));
+        return new(services.GetRequiredService<HealthCheckService>(), own.Contains, TimeProvider.System);
     }
 
     /// <summary>Runs the checks. Returns why they fail; null if they are healthy or degraded.</summary>

@@ -32,9 +32,34 @@ public sealed class QuorateClientOptions
 
     /// <summary>
     /// The URI at which clients reach this application if it is registered as an instance of a service, such as
-    /// <c>http://10.0.0.7:8080</c>. If null, it consists of the web server's port and the local address of the connection to the ensemble.
+    /// <c>http://10.0.0.7:8080</c>. If null, all ports of the web server are registered.
     /// </summary>
     public Uri? ServiceEndpoint { get; set; }
+
+    /// <summary>How long a registered application still answers calls after it has left the registry at a stop.</summary>
+    public TimeSpan DrainTime { get; set; } = TimeSpan.FromSeconds(3);
+
+    /// <summary>The zone of this application. It is registered with it, and prefers the instances in it. Null for none.</summary>
+    public string? Zone { get; set; }
+
+    /// <summary>
+    /// Services that this application calls. They are followed from its start. A name with a dot is looked up only if it is listed.
+    /// </summary>
+    public IList<string> Services { get; } = [];
+
+    /// <summary>A folder for the last known instances, from which the application can start during an outage. Null for none.</summary>
+    public string? ServicesCacheDirectory { get; set; }
+
+    /// <summary>The age from which a list in <see cref="ServicesCacheDirectory"/> is ignored.</summary>
+    public TimeSpan ServicesCacheMaxAge { get; set; } = TimeSpan.FromDays(1);
+
+    /// <summary>
+    /// Whether to open connections to suspects although TLS does not check the service's name. Another program may have their address.
+    /// </summary>
+    public bool ConnectToSuspects { get; set; }
+
+    /// <summary>Whether the certificates of instances have their registered host or IP address, instead of the service's name.</summary>
+    public bool CertificatesNameInstances { get; set; }
 
     /// <summary>How often the health checks run on which a registration or a leader service depends.</summary>
     public TimeSpan HealthCheckPeriod { get; set; } = TimeSpan.FromSeconds(2);

@@ -1,10 +1,13 @@
 using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Http;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.ServiceDiscovery;
+using Microsoft.Extensions.ServiceDiscovery.Http;
 using Quorate;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -58,40 +61,57 @@ public static class QuorateClientServices
         {
             var name = $"quorate_leader:{connectionKey}{path}";
             if (!registration.Options(provider).DisableHealthChecks && health.Registrations.All(check => check.Name != name))
-                health.Registrations.Add(new(name, scope => scope.GetRequiredKeyedService<HostedLeader>(key), null, tags: null));
+                health.Registrations.Add(
+                    new(name, scope => scope.GetRequiredKeyedService<HostedLeader>(key), null, [HealthProbe.QuorateTag]));
         });
         return services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<HostedLeader>(key));
     }
 
     /// <summary>
-    /// Registers the application as an instance of a service after it has started, and removes it before it stops. The instance has the URI
-    /// <see cref="QuorateClientOptions.ServiceEndpoint"/>. If that is not set, the URI consists of the web server's port and the local
-    /// address of the connection to the ensemble.
+    /// Registers the application as an instance of a service when its health checks first pass, and marks it as not ready while they fail.
+    /// At a stop it removes the instance, and keeps the web server open for <see cref="QuorateClientOptions.DrainTime"/>.
     /// </summary>
     /// <param name="services">The services of the application, with <see cref="AddQuorateClient"/>.</param>
     /// <param name="service">The name of the service.</param>
-    /// <remarks>An application without a port, as under <c>WebApplicationFactory</c>, is not registered.</remarks>
-    public static IServiceCollection AddQuorateServiceInstance(this IServiceCollection services, string service)
+    /// <param name="weight">Its share of the calls, relative to other instances: 1 to 65535.</param>
+    /// <param name="zone">Its zone; null for <see cref="QuorateClientOptions.Zone"/>.</param>
+    /// <param name="metadata">Further data for callers.</param>
+    /// <remarks>
+    /// The endpoints are all ports of the web server, unless <see cref="QuorateClientOptions.ServiceEndpoint"/> is set. An application
+    /// without a port, as under <c>WebApplicationFactory</c>, is not registered.
+    /// </remarks>
+    public static IServiceCollection AddQuorateServiceInstance(
+        this IServiceCollection services, string service, int weight = 1, string? zone = null,
+        IReadOnlyDictionary<string, string>? metadata = null)
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(service);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(weight);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(weight, ushort.MaxValue);
         return services.AddRegisteredInstance(async (provider, cancellation) =>
         {
-            var endpoint = provider.GetRequiredService<IOptions<QuorateClientOptions>>().Value.ServiceEndpoint;
-            if (endpoint is null && ListenAddresses.Of(provider) is { Length: > 0 } listening)
+            var options = provider.GetRequiredService<IOptions<QuorateClientOptions>>().Value;
+            List<NamedEndpoint> endpoints = options.ServiceEndpoint is { } configured ? [new("", configured)] : [];
+            if (endpoints.Count == 0 && ListenAddresses.Of(provider) is { Length: > 0 } listening)
                 await foreach (
                     var client in provider.GetRequiredService<QuorateConnection>().GetSessionsAsync(cancellation).ConfigureAwait(false))
                 {
-                    endpoint = ListenAddresses.Reachable(listening, client.LocalAddress);
+                    endpoints = ListenAddresses.Reachable(listening, client.LocalAddress, provider.GetService<IConfiguration>());
                     break;
                 }
-            return endpoint is null ? null : new() { Service = service, Endpoint = endpoint };
+            return endpoints is not [var main, ..] ? null : new()
+            {
+                Service = service,
+                Endpoint = main.Uri,
+                OtherEndpoints = [.. endpoints.Skip(ServiceRoute.IsDefault(main) ? 1 : 0)],
+                Weight = weight,
+                Zone = zone ?? options.Zone,
+                Metadata = metadata ?? new Dictionary<string, string>(),
+            };
         });
     }
 
-    /// <summary>
-    /// Registers an instance of a service after the application has started, and removes it before the application stops.
-    /// </summary>
+    /// <summary>Registers an instance that you describe. Readiness and the stop are as with the name of a service.</summary>
     /// <param name="services">The services of the application, with <see cref="AddQuorateClient"/>.</param>
     /// <param name="instance">Returns the instance; called after the application has started, when its addresses are known.</param>
     public static IServiceCollection AddQuorateServiceInstance(
@@ -103,23 +123,44 @@ public static class QuorateClientServices
     }
 
     /// <summary>
-    /// Adds the registry to Microsoft.Extensions.ServiceDiscovery. Use it if your application has set up service discovery already, as
-    /// Aspire's service defaults do.
+    /// Adds the registry to Microsoft.Extensions.ServiceDiscovery, for all its clients. Use it if your application has set up service
+    /// discovery already, as Aspire's service defaults do, and for YARP.
     /// </summary>
     public static IServiceCollection AddQuorateServiceEndpointProvider(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IServiceEndpointProviderFactory, RegistryEndpoints>());
-        return services;
+        if (services.Any(static service => service.ServiceType == typeof(RegistryEndpoints)))
+            return services;
+        var handlers = services.AddServiceDiscovery()
+            .Last(static service => service.ServiceType == typeof(IServiceDiscoveryHttpMessageHandlerFactory));
+        services.TryAddSingleton(handlers.ImplementationType!);
+        return services.AddSingleton<RegistryEndpoints>()
+            .AddSingleton<IServiceEndpointProviderFactory>(static provider => provider.GetRequiredService<RegistryEndpoints>())
+            .AddHostedService(static provider => provider.GetRequiredService<RegistryEndpoints>())
+            .AddSingleton<IHttpMessageHandlerBuilderFilter>(Setup).AddSingleton<IServiceDiscoveryHttpMessageHandlerFactory>(Setup);
+
+        BalancingSetup Setup(IServiceProvider provider) =>
+            new(provider, (IServiceDiscoveryHttpMessageHandlerFactory)provider.GetRequiredService(handlers.ImplementationType!));
     }
 
     /// <summary>
-    /// Lets an HttpClient call registered services by name, as in <c>http://orderService</c>. Calls go to the live instances in turn.
+    /// Lets an HttpClient or a gRPC client call registered services by name, as in <c>http://orderService</c>. Calls go to ready instances
+    /// that answer, also while no server of Quorate can be reached. A call that could not connect goes to another instance.
     /// </summary>
+    /// <remarks>
+    /// The client does not replace its connections every two minutes, because only they reach a suspect. If it also calls hosts whose
+    /// addresses change in DNS, call <c>SetHandlerLifetime</c> afterwards.
+    /// </remarks>
     public static IHttpClientBuilder AddQuorateServiceDiscovery(this IHttpClientBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        builder.Services.AddServiceDiscovery().AddQuorateServiceEndpointProvider();
+        builder.Services.AddQuorateServiceEndpointProvider();
+        if (builder.Name is not null)
+            builder.Services.Configure<HttpClientFactoryOptions>(builder.Name, static client =>
+            {
+                if (client.HandlerLifetime == new HttpClientFactoryOptions().HandlerLifetime)
+                    client.HandlerLifetime = Timeout.InfiniteTimeSpan;
+            });
         return builder.AddServiceDiscovery();
     }
 
@@ -127,5 +168,6 @@ public static class QuorateClientServices
         this IServiceCollection services, Func<IServiceProvider, CancellationToken, ValueTask<ServiceInstance?>> instance) =>
         services.AddSingleton<IHostedService>(provider => new RegisteredInstance(
             provider.GetRequiredService<ServiceRegistry>(), cancellation => instance(provider, cancellation),
+            HealthProbe.Readiness(provider), provider.GetRequiredService<IOptions<QuorateClientOptions>>().Value,
             provider.GetRequiredService<ILogger<RegisteredInstance>>()));
 }

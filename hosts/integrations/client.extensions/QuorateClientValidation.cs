@@ -12,6 +12,10 @@ internal sealed class QuorateClientValidation : IValidateOptions<QuorateClientOp
         CheckSpan(nameof(options.SessionTimeout), options.SessionTimeout, "00:00:10", faults);
         CheckSpan(nameof(options.ConnectTimeout), options.ConnectTimeout, "00:00:30", faults);
         CheckSpan(nameof(options.HealthCheckPeriod), options.HealthCheckPeriod, "00:00:02", faults);
+        if (options.DrainTime != TimeSpan.Zero)
+            CheckSpan(nameof(options.DrainTime), options.DrainTime, "00:00:03", faults);
+        if (options.ServicesCacheMaxAge <= TimeSpan.Zero)
+            faults.Add($"{Key(nameof(options.ServicesCacheMaxAge))} is {options.ServicesCacheMaxAge}: it must be more than zero.");
         if (options.ServicesRoot is not ("/" or ['/', .., not '/']))
             faults.Add(
                 $"{Key(nameof(options.ServicesRoot))} is '{options.ServicesRoot}': " +

@@ -3,7 +3,8 @@ namespace Quorate.Kernel.Discovery;
 /// <summary>A call that has begun.</summary>
 /// <param name="Callee">The instance.</param>
 /// <param name="Number">The position among all calls of the service.</param>
-internal readonly record struct Call<T>(Callee<T> Callee, long Number);
+/// <param name="IsTrial">Whether the instance is ejected, and was chosen because its trial is due.</param>
+internal readonly record struct Call<T>(Callee<T> Callee, long Number, bool IsTrial);
 
 /// <summary>The choice of an instance for each call, and the ejection of instances whose calls fail.</summary>
 /// <remarks>
@@ -54,7 +55,7 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         if (chosen.IsEjected)
             PostponeTrial(chosen, now);   // only one call finds out
         chosen.Outstanding++;
-        return new(chosen, chosen.LastCall = ++_calls);
+        return new(chosen, chosen.LastCall = ++_calls, chosen.IsEjected && best != Rank.Ejected);
     }
 
     /// <summary>Judges the instance by the outcome of a call. Returns whether an ejection has begun or ended.</summary>

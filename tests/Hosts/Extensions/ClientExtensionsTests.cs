@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Net;
 using System.Text;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -11,7 +10,6 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Primitives;
-using Microsoft.Extensions.ServiceDiscovery;
 using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.Extensions;
@@ -27,7 +25,7 @@ public class ClientExtensionsTests
         builder.Configuration.AddInMemoryCollection([new("QuorateClient:ConnectionString", "member-1,member-2,member-3")]);
         builder.Configuration.AddInMemoryCollection(settings.Select(setting => KeyValuePair.Create(setting.Key, (string?)setting.Value)));
         builder.Services.AddSingleton<ClientTransport>(new MemoryTransport(ensemble));
-        builder.Services.AddQuorateClient();
+        builder.Services.AddQuorateClient(static options => options.DrainTime = TimeSpan.Zero);
         return builder;
     }
 
@@ -341,45 +339,6 @@ public class ClientExtensionsTests
                 inner.Send(bytes);
             }
         }
-    }
-
-    [Fact]
-    public async Task A_service_whose_changes_could_not_be_followed_is_looked_up_again()
-    {
-        using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
-        await client.AddAuthAsync("digest", "me:secret"u8.ToArray(), Cancel);
-        using var host = Application(ensemble).Build();
-        var registry = host.Services.GetRequiredService<ServiceRegistry>();
-        await using var own =
-            await registry.RegisterAsync(new() { Service = "orderService", Endpoint = new("http://10.0.0.7:8080") }, Cancel);
-        Assert.True(ServiceEndpointQuery.TryParse("http://orderService", out var query));
-        Assert.True(new RegistryEndpoints(registry).TryCreateProvider(query, out var provider));
-        await using var service = provider;
-        var first = new Found();
-        await service.PopulateAsync(first, Cancel);
-        Assert.Single(first.Endpoints);
-        await client.SetAclAsync("/services/orderService", AclRule.Creator, cancellationToken: Cancel);
-        BreakConnections(ensemble);
-        await Until(() => first.Token!.HasChanged);
-        await Assert.ThrowsAsync<NoAuthException>(async () => await service.PopulateAsync(new Found(), Cancel));
-        await RecipeRetries.Retry(() => client.SetAclAsync("/services/orderService", AclRule.Open, cancellationToken: Cancel));
-        var again = new Found();
-        await service.PopulateAsync(again, Cancel);
-        Assert.Single(again.Endpoints);
-        Assert.False(again.Token!.HasChanged);
-    }
-
-    private sealed class Found : IServiceEndpointBuilder
-    {
-        public IChangeToken? Token { get; private set; }
-
-        public IList<ServiceEndpoint> Endpoints { get; } = [];
-
-        public IFeatureCollection Features { get; } = new FeatureCollection();
-
-        public void AddChangeToken(IChangeToken changeToken) => Token = changeToken;
     }
 
     private sealed class Notes : ILoggerProvider, ILogger

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.ServiceDiscovery;
 using Quorate.Hosts.Memory;
@@ -68,6 +69,9 @@ public sealed class ConnectionRegistrationTests
     public void Only_names_of_services_are_looked_up_in_the_registry(string address, bool isService)
     {
         Assert.True(ServiceEndpointQuery.TryParse(address, out var query));
-        Assert.Equal(isService, new RegistryEndpoints(new(new QuorateConnection("unused"))).TryCreateProvider(query, out _));
+        var source = new RegistryEndpoints(
+            new(new QuorateConnection("unused")), Options.Create(new QuorateClientOptions()), Options.Create(new ServiceDiscoveryOptions()),
+            NullLogger<ServiceRegistry>.Instance);
+        Assert.Equal(isService, source.TryCreateProvider(query, out _));
     }
 }

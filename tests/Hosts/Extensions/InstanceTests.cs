@@ -32,7 +32,7 @@ public sealed class InstanceTests : IDisposable
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Logging.AddProvider(_log);
         builder.Services.AddSingleton<ClientTransport>(new TransportFrom(new MemoryTransport(_ensemble), IPAddress.Parse(localAddress)));
-        builder.Services.AddQuorateClient(static options => options.ConnectionString = "member-1");
+        builder.Services.AddQuorateClient(static options => (options.ConnectionString, options.DrainTime) = ("member-1", TimeSpan.Zero));
         return builder;
     }
 
@@ -43,6 +43,7 @@ public sealed class InstanceTests : IDisposable
     [InlineData("10.0.0.7", "http://10.0.0.7/", "http://*:80")]
     [InlineData("10.0.0.7", "http://10.0.0.7:81/", "http://unix:/tmp/socket", "http://+:81")]
     [InlineData("10.0.0.7", "http://10.0.1.7:8080/", "http://[::]:80", "http://10.0.1.7:8080")]
+    [InlineData("10.0.0.7", "https://10.0.0.7:8443/", "http://[::]:8080", "https://[::]:8443")]
     [InlineData("fd00::7", "http://[fd00::7]:8080/", "http://[::]:8080")]
     public async Task Callers_get_the_address_at_which_an_application_can_be_reached(string local, string found, params string[] listening)
     {
@@ -71,6 +72,18 @@ public sealed class InstanceTests : IDisposable
             await Task.Delay(5, Cancel);
         await host.StopAsync(Cancel);
         Assert.Empty(_log.Complaints);
+    }
+
+    [Fact]
+    public async Task The_log_warns_that_callers_take_a_name_with_a_dot_for_a_host()
+    {
+        var builder = Application();
+        builder.Services.AddQuorateServiceInstance("shop.orders").AddSingleton<IServer>(new Listening("http://[::]:8080"));
+        using var host = builder.Build();
+        await host.StartAsync(Cancel);
+        while (!_log.Complaints.Any(static line => line.Contains("shop.orders has a dot", StringComparison.Ordinal)))
+            await Task.Delay(5, Cancel);
+        await host.StopAsync(Cancel);
     }
 
     /// <summary>WebApplicationFactory stops the host while the application stops and disposes it.</summary>
@@ -162,6 +175,8 @@ public sealed class InstanceTests : IDisposable
             new() { Service = "orderService", Endpoint = new($"http://127.0.0.1:{ServerProcess.FreePort()}") }, Cancel);
         using (var orders = host.Services.GetRequiredService<IHttpClientFactory>().CreateClient("orders"))
             await Assert.ThrowsAsync<HttpRequestException>(() => orders.GetAsync(new Uri("/", UriKind.Relative), Cancel));
+        Assert.StartsWith("No answer from orderService/", Assert.Single(_log.Complaints), StringComparison.Ordinal);
+        _log.Lines.Clear();
         await host.StopAsync(Cancel);
         await ((IAsyncDisposable)host).DisposeAsync();
         await Task.Delay(300, Cancel);   // late messages have arrived by now
@@ -190,7 +205,7 @@ public sealed class InstanceTests : IDisposable
         if (serverFirst)
             builder.Services.AddQuorateServer(server);
         builder.Services.AddSingleton<IHostedService>(services => new Holder(services.GetRequiredService<QuorateConnection>(), holds));
-        builder.Services.AddQuorateClient(options => options.ConnectionString = $"127.0.0.1:{port}");
+        builder.Services.AddQuorateClient(options => (options.ConnectionString, options.DrainTime) = ($"127.0.0.1:{port}", TimeSpan.Zero));
         builder.Services.AddQuorateServiceInstance("orderService").AddSingleton<IServer>(new Listening("http://[::]:8080"));
         if (!serverFirst)
             builder.Services.AddQuorateServer(server);

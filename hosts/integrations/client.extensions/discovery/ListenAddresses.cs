@@ -1,10 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Configuration;
 
 namespace Quorate;
 
-/// <summary>Finds the URI at which clients reach a web server, from the addresses on which it listens.</summary>
+/// <summary>Finds the URIs at which clients reach a web server, from the addresses on which it listens.</summary>
 internal static class ListenAddresses
 {
     /// <summary>Returns the addresses on which the application's web server listens; none if it has no web server.</summary>
@@ -21,20 +22,23 @@ internal static class ListenAddresses
             : [];
     }
 
-    /// <summary>Returns a URI that clients can reach.</summary>
+    /// <summary>Returns a URI that clients can reach for each port. A default endpoint comes first, HTTPS if there is one.</summary>
     /// <param name="addresses">
     /// The addresses of the web server: <c>http://localhost:5000</c>, <c>http://[::]:8080</c>, <c>http://*:80</c>.
     /// </param>
     /// <param name="local">The local address of the connection to the ensemble; null if it is unknown.</param>
-    /// <returns>
-    /// A specific address on which the server listens, or else its port at <paramref name="local"/>; null if it has no port.
-    /// </returns>
-    public static Uri? Reachable(IEnumerable<string> addresses, IPAddress? local)
+    /// <param name="settings">The application's settings. <c>Kestrel:Endpoints</c> gives the endpoints their names.</param>
+    /// <returns>Specific addresses on which the server listens, and its other ports at <paramref name="local"/>.</returns>
+    public static List<NamedEndpoint> Reachable(IEnumerable<string> addresses, IPAddress? local, IConfiguration? settings)
     {
         Uri[] ports = [.. addresses.Select(Parse).OfType<Uri>()];
-        return ports.FirstOrDefault(static port => !port.IsLoopback && !IsUnspecified(port)) is { } named ? named
-            : ports.FirstOrDefault(port => IsServedAt(port, local)) is { } served ? At(served, local!)
-            : ports.FirstOrDefault();
+        var reachable = ports.Where(static port => !port.IsLoopback && !IsUnspecified(port))
+            .Concat(ports.Where(port => IsServedAt(port, local)).Select(port => At(port, local!))).DistinctBy(static port => port.Port);
+        var configured = settings?.GetSection("Kestrel:Endpoints").GetChildren().ToList() ?? [];
+        return [.. (reachable.Any() ? reachable : ports.Take(1))
+            .Select(port => new NamedEndpoint(configured.Find(named => Parse(named["Url"] ?? "")?.Port == port.Port)?.Key ?? "", port))
+            .OrderBy(static endpoint => ServiceRoute.IsDefault(endpoint) ? 0 : endpoint.Uri.Port)
+            .ThenBy(static endpoint => endpoint.Uri.Scheme != Uri.UriSchemeHttps)];
     }
 
     /// <summary>Whether a server with this address can be reached at the computer's address.</summary>

@@ -3,9 +3,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Quorate;
 
-/// <summary>The application's own instance: registered after the application has started, removed before it stops.</summary>
+/// <summary>The application's own instance: registered when it is first ready, removed some time before its port closes.</summary>
 internal sealed partial class RegisteredInstance(
-    ServiceRegistry registry, Func<CancellationToken, ValueTask<ServiceInstance?>> instance, ILogger<RegisteredInstance> logger)
+    ServiceRegistry registry, Func<CancellationToken, ValueTask<ServiceInstance?>> instance, HealthProbe readiness,
+    QuorateClientOptions options, ILogger<RegisteredInstance> logger)
     : IHostedLifecycleService, IDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
@@ -13,6 +14,7 @@ internal sealed partial class RegisteredInstance(
     private Task? _removing;
     private Task _registering = Task.CompletedTask;
     private ServiceRegistration? _registration;
+    private string? _fault;
 
     public Task StartedAsync(CancellationToken cancellationToken)
     {
@@ -24,7 +26,7 @@ internal sealed partial class RegisteredInstance(
     public Task StoppingAsync(CancellationToken cancellationToken)
     {
         lock (_gate)
-            return _removing ??= Remove();
+            return _removing ??= Remove(cancellationToken);
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -46,13 +48,22 @@ internal sealed partial class RegisteredInstance(
                 NothingToRegister();
                 return;
             }
+            if (own.Service.Contains('.', StringComparison.Ordinal))
+                HasDot(own.Service);
+            await Until(isReady: true, own.Service).ConfigureAwait(false);
             _registration = await registry.RegisterAsync(own, _stopping.Token).ConfigureAwait(false);
             Registered(_registration.Path, own.Endpoint);
             _registration.StateChanged += LogState;
+            for (var isReady = false; ; isReady = !isReady)
+            {
+                await Until(isReady, own.Service).ConfigureAwait(false);
+                // The update waits for a server, and the checks must go on meanwhile.
+                _ = Update(_registration.Instance with { Status = isReady ? ServiceStatus.Ready : ServiceStatus.NotReady });
+            }
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
-            // The application stops before the instance was registered.
+            // The application stops.
         }
         catch (Exception problem)
         {
@@ -60,7 +71,36 @@ internal sealed partial class RegisteredInstance(
         }
     }
 
-    private async Task Remove()
+    /// <summary>Runs the health checks until they say that the application is ready, or that it is not.</summary>
+    private async Task Until(bool isReady, string service)
+    {
+        while (true)
+        {
+            var fault = await readiness.FaultAsync(_stopping.Token).ConfigureAwait(false);
+            if (fault is not null && fault != _fault)
+                NotReady(service, fault);
+            else if (fault is null && _fault is not null)
+                Ready(service);
+            _fault = fault;
+            if (fault is null == isReady)
+                return;
+            await Task.Delay(options.HealthCheckPeriod, _stopping.Token).ConfigureAwait(false);
+        }
+    }
+
+    private async Task Update(ServiceInstance own)
+    {
+        try
+        {
+            await _registration!.UpdateAsync(own, _stopping.Token).ConfigureAwait(false);
+        }
+        catch (ZooException refusal)
+        {
+            NotRegistered(refusal.Message);
+        }
+    }
+
+    private async Task Remove(CancellationToken cancellationToken)
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _registering.ConfigureAwait(false);
@@ -68,6 +108,7 @@ internal sealed partial class RegisteredInstance(
             return;
         registration.StateChanged -= LogState;   // the end of the registration is expected now
         await registration.DisposeAsync().ConfigureAwait(false);
+        await Task.Delay(options.DrainTime, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private void LogState(RegistrationState state)
@@ -92,4 +133,15 @@ internal sealed partial class RegisteredInstance(
 
     [LoggerMessage(14, LogLevel.Information, "This application listens on no port, so it is not registered as an instance of a service.")]
     private partial void NothingToRegister();
+
+    [LoggerMessage(18, LogLevel.Warning,
+        "The name of the service {Service} has a dot, so an HttpClient takes it for an ordinary host. Rename the service, or list it " +
+        "in QuorateClient:Services of each caller.")]
+    private partial void HasDot(string service);
+
+    [LoggerMessage(16, LogLevel.Warning, "This instance of {Service} is not ready for calls. {Reason}")]
+    private partial void NotReady(string service, string reason);
+
+    [LoggerMessage(17, LogLevel.Information, "This instance of {Service} is ready for calls.")]
+    private partial void Ready(string service);
 }

@@ -1,0 +1,183 @@
+using System.Diagnostics;
+using System.Net;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.ServiceDiscovery;
+
+namespace Quorate;
+
+/// <summary>
+/// Sends each call to a registered service to the instance that its view picks, and tells the view the outcome. Its inner handler is that
+/// of Microsoft's service discovery, which gets the calls to all other hosts.
+/// </summary>
+internal sealed partial class BalancingHandler(
+    ServiceEndpointResolver resolver, QuorateClientOptions options, HttpMessageHandler primary, ILogger<ServiceRegistry> logger)
+    : DelegatingHandler
+{
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan TrialTimeout = TimeSpan.FromSeconds(30);
+
+    // A handler cannot tell a timeout from a caller that has lost interest. So the time until the cancellation decides.
+    private static readonly TimeSpan SlowAfter = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan HangsAfter = TimeSpan.FromSeconds(1);
+
+    private readonly OpenConnections? _connections = OpenConnections.Of(primary);
+
+    /// <summary>Whether TLS proves that the other side is the service. A callback of the application may accept any certificate.</summary>
+    private readonly bool _checksName = !options.CertificatesNameInstances && primary
+        is SocketsHttpHandler { SslOptions.RemoteCertificateValidationCallback: null }
+        or HttpClientHandler { ServerCertificateCustomValidationCallback: null };
+
+    private HttpMessageInvoker Direct => field ??= new(((DelegatingHandler)InnerHandler!).InnerHandler!, disposeHandler: false);
+
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        if (request.RequestUri is not { IsAbsoluteUri: true } uri
+            || (await resolver.GetEndpointsAsync(uri.GetLeftPart(UriPartial.Authority), cancellationToken).ConfigureAwait(false))
+                .Features.Get<ServiceRoute>() is not { } route)
+            return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+        var host = request.Headers.Host;
+        try
+        {
+            if (route.Scheme == Uri.UriSchemeHttps && !options.CertificatesNameInstances)
+                request.Headers.Host ??= route.View.Service;   // the name for SNI and for the check of the certificate
+            return await Balance(request, uri, route, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            (request.RequestUri, request.Headers.Host) = (uri, host);   // a handler that retries sends the same message again
+        }
+    }
+
+    private static bool IsRepeatable(HttpRequestMessage request) =>
+        request.Content is null && (request.Method == HttpMethod.Get || request.Method == HttpMethod.Head);
+
+    private static bool IsNotConnected(Exception problem) =>
+        problem is OperationCanceledException { InnerException: TimeoutException }   // SocketsHttpHandler.ConnectTimeout
+        || (problem as HttpRequestException)?.HttpRequestError
+            is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError;
+
+    private async Task<HttpResponseMessage> Balance(
+        HttpRequestMessage request, Uri uri, ServiceRoute route, CancellationToken cancellationToken)
+    {
+        var (tried, begun) = (new HashSet<string>(), Stopwatch.GetTimestamp());
+        Exception? unreachable = null;
+        HttpResponseMessage? unavailable = null;
+        while (true)
+        {
+            var changed = route.View.Watch().Changed;
+            using var call = Pick(request, uri, route, tried);
+            if (call is null)
+            {
+                // A suspect without an open connection is about to register again, if it is alive.
+                var isWaiting = unavailable is null && route.View.Suspects.Any(one => route.Serves(one) && !tried.Contains(one.Id));
+                if (!isWaiting || changed.IsFaulted || changed.IsCanceled || Stopwatch.GetElapsedTime(begun) > options.SessionTimeout)
+                    return unavailable ?? throw NoInstance(route, tried.Count, unreachable);
+                await Task.WhenAny(changed, Task.Delay(HangsAfter, cancellationToken)).ConfigureAwait(false);
+                cancellationToken.ThrowIfCancellationRequested();
+                continue;
+            }
+            var target = route.Target(uri, call.Instance);
+            var hasOthers = route.View.Instances.Count > tried.Count + 1;
+            try
+            {
+                var response = await Send(request, target, route, call, hasOthers, cancellationToken).ConfigureAwait(false);
+                if (unavailable is not null || response.StatusCode != HttpStatusCode.ServiceUnavailable || !IsRepeatable(request))
+                {
+                    unavailable?.Dispose();
+                    return response;
+                }
+                unavailable = response;
+            }
+            catch (Exception problem) when (
+                IsNotConnected(problem) && !cancellationToken.IsCancellationRequested && ReferenceEquals(request.RequestUri, target))
+            {
+                // Nothing was sent: after a redirect, the request would have another URI.
+                if (OpenConnections.WasForbidden(problem) && Stopwatch.GetElapsedTime(begun) < options.SessionTimeout)
+                    continue;
+                unreachable = problem;
+            }
+            catch when (unavailable is not null)
+            {
+                unavailable.Dispose();
+                throw;
+            }
+            tried.Add(call.Instance.Id);
+        }
+    }
+
+    /// <summary>Picks an instance. An ejected one that is due for a trial gets a copy of the call, so that no call fails for it.</summary>
+    private ServiceCall? Pick(HttpRequestMessage request, Uri uri, ServiceRoute route, HashSet<string> tried)
+    {
+        var call = Begin(except: null);
+        for (; call is { IsTrial: true } && Begin(except: call.Instance.Id) is { } other; call = other)
+            _ = Try(request, uri, route, call);
+        return call;
+
+        ServiceCall? Begin(string? except) => route.View.BeginCall(
+            instance => instance.Id != except && !tried.Contains(instance.Id) && route.Serves(instance),
+            suspect => MayConnectToSuspects(route) || (route.EndpointOf(suspect) is { } at && _connections?.Reach(at) == true));
+    }
+
+    private async Task Try(HttpRequestMessage request, Uri uri, ServiceRoute route, ServiceCall trial)
+    {
+        using var ending = trial;
+        using var late = new CancellationTokenSource(TrialTimeout);
+        using var copy = new HttpRequestMessage(IsRepeatable(request) ? request.Method : HttpMethod.Options, uri);
+        (copy.Version, copy.VersionPolicy) = (request.Version, request.VersionPolicy);
+        foreach (var (name, values) in request.Headers.NonValidated.Where(static header => header.Key != "Transfer-Encoding"))
+            copy.Headers.TryAddWithoutValidation(name, values);
+        var sending = Send(copy, route.Target(uri, trial.Instance), route, trial, hasOthers: true, late.Token);
+        await ((Task)sending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (sending.IsCompletedSuccessfully)
+            (await sending.ConfigureAwait(false)).Dispose();
+    }
+
+    private async Task<HttpResponseMessage> Send(
+        HttpRequestMessage request, Uri target, ServiceRoute route, ServiceCall call, bool hasOthers, CancellationToken cancellationToken)
+    {
+        request.RequestUri = target;
+        request.Options.Set(OpenConnections.Key, new(IsForbidden, hasOthers ? ConnectTimeout : Timeout.InfiniteTimeSpan));
+        var begun = Stopwatch.GetTimestamp();
+        try
+        {
+            var response = await Direct.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            var hasFailed = response.StatusCode is >= HttpStatusCode.InternalServerError and not HttpStatusCode.NotImplemented;
+            call.Report(hasFailed ? CallOutcome.Failed : CallOutcome.Succeeded);
+            return response;
+        }
+        catch (Exception problem) when (!OpenConnections.WasForbidden(problem) && ReferenceEquals(request.RequestUri, target))
+        {
+            var waited = Stopwatch.GetElapsedTime(begun);
+            if (cancellationToken.IsCancellationRequested ? waited >= HangsAfter : IsNotConnected(problem))
+            {
+                call.Report(CallOutcome.Unreachable);
+                Unreachable(call.Instance, waited.TotalSeconds, problem.GetBaseException().Message);
+            }
+            else if (!cancellationToken.IsCancellationRequested || waited >= SlowAfter)
+                call.Report(CallOutcome.Failed);
+            throw;
+        }
+
+        // The pool may ask when the request has moved on, so the address decides.
+        bool IsForbidden((string Host, int Port) address) =>
+            !MayConnectToSuspects(route) && !route.View.Instances.Any(instance => IsAt(instance, address))
+            && ((call.IsSuspect && IsAt(call.Instance, address)) || route.View.Suspects.Any(suspect => IsAt(suspect, address)));
+
+        bool IsAt(ServiceInstance instance, (string, int) address) =>
+            route.EndpointOf(instance) is { } at && OpenConnections.AddressOf(at) == address;
+    }
+
+    private bool MayConnectToSuspects(ServiceRoute route) =>
+        options.ConnectToSuspects || (_checksName && route.Scheme == Uri.UriSchemeHttps);
+
+    private static HttpRequestException NoInstance(ServiceRoute route, int tried, Exception? last) => new(
+        (last as HttpRequestException)?.HttpRequestError ?? HttpRequestError.ConnectionError,
+        $"Cannot reach the service {route.View.Service}. " + (last is null
+            ? "Its instances are no longer registered, and no connection to them is open. Check that they run and reach Quorate."
+            : $"Instances tried: {tried}. The last one: {last.Message}"),
+        last?.InnerException);
+
+    [LoggerMessage(52, LogLevel.Warning,
+        "No answer from {Instance} after {Seconds:0.###} s: {Reason} Other instances get its calls for now.")]
+    private partial void Unreachable(ServiceInstance instance, double seconds, string reason);
+}

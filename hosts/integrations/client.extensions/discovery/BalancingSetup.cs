@@ -1,0 +1,40 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Http;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Microsoft.Extensions.ServiceDiscovery;
+using Microsoft.Extensions.ServiceDiscovery.Http;
+
+namespace Quorate;
+
+/// <summary>Puts a <see cref="BalancingHandler"/> in front of each handler of Microsoft's service discovery.</summary>
+/// <param name="services">The services of the application.</param>
+/// <param name="microsofts">The factory that this one replaces. YARP gets its handlers from it.</param>
+internal sealed class BalancingSetup(IServiceProvider services, IServiceDiscoveryHttpMessageHandlerFactory microsofts)
+    : IHttpMessageHandlerBuilderFilter, IServiceDiscoveryHttpMessageHandlerFactory
+{
+    /// <summary>Discovery becomes the last handler, so that each attempt of a retrying handler can go to another instance.</summary>
+    public Action<HttpMessageHandlerBuilder> Configure(Action<HttpMessageHandlerBuilder> next) => builder =>
+    {
+        next(builder);
+        var handlers = builder.AdditionalHandlers;
+        var resolving = handlers.Where(static handler => handler.GetType().Assembly == typeof(ServiceEndpointResolver).Assembly).ToList();
+        resolving.ForEach(handler => handlers.Remove(handler));
+        if (resolving.Count == 0)
+            return;
+        handlers.Add(Balancing(builder.PrimaryHandler));
+        handlers.Add(resolving[0]);
+    };
+
+    public HttpMessageHandler CreateHandler(HttpMessageHandler handler)
+    {
+        var balancing = Balancing(handler);
+        balancing.InnerHandler = microsofts.CreateHandler(handler);
+        return balancing;
+    }
+
+    private BalancingHandler Balancing(HttpMessageHandler primary) => primary is DelegatingHandler { InnerHandler: { } inner }
+        ? Balancing(inner)
+        : new(services.GetRequiredService<ServiceEndpointResolver>(), services.GetRequiredService<IOptions<QuorateClientOptions>>().Value,
+            primary, services.GetRequiredService<ILogger<ServiceRegistry>>());
+}

@@ -1,0 +1,90 @@
+using System.Collections.Concurrent;
+using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+
+namespace Quorate;
+
+/// <summary>The connections that a <see cref="SocketsHttpHandler"/> has open to instances, and the rules for opening more.</summary>
+internal sealed class OpenConnections(Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect)
+{
+    /// <summary>The rules for a request to an instance.</summary>
+    public static readonly HttpRequestOptionsKey<Rules> Key = new("Quorate.ConnectionRules");
+
+    /// <summary>How long a request for a suspect waits for one of its busy connections.</summary>
+    private static readonly TimeSpan BusyWait = TimeSpan.FromMilliseconds(250);
+
+    private static readonly ConditionalWeakTable<SocketsHttpHandler, OpenConnections> Watched = [];
+
+    private readonly ConcurrentDictionary<Stream, (string Host, int Port)> _streams = new();
+
+    /// <param name="IsForbidden">Whether no connection may be opened to an address.</param>
+    /// <param name="Timeout">How long it may take to connect.</param>
+    public sealed record Rules(Func<(string Host, int Port), bool> IsForbidden, TimeSpan Timeout);
+
+    /// <summary>Begins to watch a handler. Returns null if it is of another type, or has sent requests before.</summary>
+    public static OpenConnections? Of(HttpMessageHandler primary)
+    {
+        try
+        {
+            return primary is not SocketsHttpHandler sockets ? null : Watched.GetValue(sockets, static handler =>
+            {
+                var connections = new OpenConnections(handler.ConnectCallback ?? ConnectTcp);
+                handler.ConnectCallback = connections.Connect;
+                return connections;
+            });
+        }
+        catch (InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
+    public static (string Host, int Port) AddressOf(Uri uri) => (uri.IdnHost.Trim('[', ']'), uri.Port);
+
+    public static bool WasForbidden(Exception problem) =>
+        problem is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError, InnerException: UnauthorizedAccessException };
+
+    public bool Reach(Uri endpoint) =>
+        AddressOf(endpoint) is var address && _streams.Any(open => open.Value == address && open.Key.CanRead);
+
+    private static async ValueTask<Stream> ConnectTcp(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken).ConfigureAwait(false);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    private async ValueTask<Stream> Connect(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        if (!context.InitialRequestMessage.Options.TryGetValue(Key, out var rules))
+            return await connect(context, cancellationToken).ConfigureAwait(false);
+        var address = (context.DnsEndPoint.Host.Trim('[', ']'), context.DnsEndPoint.Port);
+        if (rules.IsForbidden(address))
+        {
+            await Task.Delay(BusyWait, cancellationToken).ConfigureAwait(false);   // the pool hands over a connection that becomes free
+            throw new UnauthorizedAccessException($"No new connection is opened to the suspect at {address}.");
+        }
+        foreach (var (closed, _) in _streams.Where(static open => !open.Key.CanRead))
+            _streams.TryRemove(closed, out _);
+        using var late = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        late.CancelAfter(rules.Timeout);
+        try
+        {
+            var stream = await connect(context, late.Token).ConfigureAwait(false);
+            _streams[stream] = address;
+            return stream;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new SocketException((int)SocketError.TimedOut);
+        }
+    }
+}

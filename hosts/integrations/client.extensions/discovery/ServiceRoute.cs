@@ -1,0 +1,47 @@
+using Microsoft.Extensions.ServiceDiscovery;
+
+namespace Quorate;
+
+/// <summary>The endpoints of a service that a URI such as <c>https+http://_admin.orders</c> stands for.</summary>
+/// <param name="View">The service.</param>
+/// <param name="Name">The name of the endpoint; null for the default endpoint.</param>
+/// <param name="Scheme">The scheme of the calls; null for any.</param>
+internal sealed record ServiceRoute(ServiceView View, string? Name, string? Scheme)
+{
+    /// <summary>
+    /// Chooses as Microsoft's provider for the configuration does: the first allowed scheme that an instance offers, and no other.
+    /// Returns null if no instance has such an endpoint.
+    /// </summary>
+    public static ServiceRoute? Of(ServiceView view, ServiceEndpointQuery query, ServiceDiscoveryOptions options)
+    {
+        IEnumerable<string?> schemes = query.IncludedSchemes.Count == 0
+            ? options.AllowAllSchemes ? new string?[] { null } : options.AllowedSchemes.AsEnumerable<string?>()
+            : query.IncludedSchemes.Where(scheme => options.AllowAllSchemes || options.AllowedSchemes.Any(one => Same(one, scheme)));
+        var routes = schemes.Select(scheme => new ServiceRoute(view, query.EndpointName, scheme)).ToList();
+        IReadOnlyList<ServiceInstance>[] tiers = [view.GetUsable(), view.Instances, view.Suspects];
+        return tiers.SelectMany(instances => routes.Where(route => instances.Any(route.Serves))).FirstOrDefault();
+    }
+
+    /// <summary>Whether an endpoint with this name serves calls that name no endpoint.</summary>
+    public static bool IsDefault(NamedEndpoint endpoint) =>
+        endpoint.Name.Length == 0 || Same(endpoint.Name, "default") || Same(endpoint.Name, endpoint.Uri.Scheme);
+
+    public bool Serves(ServiceInstance instance) => EndpointOf(instance) is not null;
+
+    /// <summary>Returns the endpoint of an instance for these calls. One without a scheme serves every scheme.</summary>
+    public Uri? EndpointOf(ServiceInstance instance) => instance.AllEndpoints.FirstOrDefault(endpoint =>
+        (Scheme is null || endpoint.Uri.Scheme == "tcp" || Same(endpoint.Uri.Scheme, Scheme))
+        && (Same(endpoint.Name, Name) || (IsDefault(endpoint) && IsDefault(endpoint with { Name = Name ?? "" }))))?.Uri;
+
+    /// <summary>Returns the URI of a call at an instance.</summary>
+    public Uri Target(Uri call, ServiceInstance instance)
+    {
+        var endpoint = EndpointOf(instance)!;
+        var scheme = endpoint.Scheme == "tcp" ? Scheme : endpoint.Scheme;
+        return new(
+            $"{scheme}://{endpoint.Authority}{endpoint.AbsolutePath.TrimEnd('/')}{call.PathAndQuery}",
+            new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });   // the caller has chosen their form
+    }
+
+    private static bool Same(string one, string? other) => string.Equals(one, other, StringComparison.OrdinalIgnoreCase);
+}
