@@ -34,8 +34,19 @@ internal static class DiscoveryWorld
                 $"cut {some} | {caller}", $"kill {one}", $"pause {one}");
             var at = chance.Below(StormSeconds * 1000 - 2000);
             var duration = 1 + chance.Below(Math.Min(10_000, StormSeconds * 1000 - at));
-            faults.Add(FaultText.Parse($"at {(int)scenario.WarmUp.TotalMilliseconds + at}ms {what} for {duration}ms".Split(' ')));
+            Add(at, what, duration);
+        }
+        if (instances > 1 && chance.Below(2) == 0)
+        {
+            // One instance loses the ensemble. As its session ends, a caller can reach no other.
+            var (at, session) = (chance.Below(3000), (int)clients[0].SessionTimeout.TotalMilliseconds);
+            var others = string.Join(',', Enumerable.Range(2, instances - 1).Select(static number => $"c{number}"));
+            Add(at, $"cut c1 | {members}", session + 9000);
+            Add(at + session + chance.Below(1000) - 500, $"cut {others} | c{instances + 1}", 1000 + chance.Below(7000));
         }
         return scenario with { Faults = [.. faults.OrderBy(static fault => fault.At)] };
+
+        void Add(int at, string what, int duration) =>
+            faults.Add(FaultText.Parse($"at {(int)scenario.WarmUp.TotalMilliseconds + at}ms {what} for {duration}ms".Split(' ')));
     }
 }

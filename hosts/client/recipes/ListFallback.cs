@@ -17,19 +17,21 @@ internal sealed class ListFallback : IDisposable
     private readonly Lock _gate = new();
     private readonly ServiceRegistry _registry;
     private readonly Action<Dictionary<string, byte[]>> _use;
+    private readonly Func<bool> _isCurrent;
     private readonly CancellationTokenSource _needless = new();
     private readonly string? _file;
     private readonly ITimer? _timer;
     private Dictionary<string, byte[]>? _confirmed;
-    private bool _isUnsaved, _isSaving, _hasFailed, _isDisposed;
+    private bool _isUnsaved, _isSaving, _hasFailed, _isRefused, _isDisposed;
 
     /// <param name="registry">The registry.</param>
     /// <param name="path">The path of the znode.</param>
     /// <param name="hasData">Whether the data of the children are needed, or only their names.</param>
     /// <param name="use">Gets each list that is found. It is not called after <see cref="Confirmed"/> has returned.</param>
-    public ListFallback(ServiceRegistry registry, string path, bool hasData, Action<Dictionary<string, byte[]>> use)
+    /// <param name="isCurrent">Returns whether the last confirmed list still follows changes.</param>
+    public ListFallback(ServiceRegistry registry, string path, bool hasData, Action<Dictionary<string, byte[]>> use, Func<bool> isCurrent)
     {
-        (_registry, _use) = (registry, use);
+        (_registry, _use, _isCurrent) = (registry, use, isCurrent);
         if (registry.CacheDirectory is { } directory)
         {
             // A hash, because paths can be too long for a file name, or differ only in case.
@@ -42,16 +44,21 @@ internal sealed class ListFallback : IDisposable
 
     private TimeProvider Time => _registry.Connection.Time;
 
-    private bool IsConnected => _registry.Connection.Current is { State: SessionState.Connected };
-
     /// <summary>Ends the search, because a majority has answered, and saves its list in the background.</summary>
     public void Confirmed(Dictionary<string, byte[]> list)
     {
         lock (_gate)
-            (_confirmed, _isUnsaved) = (list, true);
+            (_confirmed, _isUnsaved, _isRefused) = (list, true, false);
         _needless.Cancel();
         // The age of a list counts from when it was last current, so an unchanged one is saved again now and then.
         _timer?.Change(TimeSpan.Zero, TimeSpan.FromSeconds(Math.Clamp(_registry.CacheMaxAge.TotalSeconds / 10, 0.1, 600)));
+    }
+
+    /// <summary>Reports, once until the next list, that the last list stays in use.</summary>
+    public void Refused(ZooException refusal)
+    {
+        if (!Interlocked.Exchange(ref _isRefused, true))
+            Report($"{refusal.Message} Callers keep the last list until it can be read again.");
     }
 
     public void Dispose()
@@ -69,7 +76,7 @@ internal sealed class ListFallback : IDisposable
             var saved = Load();
             if (saved is not null)
                 Offer(saved);
-            while (IsConnected)
+            while (_registry.Connection.Current is { State: SessionState.Connected })
                 await Task.Delay(Patience, Time, _needless.Token).ConfigureAwait(IsSimulated);
             var list = await _registry.ReadOnlyMembers.List(path, hasData, _needless.Token).ConfigureAwait(IsSimulated);
             if (saved is null || list.Count > 0)
@@ -116,7 +123,7 @@ internal sealed class ListFallback : IDisposable
             {
                 if (isFirst && _isSaving)
                     return;
-                _isSaving = _confirmed is not null && (_isUnsaved || (isFirst && IsConnected && !_isDisposed));
+                _isSaving = _confirmed is not null && (_isUnsaved || (isFirst && _isCurrent() && !_isDisposed));
                 if (!_isSaving)
                     return;
                 (list, _isUnsaved) = (_confirmed!, false);

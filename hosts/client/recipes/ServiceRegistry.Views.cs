@@ -34,8 +34,8 @@ public sealed partial class ServiceRegistry
     public TimeSpan CacheMaxAge { get; init; } = TimeSpan.FromDays(1);
 
     /// <summary>
-    /// The callback for a file in <see cref="CacheDirectory"/> that cannot be read or written. It gets the message, and must be quick and
-    /// thread-safe. The default writes to the standard error stream.
+    /// The callback for a known list that a server refuses to update, or a file in <see cref="CacheDirectory"/> that cannot be read or
+    /// written. It gets the message, and must be quick and thread-safe. The default writes to the standard error stream.
     /// </summary>
     public Action<string> CacheFailed { get; init; } = static message => Console.Error.WriteLine($"Quorate: {message}");
 
@@ -86,7 +86,7 @@ public sealed partial class ServiceRegistry
     /// <summary>
     /// Returns the names of the services in ordinal order, and a task that completes when they change. Does not wait: the names are null
     /// until the first list is known. They stay known while no server answers. They include the services that have only suspects, and may
-    /// include one whose last instance has just ended. The task fails if a server refuses the list, or the connection is disposed.
+    /// include one whose last instance has just ended. The task fails if a server refuses the first list, or the connection is disposed.
     /// </summary>
     public (IReadOnlyList<string>? Names, Task Changed) WatchServices()
     {
@@ -124,7 +124,7 @@ public sealed partial class ServiceRegistry
             view.Handles -= handlesEnded;
             var isOver = view.Latest.Changed.IsFaulted || (view.Handles == 0 && view.Latest.Value is { IsKnown: true, IsEmpty: true });
             if (isOver && _views.GetValueOrDefault(view.Service) == view && _views.Remove(view.Service))
-                view.Stop();
+                view.Dispose();
             PublishNames();
         }
     }
@@ -142,14 +142,18 @@ public sealed partial class ServiceRegistry
     private async Task FollowNames()
     {
         Activity.Current = null;   // the list outlives the operation that first asked for it
-        using var fallback = new ListFallback(this, root, hasData: false, list => UseNames(list.Keys));
+        ZooClient? followed = null;
+        using var fallback = new ListFallback(
+            this, root, hasData: false, list => UseNames(list.Keys), () => followed is { State: SessionState.Connected });
         try
         {
             await foreach (var client in connection.GetSessionsAsync().ConfigureAwait(IsSimulated))
                 while (!client.Ended.IsCompleted)
                     try
                     {
+                        followed = null;
                         var (names, changed) = await WatchNames(client).ConfigureAwait(IsSimulated);
+                        followed = client;
                         fallback.Confirmed(names.ToDictionary(static name => name, static _ => Array.Empty<byte>()));
                         UseNames(names);
                         await changed.WaitForChange(CancellationToken.None).ConfigureAwait(IsSimulated);
@@ -161,6 +165,11 @@ public sealed partial class ServiceRegistry
                     catch (SessionExpiredException)
                     {
                         break;
+                    }
+                    catch (ZooException refusal) when (_listedNames is not null)
+                    {
+                        fallback.Refused(refusal);
+                        await Task.Delay(TreeCache.RefusalPause, connection.Time).ConfigureAwait(IsSimulated);
                     }
         }
         catch (Exception problem)

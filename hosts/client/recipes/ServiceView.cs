@@ -59,7 +59,7 @@ public sealed class ServiceView : IAsyncDisposable
     /// Returns the current instances, then the list after each change, also of the suspects. A slow reader may miss intermediate lists, but
     /// always gets the latest.
     /// </summary>
-    /// <exception cref="ZooException">The view can no longer follow the service; the message says why.</exception>
+    /// <exception cref="ZooException">A server has refused the first list; the message says why.</exception>
     public async IAsyncEnumerable<IReadOnlyList<ServiceInstance>> ReadChangesAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -82,8 +82,8 @@ public sealed class ServiceView : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the current instances, and a task that completes when they or the suspects may have changed. The task fails if the view can
-    /// no longer follow the service; then ask the registry for a new view.
+    /// Returns the current instances, and a task that completes when they or the suspects may have changed. The task fails if the
+    /// connection is disposed, or a server refuses the first list; then ask the registry for a new view.
     /// </summary>
     public (IReadOnlyList<ServiceInstance> Instances, Task Changed) Watch()
     {

@@ -14,7 +14,7 @@ internal sealed record ServiceLists(bool IsKnown, ServiceInstance[] Instances, S
 /// lists, calls and the time to them.
 /// </summary>
 /// <remarks>The registry's lock is taken before this one, so the view calls the registry only outside its own.</remarks>
-internal sealed class SharedView : TreeCache.IObserver
+internal sealed class SharedView : TreeCache.IObserver, IDisposable
 {
     private readonly Lock _gate = new();
     private readonly ServiceRegistry _registry;
@@ -52,11 +52,11 @@ internal sealed class SharedView : TreeCache.IObserver
 
     public void Start()
     {
-        _fallback = new(_registry, _path, hasData: true, list => Use(list, snapshot: null));
+        _fallback = new(_registry, _path, hasData: true, list => Use(list, snapshot: null), () => IsCurrent);
         _cache = new(_registry.Connection, _path, depth: 1, this);
     }
 
-    public void Stop()
+    public void Dispose()
     {
         _fallback?.Dispose();
         _ = _cache?.DisposeAsync().AsTask();
@@ -103,6 +103,14 @@ internal sealed class SharedView : TreeCache.IObserver
         var list = snapshot.Paths.Where(path => path != _path).ToDictionary(ZnodePath.Name, path => snapshot[path]!);
         _fallback!.Confirmed(list);
         Use(list, snapshot);
+    }
+
+    bool TreeCache.IObserver.Tolerates(ZooException refusal)
+    {
+        if (!Latest.Value.IsKnown)
+            return false;
+        _fallback!.Refused(refusal);
+        return true;
     }
 
     void TreeCache.IObserver.Failed(Exception problem)

@@ -19,6 +19,8 @@ public sealed class TreeCache : IAsyncDisposable
     private const int ReadsAtOnce = 256;
     private const int RoundsMax = 16;   // rounds of reads, each interrupted by new changes, before an inconsistent snapshot is published
 
+    internal static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(2);
+
     private static readonly TimeSpan OverloadPause = TimeSpan.FromMilliseconds(100);
 
     private static readonly Task<ZnodeChildren> NoChildren = Task.FromResult(new ZnodeChildren([], default));
@@ -49,6 +51,9 @@ public sealed class TreeCache : IAsyncDisposable
 
         /// <summary>There is a new snapshot.</summary>
         void Published(TreeSnapshot snapshot);
+
+        /// <summary>A server has refused a request. Returns whether the cache should try again, or else end.</summary>
+        bool Tolerates(ZooException refusal);
 
         /// <summary>The cache can no longer follow the subtree.</summary>
         void Failed(Exception problem);
@@ -180,7 +185,17 @@ public sealed class TreeCache : IAsyncDisposable
         try
         {
             while (true)
-                await FollowWatch(client).ConfigureAwait(IsSimulated);
+                try
+                {
+                    await FollowWatch(client).ConfigureAwait(IsSimulated);
+                }
+                catch (ZooException refusal) when (refusal is not SessionExpiredException && _observer?.Tolerates(refusal) == true)
+                {
+                    _followed = null;
+                    await Task.Delay(RefusalPause, _connection.Time, _disposing.Token).ConfigureAwait(IsSimulated);
+                    if (client.Ended.IsCompleted)
+                        return;
+                }
         }
         catch (SessionExpiredException)
         {

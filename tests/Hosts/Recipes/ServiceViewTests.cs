@@ -27,6 +27,34 @@ public sealed class ServiceViewTests
     }
 
     [Fact]
+    public async Task Lists_that_a_server_refuses_to_update_stay_and_are_followed_again_later()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var instances = Connect(ensemble);
+        await Register(new(instances), 1);
+        await using var callers = Connect(ensemble);
+        using var refusals = new SemaphoreSlim(0);
+        var registry = new ServiceRegistry(callers) { CacheFailed = _ => refusals.Release() };
+        await registry.DiscoverAsync("orders", Cancel);
+        await registry.WatchServicesAsync(Cancel);
+        await Allow(Permissions.All & ~Permissions.Read);
+        await callers.Current!.DisposeAsync();
+        await Task.WhenAll(refusals.WaitAsync(Cancel), refusals.WaitAsync(Cancel));
+        await using var view = registry.GetView("orders");
+        Assert.Equal(("1", false), (Ids(view.Instances), view.IsCurrent));
+        Assert.Equal(["orders"], registry.WatchServices().Names!);
+        await Allow(Permissions.All);
+        await Register(new(instances), 2);
+        await Until(view, "1 2", "");
+
+        async Task Allow(Permissions permissions)
+        {
+            foreach (var path in (string[])["/services", "/services/orders"])
+                await instances.Current!.SetAclAsync(path, [new(permissions, "world", "anyone")], cancellationToken: Cancel);
+        }
+    }
+
+    [Fact]
     public async Task After_a_partition_the_instances_are_suspects_until_they_or_others_register_their_addresses()
     {
         using var ensemble = MemoryEnsemble.Start();
@@ -37,12 +65,14 @@ public sealed class ServiceViewTests
         await Register(new(instances), 1, 2, 3);
         await using var view = await registry.DiscoverAsync("orders", Cancel);
         await using var stock = await registry.DiscoverAsync("stock", Cancel);
+        await using var other = Connect(ensemble);
+        var (_, expired) = await (await other.GetAsync(Cancel)).WatchExistsAsync("/services/orders/1", Cancel);
         toInstances.Cut();
         toCaller.Cut();
         ensemble.ExpireSession(instances.Current!.Session.Value);
         ensemble.ExpireSession(callers.Current!.Session.Value);
-        await using (var other = Connect(ensemble))
-            await (await other.GetAsync(Cancel)).DeleteAsync("/services/orders", cancellationToken: Cancel);
+        await expired.WaitAsync(Cancel);
+        await other.Current!.DeleteAsync("/services/orders", cancellationToken: Cancel);   // as the servers do with an empty container
         toCaller.Heal();
         await Until(view, "", "1 2 3");
         Assert.Equal(["orders"], (await registry.WatchServicesAsync(Cancel)).Names);
