@@ -206,11 +206,13 @@ public sealed partial class QuorateConnection : IAsyncDisposable
 
     private async Task<ZooClient> Open(CancellationToken stopping)
     {
-        var client = await ZooClient.ConnectAsync(_options with { Seed = NewRandom().Next() }, stopping).ConfigureAwait(IsSimulated);
+        var options = _options with { Seed = NewRandom().Next(), CallerClosesPredecessors = true };
+        var client = await ZooClient.ConnectAsync(options, stopping).ConfigureAwait(IsSimulated);
         try
         {
             if (_prepare is not null)
                 await _prepare(client, stopping).ConfigureAwait(IsSimulated);
+            await client.ClosePredecessors(stopping).ConfigureAwait(IsSimulated);
         }
         catch
         {

@@ -186,6 +186,8 @@ public sealed partial class ZooClient
         Check("/");
         var operation = _plainOperations.Rent(OpCode.Auth, null, static (in _, ref _) => default);
         RequestRecord.Auth(new(operation.Record), Encoding.UTF8.GetBytes(scheme), credential.Span);
+        if (_sessionFile is not null)
+            _presented.Enqueue((scheme, credential.ToArray()));
         return BeginPlain(operation, cancellationToken);
     }
 

@@ -80,7 +80,7 @@ public sealed partial class ZooClient : IAsyncDisposable
 
     /// <summary>Opens a session.</summary>
     /// <exception cref="ArgumentException">
-    /// An option is invalid, or the chroot does not exist. The message says which and what to do.
+    /// An option is invalid, the chroot does not exist, or the session file cannot be written. The message says which and what to do.
     /// </exception>
     /// <exception cref="ConnectionLossException">
     /// No server opened a session within <see cref="ZooClientOptions.ConnectTimeout"/>. The message says why.
@@ -93,6 +93,9 @@ public sealed partial class ZooClient : IAsyncDisposable
         {
             client.Process(new() { Kind = EventKind.Tick });
             await client.Open(cancellationToken).ConfigureAwait(IsSimulated);
+            client.WriteSessionFile();
+            if (!options.CallerClosesPredecessors)
+                await client.ClosePredecessors(cancellationToken).ConfigureAwait(IsSimulated);
             return client;
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -180,6 +183,8 @@ public sealed partial class ZooClient : IAsyncDisposable
             {
                 // The session ends by its timeout.
             }
+        if (State == SessionState.Expired && _failure is null)
+            DeleteSessionFile();
         Process(new() { Kind = EventKind.Abandon });
         await _timer.DisposeAsync().ConfigureAwait(IsSimulated);
     }
@@ -205,6 +210,7 @@ public sealed partial class ZooClient : IAsyncDisposable
         {
             var closing = _plainOperations.Rent(OpCode.CloseSession, null, static (in _, ref _) => default);
             await Begin(closing, CancellationToken.None).ConfigureAwait(IsSimulated);
+            DeleteSessionFile();
         }
         catch (ZooException)
         {

@@ -48,6 +48,19 @@ public sealed record ZooClientOptions
     public bool CreateChroot { get; init; }
 
     /// <summary>
+    /// A local folder for session files; null for none. With it, the session ends as soon as this process has ended, instead of after its
+    /// timeout: <c>quorate witness</c> closes it, or the next process of this user that connects with the same folder. It has no effect
+    /// outside Linux. Leave it out if child processes work under this session's locks, or if another process is to resume the session.
+    /// </summary>
+    public string? SessionFolder { get; init; }
+
+    /// <summary>
+    /// With <see cref="SessionFolder"/>: how long the session stays after the end of this process, for requests to other systems that are
+    /// still on their way. At most a minute. The session timeout applies if it comes first.
+    /// </summary>
+    public TimeSpan LockDelay { get; init; }
+
+    /// <summary>
     /// Receives the exceptions that your event handlers and watch callbacks throw. If null, they are thrown again on a thread of the pool,
     /// where, as from a timer's callback, they end the process.
     /// </summary>
@@ -67,6 +80,9 @@ public sealed record ZooClientOptions
     /// <inheritdoc cref="ClientSettings.AcceptsReadOnly"/>
     internal bool AcceptsReadOnly { get; init; }
 
+    /// <summary>Whether the caller closes the sessions of predecessors, once it has added the identities that this may need.</summary>
+    internal bool CallerClosesPredecessors { get; init; }
+
     /// <summary>The longest time that a timer supports, seven weeks. Longer timeouts count as infinite.</summary>
     private static readonly TimeSpan LongestTimer = TimeSpan.FromMilliseconds(uint.MaxValue - 1);
 
@@ -82,6 +98,8 @@ public sealed record ZooClientOptions
             "must be positive, or infinite");
         Demand(CloseTimeout >= TimeSpan.Zero || CloseTimeout == Timeout.InfiniteTimeSpan, nameof(CloseTimeout), "must not be negative");
         Demand(AnswerBytesMax >= 1024, nameof(AnswerBytesMax), "must be at least 1024");
+        Demand(SessionFolder is not "", nameof(SessionFolder), "must name a folder, or be null");
+        Demand(LockDelay >= TimeSpan.Zero && LockDelay <= SessionFile.LockDelayMax, nameof(LockDelay), "must be from zero to a minute");
         Demand(EventsMax >= 1, nameof(EventsMax), "must be at least 1");
         return this with { ConnectTimeout = Counted(ConnectTimeout), CloseTimeout = Counted(CloseTimeout) };
     }

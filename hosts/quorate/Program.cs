@@ -24,6 +24,7 @@ root = new("Quorate: coordination for distributed applications. Speaks ZooKeeper
     Leader.Command(),
     Upgrade.Command(),
     Top.Command(),
+    WitnessCommand.Command(),
     Import.Command(),
     Export.Command(),
     Inspect.Command(),

@@ -24,6 +24,12 @@ public sealed class QuorateClientOptions
     /// <summary>Whether to create the chroot if it does not exist.</summary>
     public bool CreateChroot { get; set; }
 
+    /// <inheritdoc cref="ZooClientOptions.SessionFolder"/>
+    public string? SessionFolder { get; set; }
+
+    /// <inheritdoc cref="ZooClientOptions.LockDelay"/>
+    public TimeSpan LockDelay { get; set; }
+
     /// <summary>The znode below which services are registered.</summary>
     public string ServicesRoot { get; set; } = ServiceRegistry.DefaultRoot;
 
@@ -104,6 +110,8 @@ public sealed class QuorateClientOptions
             SessionTimeout = SessionTimeout,
             ConnectTimeout = ConnectTimeout,
             CreateChroot = CreateChroot,
+            SessionFolder = SessionFolder is "" ? null : SessionFolder,
+            LockDelay = LockDelay,
             Tls = UseTls ? new SslClientAuthenticationOptions() : null,
             Transport = transport,
             CallbackFailed = callbackFailed,

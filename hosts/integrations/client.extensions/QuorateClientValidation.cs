@@ -16,6 +16,8 @@ internal sealed class QuorateClientValidation : IValidateOptions<QuorateClientOp
             CheckSpan(nameof(options.DrainTime), options.DrainTime, "00:00:03", faults);
         if (options.ServicesCacheMaxAge <= TimeSpan.Zero)
             faults.Add($"{Key(nameof(options.ServicesCacheMaxAge))} is {options.ServicesCacheMaxAge}: it must be more than zero.");
+        if (options.LockDelay < TimeSpan.Zero || options.LockDelay > TimeSpan.FromMinutes(1))
+            faults.Add($"{Key(nameof(options.LockDelay))} is {options.LockDelay}: it must be from zero to a minute, as in 00:00:01.");
         if (options.ServicesRoot is not ("/" or ['/', .., not '/']))
             faults.Add(
                 $"{Key(nameof(options.ServicesRoot))} is '{options.ServicesRoot}': " +

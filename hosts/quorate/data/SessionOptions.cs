@@ -76,11 +76,8 @@ internal sealed class SessionOptions
         var client = await ZooClient.ConnectAsync(OptionsOf(parsed) with { SessionTimeout = timeout }, cancel);
         try
         {
-            foreach (var identity in IdentitiesOf(parsed))
-                if (identity.Split(':', 2) is [{ Length: > 0 } scheme, var credential])
-                    await client.AddAuthAsync(scheme, Encoding.UTF8.GetBytes(credential), cancel);
-                else
-                    throw new ArgumentException($"The identity '{identity}' has no scheme. Expected: digest:user:password.");
+            foreach (var (scheme, credential) in IdentitiesOf(parsed))
+                await client.AddAuthAsync(scheme, credential, cancel);
             return client;
         }
         catch
@@ -90,7 +87,13 @@ internal sealed class SessionOptions
         }
     }
 
-    private string[] IdentitiesOf(ParseResult parsed) =>
+    /// <summary>Returns the identities.</summary>
+    public IEnumerable<(string Scheme, byte[] Credential)> IdentitiesOf(ParseResult parsed) => IdentityTexts(parsed).Select(static text =>
+        text.Split(':', 2) is [{ Length: > 0 } scheme, var credential]
+            ? (scheme, Encoding.UTF8.GetBytes(credential))
+            : throw new ArgumentException($"The identity '{text}' has no scheme. Expected: digest:user:password."));
+
+    private string[] IdentityTexts(ParseResult parsed) =>
         parsed.GetValue(_identities) is { Length: > 0 } given ? given
         : Environment.GetEnvironmentVariable(IdentityVariable) is { Length: > 0 } secret ? [secret] : [];
 }

@@ -1,0 +1,139 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
+using Microsoft.Win32.SafeHandles;
+
+namespace Quorate;
+
+/// <summary>What Linux tells about processes and files, as far as .NET does not pass it on.</summary>
+[SupportedOSPlatform("linux")]
+internal static partial class Linux
+{
+    private const int NonBlocking = 0x800, CloseOnExec = 0x80000, NoSuchProcess = 3, PidfdOpen = 434;
+    private const int CurrentFolder = -100, OfLinkItself = 0x100, OfDescriptor = 0x1000, BasicStatus = 0x7ff;
+    private const int ClosedAfterWrite = 0x8, MovedHere = 0x80;
+    private const short Readable = 1;
+
+    /// <summary>The position of field 22 of /proc/PID/stat, counted from the field behind the name.</summary>
+    private const int StartTimeField = 19;
+
+    private static readonly int NoFollow =
+        RuntimeInformation.ProcessArchitecture is Architecture.Arm or Architecture.Arm64 or Architecture.Ppc64le ? 0x8000 : 0x20000;
+
+    /// <summary>The fields of struct statx that tell whose a file is, and whether it has changed.</summary>
+    [StructLayout(LayoutKind.Explicit, Size = 256)]
+    public readonly record struct FileStatus(
+        [field: FieldOffset(16)] uint Links, [field: FieldOffset(20)] uint User, [field: FieldOffset(28)] ushort Mode,
+        [field: FieldOffset(32)] ulong Inode, [field: FieldOffset(40)] long Size, [field: FieldOffset(96)] long ChangedSeconds,
+        [field: FieldOffset(104)] uint ChangedNanoseconds)
+    {
+        /// <summary>Whether it is a regular file with one name, and without permissions for the group and for others.</summary>
+        public bool IsPrivateFile => (Mode & 0xF03F) == 0x8000 && Links == 1;
+    }
+
+    private readonly record struct PollRequest(int Descriptor, short Events, short Results = 0);
+
+    /// <summary>Returns the identity of this process.</summary>
+    /// <exception cref="IOException">/proc does not show it.</exception>
+    public static ProcessIdentity Self() => new(
+        new(File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim(), Namespace("pid"), Namespace("time")),
+        Environment.ProcessId, ReadStartTime("self"));
+
+    /// <summary>Returns the start time of a process; null if /proc hides it, or shows the pids of another namespace.</summary>
+    public static long? StartTimeOf(int pid)
+    {
+        try
+        {
+            // This line has a pid for each namespace from that of /proc down to that of this process.
+            var isOwnProc = File.ReadLines("/proc/self/status").Contains($"NSpid:\t{Environment.ProcessId}");
+            return isOwnProc ? ReadStartTime(pid.ToString(CultureInfo.InvariantCulture)) : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns a pidfd, which is readable once all threads of the process have ended; null if there is none to be had.</summary>
+    public static SafeFileHandle? OpenProcess(int pid) => Handle((int)SystemCall(PidfdOpen, pid, 0));
+
+    /// <summary>Returns whether no process has a pid. Unlike /proc, this cannot hide the processes of other users.</summary>
+    public static bool IsFree(int pid) => Kill(pid, 0) != 0 && Marshal.GetLastPInvokeError() == NoSuchProcess;
+
+    /// <summary>Waits until one of the descriptors is readable, and returns whether one is.</summary>
+    public static bool AnyIsReadable(IEnumerable<SafeFileHandle?> handles, TimeSpan wait)
+    {
+        PollRequest[] requests =
+            [.. handles.OfType<SafeFileHandle>().Select(static handle => new PollRequest((int)handle.DangerousGetHandle(), Readable))];
+        return Poll(requests, (nuint)requests.Length, (int)wait.TotalMilliseconds) > 0
+            && requests.Any(static request => (request.Results & Readable) != 0);
+    }
+
+    /// <summary>Returns the status of a name in a folder, without following a symbolic link; null if there is none.</summary>
+    public static FileStatus? StatusOf(string path) =>
+        Statx(CurrentFolder, path, OfLinkItself, BasicStatus, out var status) == 0 ? status : null;
+
+    /// <summary>Reads a file, provided that it still has the status. Neither a link nor a pipe in its place can lead it astray.</summary>
+    /// <exception cref="IOException">The file cannot be read, or has changed.</exception>
+    public static byte[] Read(string path, FileStatus status)
+    {
+        using var file = Handle(Open(path, NonBlocking | NoFollow | CloseOnExec))
+            ?? throw new IOException($"it cannot be read ({Marshal.GetLastPInvokeErrorMessage()}); run the witness as its owner or root");
+        if (Statx((int)file.DangerousGetHandle(), "", OfDescriptor, BasicStatus, out var opened) != 0 || opened != status)
+            throw new IOException("it changed while it was read; write it under another name, and rename it");
+        var bytes = new byte[status.Size];
+        return bytes[..RandomAccess.Read(file, bytes, 0)];
+    }
+
+    /// <summary>Returns an inotify descriptor for <see cref="AwaitNewFiles"/>; null if the user has too many.</summary>
+    public static SafeFileHandle? OpenNotifications() => Handle(InotifyInit(NonBlocking | CloseOnExec));
+
+    /// <summary>Makes the descriptor unreadable until the next file appears in a folder, also in one that was created again.</summary>
+    public static void AwaitNewFiles(SafeFileHandle notifications, string folder)
+    {
+        var (descriptor, events) = ((int)notifications.DangerousGetHandle(), new byte[4096]);
+        _ = InotifyAddWatch(descriptor, folder, MovedHere | ClosedAfterWrite);
+        _ = Read(descriptor, events, (nuint)events.Length);
+    }
+
+    [LibraryImport("libc", EntryPoint = "geteuid")]
+    public static partial uint User();
+
+    private static string Namespace(string kind) =>
+        new FileInfo($"/proc/self/ns/{kind}").LinkTarget ?? "";   // time namespaces exist since Linux 5.6
+
+    private static long ReadStartTime(string process)
+    {
+        var stat = File.ReadAllText($"/proc/{process}/stat");
+        var fields = stat[(stat.LastIndexOf(')') + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        return long.TryParse(fields.ElementAtOrDefault(StartTimeField), CultureInfo.InvariantCulture, out var ticks)
+            ? ticks
+            : throw new IOException($"/proc/{process}/stat has no start time.");
+    }
+
+    private static SafeFileHandle? Handle(int descriptor) => descriptor < 0 ? null : new(descriptor, ownsHandle: true);
+
+    [LibraryImport("libc", EntryPoint = "syscall")]
+    private static partial nint SystemCall(nint number, nint first, nint second);
+
+    [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
+    private static partial int Kill(int pid, int signal);
+
+    [LibraryImport("libc", EntryPoint = "poll")]
+    private static partial int Poll([In, Out] PollRequest[] requests, nuint count, int milliseconds);
+
+    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Open(string path, int flags);
+
+    [LibraryImport("libc", EntryPoint = "read")]
+    private static partial nint Read(int descriptor, [Out] byte[] bytes, nuint count);
+
+    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Statx(int folder, string path, int flags, uint fields, out FileStatus status);
+
+    [LibraryImport("libc", EntryPoint = "inotify_init1")]
+    private static partial int InotifyInit(int flags);
+
+    [LibraryImport("libc", EntryPoint = "inotify_add_watch", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int InotifyAddWatch(int descriptor, string path, uint events);
+}

@@ -1,0 +1,104 @@
+using System.Runtime.Versioning;
+
+namespace Quorate;
+
+/// <summary>
+/// A witness: it waits for the end of each process that has a session file in a folder, and closes its session. This is
+/// <c>quorate witness</c>. Without proof that a process has ended it does nothing, and the session timeout applies.
+/// </summary>
+[SupportedOSPlatform("linux")]
+public sealed class SessionWitness
+{
+    /// <summary>Each process takes a descriptor, so one user must not be able to use them all up.</summary>
+    internal const int SessionsPerUserMax = 1000;
+
+    /// <summary>The longest time between two looks. Only a witness that gets no pidfd or no inotify descriptor depends on it.</summary>
+    private static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(500);
+
+    private readonly string _folder;
+    private readonly ZooClientOptions _options;
+    private readonly IReadOnlyList<ServerAddress> _servers;
+    private readonly (string Scheme, byte[] Credential)[] _identities;
+    private readonly Action<string> _log;
+    private readonly ProcessScope _scope = Linux.Self().Scope;
+    private readonly Dictionary<(string Path, Linux.FileStatus Status), WatchedSession> _watched = [];
+    private HashSet<(string Path, Linux.FileStatus Status)> _seen = [];
+
+    /// <summary>Creates a witness, and its folder if that does not exist.</summary>
+    /// <param name="folder">The <see cref="ZooClientOptions.SessionFolder"/> of the clients.</param>
+    /// <param name="options">
+    /// TLS, and in <see cref="ZooClientOptions.ConnectTimeout"/> how long to try to close a session. The files of other users may lead only
+    /// to the servers of the connection string; those of this user may lead to any.
+    /// </param>
+    /// <param name="identities">Arguments for <see cref="ZooClient.AddAuthAsync"/>, for servers that demand an identity.</param>
+    /// <param name="log">Gets a line for each file that is ignored and each process that has ended, on any thread.</param>
+    /// <exception cref="IOException">The folder cannot be created, or /proc does not show this process.</exception>
+    /// <exception cref="UnauthorizedAccessException">This user may not create or list the folder.</exception>
+    /// <exception cref="ArgumentException">An option is invalid.</exception>
+    public SessionWitness(
+        string folder, ZooClientOptions options, IEnumerable<(string Scheme, byte[] Credential)> identities, Action<string> log)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        (_folder, _options, _identities, _log) = (Path.GetFullPath(folder), options.Validated(), [.. identities], log);
+        _servers = ConnectionString.Parse(options.ConnectionString).Servers;
+        SessionFile.CreateFolder(_folder);
+        _ = Directory.EnumerateFiles(_folder).Any();   // fails now; later a folder that cannot be listed counts as empty
+    }
+
+    /// <summary>Watches the folder, and blocks the calling thread until the token is cancelled. Call it once.</summary>
+    public void Run(CancellationToken cancellationToken)
+    {
+        using var notifications = Linux.OpenNotifications();
+        while (!cancellationToken.IsCancellationRequested)
+        {
+            if (notifications is not null)
+                Linux.AwaitNewFiles(notifications, _folder);
+            Scan();
+            CloseSessionsOfDead(cancellationToken);
+            Linux.AnyIsReadable([notifications, .. _watched.Values.Select(static session => session.Process)], ScanInterval);
+            CloseSessionsOfDead(cancellationToken);   // before the scan, which takes longer
+        }
+        foreach (var session in _watched.Values)
+            session.Dispose();
+    }
+
+    /// <summary>Forgets the files that are gone or have changed, and reads each other file once.</summary>
+    private void Scan()
+    {
+        var files = WatchedSession.In(_folder).ToHashSet();
+        foreach (var (file, session) in _watched)
+            if (!files.Contains(file) && _watched.Remove(file))
+                session.Dispose();
+        foreach (var (path, status) in files.Except(_seen))
+            try
+            {
+                if (_watched.Keys.Count(file => file.Status.User == status.User) >= SessionsPerUserMax)
+                    throw new IOException($"user {status.User} has {SessionsPerUserMax} sessions here already; use a second witness");
+                _watched.Add((path, status), new(path, status, _scope, status.User == Linux.User() ? null : _servers));
+            }
+            catch (Exception e) when (e is IOException or FormatException)
+            {
+                Log($"{path} is ignored, so its session ends by its timeout: {e.Message}.");
+            }
+        _seen = files;
+    }
+
+    private void CloseSessionsOfDead(CancellationToken cancellationToken)
+    {
+        foreach (var (file, session) in _watched)
+            if (session.IsProvenDead() && _watched.Remove(file))
+            {
+                session.Dispose();
+                _ = Close(session, cancellationToken);
+            }
+    }
+
+    private async Task Close(WatchedSession session, CancellationToken cancellationToken)
+    {
+        var result = await session.CloseAsync(_options, _identities, cancellationToken).ConfigureAwait(false);
+        Log($"Process {session.File.Owner.Pid} has ended. Its session {session.File.Session} {result}");
+    }
+
+    /// <summary>Logs a line. Other users choose the names of files, which must not be able to forge lines.</summary>
+    private void Log(string line) => _log(string.Concat(line.Select(static letter => char.IsControl(letter) ? '?' : letter)));
+}

@@ -1,0 +1,100 @@
+using System.Runtime.Versioning;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+
+namespace Quorate;
+
+/// <summary>A session file that passed the checks, and the process that it names. Witnesses and restarted processes use it.</summary>
+[SupportedOSPlatform("linux")]
+internal sealed class WatchedSession : IDisposable
+{
+    private readonly string _path;
+    private readonly Linux.FileStatus _status;
+    private readonly ProcessScope _scope;
+    private long? _startTime;
+
+    /// <summary>Reads and checks a file.</summary>
+    /// <param name="path">The file.</param>
+    /// <param name="status">Its status.</param>
+    /// <param name="scope">The scope of this process.</param>
+    /// <param name="allowed">The servers to which the file may lead; null for any. They get the identities of this process.</param>
+    /// <exception cref="IOException">The file is of no use here. The message says why.</exception>
+    /// <exception cref="FormatException">The text is invalid.</exception>
+    public WatchedSession(string path, Linux.FileStatus status, ProcessScope scope, IReadOnlyList<ServerAddress>? allowed)
+    {
+        // Whoever can write a file can put the pid of a dead process beside the password of a living one.
+        if (!status.IsPrivateFile || status.Size > SessionFile.BytesMax)
+            throw new IOException($"it is not a regular file with one name, mode 0600 and at most {SessionFile.BytesMax} bytes");
+        var file = SessionFile.Parse(Encoding.UTF8.GetString(Linux.Read(path, status)));
+        (_path, _status, _scope) = (path, status, scope);
+        File = allowed is null ? file : file with { Servers = [.. file.Servers.Intersect(allowed)] };
+        if (!ProofOfDeath.CanSee(scope, file.Owner.Scope))
+            throw new IOException("it is from another machine, boot or PID namespace; run a witness beside its process, or delete it");
+        if (File.Servers.Count == 0)
+            throw new IOException($"it belongs to user {status.User}, and names none of {string.Join(", ", allowed!)}; add its servers");
+    }
+
+    public SessionFile File { get; }
+
+    /// <summary>The pidfd of the process that had the owner's pid at the first look; null if Linux gave none.</summary>
+    public SafeFileHandle? Process { get; private set; }
+
+    /// <summary>Returns the session files in a folder; none if it cannot be listed.</summary>
+    public static List<(string Path, Linux.FileStatus Status)> In(string folder)
+    {
+        try
+        {
+            return
+            [
+                .. from path in Directory.EnumerateFiles(folder, "*" + SessionFile.Extension)
+                let status = Linux.StatusOf(path)
+                where status is not null
+                select (path, status.Value),
+            ];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>Looks for the owner, and returns whether it has ended for certain.</summary>
+    public bool IsProvenDead()
+    {
+        var pid = File.Owner.Pid;
+        // In this order, an equal start time shows that the pidfd is that of the owner.
+        if (Process is null)
+            (Process, _startTime) = (Linux.OpenProcess(pid), Linux.StartTimeOf(pid));
+        var isGone = Process is null ? Linux.IsFree(pid) : Linux.AnyIsReadable([Process], TimeSpan.Zero);
+        return ProofOfDeath.Exists(File.Owner, new(_scope, isGone, _startTime));
+    }
+
+    /// <summary>Closes the session of a dead owner after its lock delay, and deletes the file. Returns the result in words.</summary>
+    public async Task<string> CloseAsync(
+        ZooClientOptions options, IEnumerable<(string Scheme, byte[] Credential)> identities, CancellationToken cancellationToken)
+    {
+        await Task.Delay(File.LockDelay, cancellationToken).ConfigureAwait(false);
+        // Only a look after the death shows that the owner has not deleted the file, to hand its session to another process.
+        if (Linux.StatusOf(_path) != _status)
+            return "is left alone, because its file was removed.";
+        try
+        {
+            options = options with { ConnectionString = string.Join(',', File.Servers) };
+            var closed = await ZooClient.CloseSessionAsync(options, File.Session, File.Password, identities, cancellationToken)
+                .ConfigureAwait(false);
+            SessionFile.Delete(_path);
+            return closed ? "is closed." : "had ended.";
+        }
+        catch (AuthFailedException)
+        {
+            SessionFile.Delete(_path);   // each further attempt would renew the session
+            return "ends by its timeout: the servers refuse the identities of the witness. Give it one that they accept.";
+        }
+        catch (ZooException e)
+        {
+            return $"is not closed. {e.Message}";
+        }
+    }
+
+    public void Dispose() => Process?.Dispose();
+}

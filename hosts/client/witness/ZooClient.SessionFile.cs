@@ -1,0 +1,65 @@
+using System.Collections.Concurrent;
+using System.Runtime.Versioning;
+
+namespace Quorate;
+
+/// <summary>The client's part in <see cref="ZooClientOptions.SessionFolder"/>: its own file, and those of its predecessors.</summary>
+public sealed partial class ZooClient
+{
+    private readonly ConcurrentQueue<(string Scheme, byte[] Credential)> _presented = new();
+    private string? _sessionFile;
+
+    /// <summary>Whether the session has a file. Servers in this process end with it, and a simulation must not touch real files.</summary>
+    [SupportedOSPlatformGuard("linux")]
+    private bool UsesSessionFolder => OperatingSystem.IsLinux() && _options.SessionFolder is not null && _transport is TcpTransport;
+
+    /// <summary>
+    /// Closes the sessions that dead processes of this user had with these servers. Waits for that, so that the caller finds their locks
+    /// free, but not for a lock delay, and for at most <see cref="ZooClientOptions.CloseTimeout"/>.
+    /// </summary>
+    internal async Task ClosePredecessors(CancellationToken cancellationToken)
+    {
+        if (!UsesSessionFolder)
+            return;
+        var (scope, closings) = (Linux.Self().Scope, new List<Task>());
+        foreach (var (path, status) in WatchedSession.In(_options.SessionFolder!))
+            try
+            {
+                using var session = status.User == Linux.User() ? new WatchedSession(path, status, scope, _servers.Servers) : null;
+                if (session?.IsProvenDead() != true)
+                    continue;
+                var closing = session.CloseAsync(_options with { ConnectTimeout = SessionTimeout }, _presented, CancellationToken.None);
+                if (session.File.LockDelay == TimeSpan.Zero)
+                    closings.Add(closing);
+            }
+            catch (Exception e) when (e is IOException or FormatException)
+            {
+                // That session is left to a witness, or to its timeout.
+            }
+        await Task.WhenAll(closings).WaitAsync(_options.CloseTimeout, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private void WriteSessionFile()
+    {
+        try
+        {
+            if (UsesSessionFolder)
+                _sessionFile = new SessionFile(_servers.Servers, Session, SessionPassword, Linux.Self(), _options.LockDelay)
+                    .WriteTo(_options.SessionFolder!);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new ArgumentException(
+                $"No session file can be written to {_options.SessionFolder}: {e.Message} Let SessionFolder name a local folder in which " +
+                "this user may create files, or leave it out.", e);
+        }
+    }
+
+    /// <summary>Deletes the file of a session that is over for certain. Any other file stays, so that a witness ends the session.</summary>
+    private void DeleteSessionFile()
+    {
+        if (_sessionFile is not null)
+            SessionFile.Delete(_sessionFile);
+    }
+}

@@ -1,0 +1,44 @@
+using System.CommandLine;
+using Quorate.Cli.Data;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Cli.Operator;
+
+/// <summary>quorate witness: closes the sessions of this machine's processes when they end.</summary>
+internal static class WitnessCommand
+{
+    public static Command Command()
+    {
+        var folder = new Argument<string>("DIR") { Description = "The folder into which clients write their session files." };
+        var command = new Command("witness", """
+            Closes the session of a process on this machine as soon as the process has ended. Its locks pass on at once.
+
+            A client opts in with a session file in DIR: in .NET, set SessionFolder. A process that is paused or cut off keeps its session
+            for the whole timeout, and so do the processes of another PID namespace and of a machine that is dead.
+
+            A file names its servers. Those of other users may name only servers of --server. --wait says how long the witness tries to
+            close a session.
+            """) { folder };
+        var session = new SessionOptions(command);
+        command.SetAction(parsed =>
+        {
+            using var interrupt = new InterruptSignal();
+            try
+            {
+                if (!OperatingSystem.IsLinux())
+                    throw new IOException("It needs Linux. Elsewhere, sessions end by their timeout.");
+                var witness = new SessionWitness(
+                    parsed.GetValue(folder)!, session.OptionsOf(parsed), session.IdentitiesOf(parsed), Console.WriteLine);
+                Console.WriteLine($"Watching the session files in {parsed.GetValue(folder)}.");
+                witness.Run(interrupt.Token);
+                return 0;
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or StartRefusedException)
+            {
+                Console.Error.WriteLine($"quorate: The witness of {parsed.GetValue(folder)} cannot start. {e.Message}");
+                return 1;
+            }
+        });
+        return command;
+    }
+}

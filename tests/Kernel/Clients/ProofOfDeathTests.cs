@@ -1,0 +1,32 @@
+using CsCheck;
+using Quorate.Kernel.Clients;
+
+namespace Quorate.Tests.Clients;
+
+/// <summary>The decision of a witness, against a model of what Linux shows to it.</summary>
+public sealed class ProofOfDeathTests
+{
+    private const long StartTime = 100;
+
+    private static readonly Gen<ProcessScope> Scopes = Gen.Select(
+        Gen.Int[0, 1], Gen.Int[0, 1], Gen.Int[0, 1], static (boot, pids, time) => new ProcessScope($"{boot}", $"{pids}", $"{time}"));
+
+    /// <summary>Elsewhere, a living process's pid is free or taken. At home, its start time may be hidden or shifted.</summary>
+    [Fact]
+    public void Nothing_that_a_witness_can_find_proves_the_death_of_a_living_process() =>
+        Gen.Select(Scopes, Scopes, Gen.Bool, Gen.Bool, Gen.Long[99, 101]).Sample(static (owner, witness, isHidden, isFree, other) =>
+        {
+            var isHome = (owner.BootId, owner.PidNamespace) == (witness.BootId, witness.PidNamespace);
+            var shown = !isHome ? other : owner.TimeNamespace == witness.TimeNamespace ? StartTime : StartTime + 7;
+            return !ProofOfDeath.Exists(new(owner, 42, StartTime), new(witness, IsGone: !isHome && isFree, isHidden ? null : shown));
+        }, iter: 2000);
+
+    [Fact]
+    public void A_pid_that_is_gone_or_has_another_start_time_is_proof_unless_the_scope_is_unknown()
+    {
+        ProcessScope home = new("boot", "pids", "time"), unknown = new("", "", "");
+        Assert.True(ProofOfDeath.Exists(new(home, 42, StartTime), new(home with { TimeNamespace = "other" }, IsGone: true, null)));
+        Assert.True(ProofOfDeath.Exists(new(home, 42, StartTime), new(home, IsGone: false, StartTime + 1)));
+        Assert.False(ProofOfDeath.Exists(new(unknown, 42, StartTime), new(unknown, IsGone: true, null)));
+    }
+}

@@ -1,0 +1,90 @@
+using System.Diagnostics;
+using Quorate.Tests.Foreign;
+using Quorate.Tests.Processes;
+
+namespace Quorate.Tests.Documents;
+
+/// <summary>The programs of the guide to witnesses, killed while they hold their lock, with the commands of the deployment files.</summary>
+[Slow]
+public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture zooKeeper)
+    : IClassFixture<QuorateFixture>, IClassFixture<ZooKeeperFixture>
+{
+    private const string Folder = "/run/quorate-sessions", Queue = "/jobs/invoices";
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Theory(Timeout = 300_000)]
+    [InlineData("csharp", false)]
+    [InlineData("java", false)]
+    [InlineData("python", false)]
+    [InlineData("python", true)]
+    public async Task The_witness_closes_the_session_of_a_killed_holder(string language, bool isZooKeeper)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "a witness needs Linux");
+        var server = await ((IServerFixture)(isZooKeeper ? zooKeeper : quorate)).Server();
+        using var folder = new TempFolder();
+        using var witness = new CommandProcess(
+            [.. (language == "csharp" ? SidecarArguments() : UnitArguments()).Select(word => word == Folder ? folder.Path : word)]);
+        var guide = await File.ReadAllTextAsync(Path.Combine(DotnetCommand.Root, "hosts/docs/operating/witness.md"), cancel);
+        var program = string.Concat(guide.Split($"```{language}\n")[1..].Select(static block => block.Split("```")[0]))
+            .Replace("127.0.0.1:2181", server.Endpoint, StringComparison.Ordinal).Replace(Folder, folder.Path, StringComparison.Ordinal);
+        if (language == "csharp")
+            await SnippetProcess.Run(program + """Console.WriteLine("Application started"); await Task.Delay(-1);""", server.Port, cancel);
+        else
+            await KillHolder(language == "java" ? Java(folder.Write("Holder.java", program)) : Python(program), folder);
+        while (!witness.Output.Contains("has ended.", StringComparison.Ordinal))
+            await Task.Delay(20, cancel);
+        Assert.Contains("is closed.", witness.Output, StringComparison.Ordinal);
+        await using var next = await ZooClient.ConnectAsync(server.Endpoint, cancel);
+        await using var lease = await next.Lock(Queue).TryAcquireAsync(cancellationToken: cancel);
+        Assert.NotNull(lease);
+        witness.Signal(Signals.Terminate);
+        Assert.Equal(0, await witness.Exit(cancel));
+    }
+
+    private static async Task KillHolder(ProcessStartInfo command, TempFolder folder)
+    {
+        (command.RedirectStandardInput, command.RedirectStandardOutput) = (true, true);
+        using var holder = Process.Start(command)!;
+        try
+        {
+            Assert.Equal("I hold the lock.", await holder.StandardOutput.ReadLineAsync(Cancel));
+            while (Directory.GetFiles(folder.Path, "*.session").Length == 0)   // Curator's listeners run on another thread
+                await Task.Delay(20, Cancel);
+            // A wrong start time would look like a reused pid.
+            var file = SessionFile.Parse(await File.ReadAllTextAsync(Directory.GetFiles(folder.Path, "*.session").Single(), Cancel));
+            if (OperatingSystem.IsLinux())
+                Assert.Equal(new(Linux.Self().Scope, holder.Id, Linux.StartTimeOf(holder.Id)!.Value), file.Owner);
+        }
+        finally
+        {
+            holder.Kill();
+        }
+    }
+
+    private static ProcessStartInfo Python(string program)
+    {
+        Tools.NeedKazoo();
+        return new(Tools.PythonWithKazoo!, ["-u", "-c", program]);
+    }
+
+    private static ProcessStartInfo Java(string source)
+    {
+        Tools.NeedCurator();
+        var jars = $"{Tools.JarFolder}/curator-recipes.jar:{Tools.JarFolder}/zookeeper.jar:{Tools.JarFolder}/slf4j-nop.jar";
+        return new(Tools.Java!, ["-XX:TieredStopAtLevel=1", "-cp", jars, source]);
+    }
+
+    private static string[] UnitArguments() =>
+        File.ReadLines(Path.Combine(DotnetCommand.Root, "hosts/deploy/debian/quorate-witness.service"))
+            .Single(static line => line.StartsWith("ExecStart=", StringComparison.Ordinal)).Split(' ')[1..];
+
+    private static string[] SidecarArguments()
+    {
+        var deployment = Assert.Single(Manifest.Read("kubernetes/witness.yaml"));
+        Assert.Equal("true", deployment.Text("spec", "template", "spec", "shareProcessNamespace"));
+        var sidecar = Assert.Single(deployment.Nodes("spec", "template", "spec", "initContainers"));
+        return [.. sidecar.Nodes("args").Select(static word => word.Text())];
+    }
+}
