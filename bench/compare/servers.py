@@ -1,12 +1,35 @@
 """Starts Quorate, ZooKeeper and etcd on 127.0.0.1. Each has its default settings, and flushes a write before its reply."""
 import http.client
+import platform
 import re
+import shutil
 import socket
 import subprocess
+import sys
 import time
 from pathlib import Path
 
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parent.parent
+OUT = ROOT / 'artifacts' / 'compare'
 START_SECONDS_MAX = 120
+
+
+def say(text):
+    print(text, file=sys.stderr, flush=True)
+
+
+def build_quorate():
+    """Compiles to native code with the options of hosts/deploy/build."""
+    if not shutil.which('dotnet'):
+        sys.exit('dotnet is not on the PATH. Install the .NET 10 SDK, or name a binary with --quorate.')
+    say('Compiling Quorate to native code.')
+    target = ['-r', 'linux-arm64'] if platform.machine() == 'aarch64' else ['-r', 'linux-x64', '-p:IlcInstructionSet=x86-64-v2']
+    subprocess.run(
+        ['dotnet', 'publish', 'hosts/quorate', '-c', 'Release', *target, '--artifacts-path', OUT / 'dotnet', '-p:ArtifactsPivots=release',
+         '-p:PlatformTarget=AnyCPU', '-p:UseSharedCompilation=true', '-p:RunAnalyzers=false', '-p:PublishAot=true',
+         '-p:OptimizationPreference=Speed', '-o', OUT / 'native'], cwd=ROOT, stdout=sys.stderr, check=True)
+    return OUT / 'native' / 'quorate'
 
 
 class Member:
