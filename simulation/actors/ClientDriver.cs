@@ -66,8 +66,10 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
         // A frame may end the connection. The frames after it are then discarded.
         while (_frames.TryTake(out var frame))
             Step(new() { Now = Now, Kind = ClientInputKind.Frame, Subject = _link, Bytes = frame });
-        if (Client is { State: SessionState.Connected } client)
-            ports.Relies(client.Session, client.FenceAt, _assumedDrift);
+        if (Client is not { State: SessionState.Connected } client)
+            return;
+        ports.Relies(client.Session, client.FenceAt, _assumedDrift);
+        ports.WriteSessionFile(client.Session, client.Password);
     }
 
     /// <summary>Handles the end of the connection.</summary>

@@ -45,6 +45,10 @@ internal static class WorkloadFactory
         };
     }
 
+    /// <summary>Creates the program of the witness on a client's computer.</summary>
+    public static IActor CreateWitness(ClientPlan plan, IActorPorts ports, World world, ActorComputer owner) =>
+        new WitnessActor(plan, ports, owner, SettingsOf(plan, world));
+
     private static ClientSettings SettingsOf(ClientPlan plan, World world) => new()
     {
         Servers = world.MemberIds.Count,

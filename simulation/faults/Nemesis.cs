@@ -216,6 +216,8 @@ internal sealed class Nemesis : IEventTarget
                 break;
             case FaultKind.Crash or FaultKind.Kill when computer is ClientComputer client:
                 client.ForceDown();
+                if (fault.Kind == FaultKind.Crash)
+                    client.Witness?.ForceDown();
                 break;
             default:
                 if (computer is MemberComputer member)
@@ -302,6 +304,8 @@ internal sealed class Nemesis : IEventTarget
                 computer.ClockChanged();
                 break;
             case FaultKind.Crash or FaultKind.Kill when computer is ClientComputer client:
+                if (lasting.Fault.Kind == FaultKind.Crash)
+                    client.Witness?.AllowUp();
                 client.AllowUp();
                 break;
             case FaultKind.Crash or FaultKind.Kill or FaultKind.Wipe when computer is MemberComputer member:

@@ -149,5 +149,7 @@ internal static class Knobs
         Knob<ClientPlan>.Of("guarded", c => c.WritesGuarded, (c, v) => c with { WritesGuarded = v }),
         new("habit", c => ScenarioValueText.Name(c.Habit),
             (c, v) => c with { Habit = ScenarioValueText.ParseName<HolderHabit>(v, "habit") }),
+        new("witness", c => ScenarioValueText.Name(c.Witness),
+            (c, v) => c with { Witness = ScenarioValueText.ParseName<Actors.WitnessKind>(v, "witness") }),
     ];
 }

@@ -260,6 +260,9 @@ internal sealed record ClientPlan
 
     /// <summary>The requests that a contender sends while it holds a lock.</summary>
     public HolderHabit Habit { get; init; }
+
+    /// <summary>The witness on the client's computer. It survives a kill of the client, but not a crash.</summary>
+    public WitnessKind Witness { get; init; }
 }
 
 /// <summary>The requests that a lock holder sends. Only some of their replies may extend its lease.</summary>

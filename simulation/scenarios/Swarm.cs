@@ -21,7 +21,7 @@ internal static class Swarm
         if (SpecialWorlds.Draw(scenario) is { } special)
             return special;
         var regular = SwarmClients.Vary(WithFaults(scenario));
-        return scenario.Choice("swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular);
+        return SwarmWorlds.WithWitnesses(scenario.Choice("swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular));
     }
 
     /// <summary>Returns the members, settings and ordinary clients of a seed, without faults.</summary>

@@ -36,6 +36,28 @@ internal static class SwarmWorlds
         return scenario with { Faults = new SwarmFaults(scenario).DrawIrregular() };
     }
 
+    /// <summary>Gives the contenders of every fourth world with locks a witness each, and kills holders.</summary>
+    public static Scenario WithWitnesses(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm witnesses");
+        if (!scenario.HasQueues || chance.Below(4) > 0)
+            return scenario;
+        WitnessKind[] kinds = [WitnessKind.Plain, WitnessKind.Plain, .. Enum.GetValues<WitnessKind>()];
+        var kills = Enumerable.Range(0, (int)scenario.Storm.TotalSeconds / 2).Select(_ => new Fault
+        {
+            At = scenario.WarmUp + TimeSpan.FromMilliseconds(chance.Below((int)scenario.Storm.TotalMilliseconds)),
+            Duration = TimeSpan.FromMilliseconds(1 + chance.Below(Pick(ref chance, 40, 2000))),
+            Kind = FaultKind.Kill,
+            Targets = [FaultTarget.Holder],
+        });
+        return scenario with
+        {
+            Clients = [.. scenario.Clients.Select(plan =>
+                LockWorkload.Of(plan.Workload) is null ? plan : plan with { Witness = Pick(ref chance, kinds) })],
+            Faults = [.. scenario.Faults.Concat(kills).OrderBy(static fault => fault.At)],
+        };
+    }
+
     /// <summary>Slows down the busiest clients. They take most of a campaign's time, and hide timeouts behind their own traffic.</summary>
     private static Scenario WithModerateLoad(Scenario scenario) => scenario with
     {

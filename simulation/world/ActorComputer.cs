@@ -14,6 +14,9 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
 {
     private enum Kind { Connected, Received, Closed, Finish }
 
+    /// <summary>The checkers order the connections of a session by number. Those of a witness come after those of the owner.</summary>
+    private const int OwnersConnectionsMax = 1_000_000;
+
     private readonly Func<IActorPorts, IActor> _program;
     private IActor? _actor;
     private ClientLink? _link;
@@ -27,7 +30,8 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
         : base(world, name, node, clock)
     {
         _program = program;
-        _tap = new(world.HistoryCheckers.History, number, () => world.Now);
+        var isWitness = number > world.Scenario.Clients.Count;
+        _tap = new(world.HistoryCheckers.History, number, () => world.Now, isWitness ? OwnersConnectionsMax : 0);
         Random = new(new RandomStream(world.Seed, "dice " + name).Next());
     }
 
@@ -43,6 +47,9 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
 
     /// <summary>What the program believes now, or null if it does not run or does not tell.</summary>
     public ActorStatus? Status => _actor?.StatusAt(Clock.Read(World.Now).Instant);
+
+    /// <summary>The files that the programs of this computer have written for its witness.</summary>
+    public List<WitnessedSession> SessionFiles { get; } = [];
 
     public override bool IsFinished => _actor is null || _actor.IsFinished;
 
@@ -80,6 +87,12 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
 
     public void Relies(SessionId session, Instant fence, int drift) =>
         World.HistoryCheckers.Fence.Relies(session, fence - _now.Instant, Clock, drift);
+
+    public void WriteSessionFile(SessionId session, ReadOnlySpan<byte> password)
+    {
+        if (Witness is not null && SessionFiles.LastOrDefault()?.Session != session)
+            SessionFiles.Add(new(WitnessActor.IdentityOf(this), session, password.ToArray()));
+    }
 
     public override void Connected(ClientLink link) => PostOf(link, Kind.Connected, default);
 

@@ -16,6 +16,9 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
     /// <summary>The member at the other end of the newest connection, or null.</summary>
     public abstract MemberComputer? Server { get; }
 
+    /// <summary>The second process on this computer, which closes the sessions of the first when that is killed; or null.</summary>
+    public ClientComputer? Witness { get; set; }
+
     /// <summary>Handles a connection that has been established.</summary>
     public abstract void Connected(ClientLink link);
 
@@ -36,6 +39,7 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
 
     public void Start()
     {
+        Witness?.Start();
         if (IsUp || _downFaults > 0)
             return;
         Load();

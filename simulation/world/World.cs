@@ -458,8 +458,13 @@ internal sealed class World : IEventTarget
     private ActorComputer NewActor(ClientPlan plan, int node)
     {
         var progress = new WorkloadProgress();
-        return new(this, $"client {plan.Number}", node, plan.Number, NewClock($"clock {node}"), ports =>
+        var client = new ActorComputer(this, $"client {plan.Number}", node, plan.Number, NewClock($"clock {node}"), ports =>
             WorkloadFactory.Create(plan, ports, this, progress));
+        // In histories, numbers that differ by the number of clients are processes of one computer.
+        if (plan.Witness != WitnessKind.None)
+            client.Witness = new ActorComputer(this, $"witness {plan.Number}", node, plan.Number + Scenario.Clients.Count, client.Clock,
+                ports => WorkloadFactory.CreateWitness(plan, ports, this, client));
+        return client;
     }
 
     private DriftingClock NewClock(string name)

@@ -540,6 +540,12 @@ internal enum Mutants
     RestoreRepeatsTerm,
     [Planted("Cutover", 3, "A session that a restore or an export leaves out keeps its ephemerals.")]
     LeftOutKeepsEphemerals,
+    [Planted("The fence", 3, "A witness counts a broken connection as the death of its client.")]
+    BrokenConnectionIsDeath,
+    [Planted("The fence", 3, "A witness takes a process that /proc hides for another one with the same pid.")]
+    HiddenProcessIsDead,
+    [Planted("The fence", 3, "A witness believes a session file that was copied from another machine.")]
+    CopiedFileIsProof,
 }
 
 /// <summary>The description of a planted bug.</summary>

@@ -9,11 +9,11 @@ namespace Quorate.Simulation.Histories;
 /// believes.
 /// </summary>
 /// <remarks>An operation counts as called when its frame is sent. Pings and setWatches are recorded like all other requests.</remarks>
-internal sealed class ClientTap(History history, int client, Func<TrueTime> now)
+internal sealed class ClientTap(History history, int client, Func<TrueTime> now, int connectionsBefore = 0)
 {
     private readonly List<(int Xid, Operation Operation)> _waiting = [];
     private Stream _out = new(), _in = new();
-    private int _connection;
+    private int _connection = connectionsBefore;
     private ServerId _server;
     private SessionId _session;
     private TrueTime _asked;

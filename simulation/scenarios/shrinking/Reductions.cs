@@ -79,6 +79,7 @@ internal static class Reductions
             scenario with { NextSettings = null }, scenario with { NextLimits = null },
             WithClients(scenario, static client => client with { WritesGuarded = false }),
             WithClients(scenario, static client => client with { Habit = default }),
+            WithClients(scenario, static client => client with { Witness = default }),
             .. limits, .. settings, .. network, .. disk, .. ResetEach(Knobs.Process, scenario, defaults),
         ];
     }

@@ -1,0 +1,31 @@
+using Quorate.Simulation;
+
+namespace Quorate.Tests.Simulation;
+
+/// <summary>Simulated witnesses do their work. The swarm shows only that they do no harm.</summary>
+public sealed class WitnessWorldTests
+{
+    [Theory]
+    [InlineData("plain", "kill holder for 10s", true)]
+    [InlineData("plain", "kill holder for 1ms", true)]
+    [InlineData("hidden", "kill holder for 10s", true)]
+    [InlineData("restarting", "kill holder for 10s", true)]
+    [InlineData("plain", "pause holder for 10s", false)]
+    [InlineData("plain", "cut holder | others for 10s", false)]
+    [InlineData("plain", "crash holder for 1ms keep", false)]
+    [InlineData("contained", "kill holder for 10s", false)]
+    [InlineData("remote", "kill holder for 10s", false)]
+    public void A_lock_passes_on_before_the_timeout_only_with_proof_of_death(string witness, string fault, bool passesOn)
+    {
+        var world = new World(ScenarioText.Parse($"""
+            seed 1
+            client 1 workload=job session=8s think=100ms witness={witness}
+            client 2 workload=job session=8s think=100ms witness={witness}
+            warm-up 4s
+            at 5s {fault}
+            """));
+        world.Start();
+        Assert.True(world.RunUntil(Quorate.Simulation.Times.TrueTime.Start + TimeSpan.FromSeconds(8)));
+        Assert.Equal(passesOn ? 2 : 1, world.LockHistory.Acquisitions);
+    }
+}
