@@ -57,7 +57,7 @@ export function drawNetwork(frames, position) {
 
 function peersOf(world, machine) {
   const members = ofKind(world, 'member').filter(member => member.activity !== 'Down').map(member => member.node);
-  if (machine.activity === 'Down')
+  if (machine.activity === 'Down' && !machine.isWitnessClosing)
     return [];
   if (machine.kind === 'member')
     return members.filter(member => member > machine.node);

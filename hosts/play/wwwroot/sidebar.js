@@ -39,14 +39,27 @@ function eventsOf({ frames, moves }, number) {
   if (move)
     add(() => text(`did.${move.split('-')[0]}`, names(nodesOf(move))), true);
   for (const { id, node } of before.sessions)
-    if (!world.sessions.some(session => session.id === id))
-      add(() => text('expired', names([node])));
+    if (!world.sessions.some(session => session.id === id)) {
+      const { isWitnessClosing, cutFrom } = before.machines[node];
+      add(() => text(isWitnessClosing && !cutFrom.length ? 'closed' : 'expired', names([node])));
+    }
   for (const machine of world.machines) {
     const earlier = before.machines[machine.node];
-    if (machine.activity !== earlier.activity && NOTABLE.includes(machine.activity))
+    const stop = machine.kind === 'job' && machine.activity === 'Holding' && earlier.activity === 'Waiting' && stopOfHolder(frames, number);
+    if (stop)
+      add(() => text(`tookOver.${stop.activity}`, names([machine.node]), seconds(stop.since * FRAME_MS)));
+    else if (machine.activity !== earlier.activity && NOTABLE.includes(machine.activity))
       add(() => text('became', names([machine.node]), activityOf(machine)));
     if (machine.instances && String(machine.instances) !== String(earlier.instances))
       add(() => text('listed', machine.instances.length));
   }
   return events;
+}
+
+/** Returns how the last job in charge before a frame was stopped, and how many frames earlier; false unless it was killed or frozen. */
+function stopOfHolder(frames, number) {
+  const holderOf = ({ world }) => world.machines.find(machine => machine.kind === 'job' && machine.activity === 'Holding');
+  const last = frames.slice(0, number).findLastIndex(holderOf);
+  const activity = last >= 0 && frames[last + 1].world.machines[holderOf(frames[last]).node].activity;
+  return (activity === 'Down' || activity === 'Paused') && { activity, since: number - last };
 }

@@ -34,7 +34,7 @@ export function showStage(frame, start) {
 function showMachine({ world, moves, splitOff, guide }, machine, isSpare) {
   const { node, kind, activity } = machine;
   const card = $(`#node${node}`);
-  const faults = [...moves[node].map(move => FAULTS[move]), splitOff.includes(node) && 'split']
+  const faults = [...moves[node].map(move => FAULTS[move]), splitOff.includes(node) && 'split', machine.isWitnessClosing && 'witness']
     .filter(fault => fault && !(isSpare && fault === 'killed')).map(fault => text(`fault.${fault}`));
   const face = kind === 'member' || kind === 'caller'
     ? `<b class="badge">${icon(activity === 'Leading' ? 'crown' : kind)}</b>`

@@ -74,7 +74,8 @@ internal sealed class WorldObserver
         var status = client.Status ?? new(Activity.Working);
         return new(node, World.Scenario.Clients[node - World.Members.Length].Workload, stopped ?? status.Activity, cutFrom)
         {
-            Server = client.Server?.Node,
+            Server = (client.Server ?? client.Witness?.Server)?.Node,
+            IsWitnessClosing = client.Witness?.Server is not null,
             Place = status.Place,
             Lease = status.Lease is { } lease ? Milliseconds(lease.Ticks) : null,
             Token = status.Token?.Value,

@@ -33,6 +33,9 @@ internal sealed record MachineView(int Node, string Kind, Activity Activity, int
     /// <summary>The node of the member that a client uses or tries to reach.</summary>
     public int? Server { get; init; }
 
+    /// <summary>Whether the witness on a client's computer is closing the session of a killed process.</summary>
+    public bool IsWitnessClosing { get; init; }
+
     /// <summary>The number of log entries that a member has applied.</summary>
     public int? Applied { get; init; }
 

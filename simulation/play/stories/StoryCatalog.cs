@@ -55,9 +55,9 @@ internal static class StoryCatalog
     {
         return new("leader", Common + """
             seed 353
-            client 1 workload=job session=5s think=500ms
-            client 2 workload=job session=5s think=500ms
-            client 3 workload=job session=5s think=500ms
+            client 1 workload=job session=5s think=500ms witness=plain
+            client 2 workload=job session=5s think=500ms witness=plain
+            client 3 workload=job session=5s think=500ms witness=plain
             client 4 workload=naive session=5s think=500ms
             client 5 workload=naive session=5s think=500ms
             client 6 workload=naive session=5s think=500ms
@@ -71,6 +71,9 @@ internal static class StoryCatalog
             new("slow", world => new(MoveKind.Slow, First(world, Activity.Holding)), (_, _) => true),
             new("overlap", world => new(MoveKind.Cut, First(world, Activity.Holding)), (world, _) => world.Ledgers[0].Refusals > 0),
             new("repair", _ => Repair, IsInOrder),
+            new("freeze", world => new(MoveKind.Pause, First(world, Activity.Holding)), IsInOrder),
+            new("kill", world => new(MoveKind.Kill, First(world, Activity.Holding)),
+                (world, _) => Nodes(world, Activity.Holding).Length == 2),
         ]);
 
         static bool IsInOrder(WorldSnapshot world, int[] _) =>

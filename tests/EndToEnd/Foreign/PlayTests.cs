@@ -56,7 +56,7 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
                 await Follow("#size", "registry5");
             for (var presses = 0; await Evaluate("document.body.dataset.state") != "Done"; presses++)
             {
-                Assert.InRange(presses, 0, 13);
+                Assert.InRange(presses, 0, 15);
                 if (presses == 2)
                     await CheckScreenshot($"{story}-{width}", isDark: width == Phone);
                 await Use("#next");

@@ -56,6 +56,19 @@ public sealed class StoryTests
     }
 
     [Fact]
+    public void A_frozen_job_is_replaced_after_its_session_and_a_killed_one_at_once()
+    {
+        // The last ping can be a third of the session of 5 s old. The witness and the next job need up to 30 messages of 63 ms.
+        foreach (var frames in Hesitations.Select(static hesitation => Play("leader", hesitation)))
+        {
+            Assert.InRange(WithoutHolder("freeze"), 33, 65);
+            Assert.InRange(WithoutHolder("kill"), 1, 20);
+
+            int WithoutHolder(string step) => frames.Count(frame => frame.Guide.Step == step && Holders(frame, "job") == 0);
+        }
+    }
+
+    [Fact]
     public void Machines_print_alone_in_the_order_of_their_numbers_and_take_new_ones()
     {
         foreach (var frames in Hesitations.Select(static hesitation => Play("turns", hesitation)))
