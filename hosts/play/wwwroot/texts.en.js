@@ -141,7 +141,7 @@ export default {
   'activity.Waiting': 'waiting',
   'activity.Holding': 'in charge',
   'activity.Fenced': 'stopped',
-  'caller.Working': 'calls the copies in turn',
+  'caller.Working': 'calls the copies that work',
   'turns.Holding': 'printing',
   'fault.killed': 'killed',
   'fault.witness': 'witness',

@@ -140,7 +140,7 @@ export default {
   'activity.Waiting': '等待中',
   'activity.Holding': '负责中',
   'activity.Fenced': '已停手',
-  'caller.Working': '轮流调用各副本',
+  'caller.Working': '调用正常的副本',
   'turns.Holding': '打印中',
   'fault.killed': '已杀死',
   'fault.witness': '见证者',
