@@ -200,6 +200,8 @@ public sealed class DataFolder : IDisposable
             RefuseLinks(folder);
             _locks.Add(new(System.IO.Path.Combine(folder, LockName), PrivateFiles.Options(FileMode.OpenOrCreate, FileShare.None)));
             using var file = PrivateFiles.Replace(holder, FileShare.Read);
+            FolderAccess.Inherit(_locks[^1].Name);
+            FolderAccess.Inherit(holder);
             file.Write(Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture)));
         }
         catch (UnauthorizedAccessException e)

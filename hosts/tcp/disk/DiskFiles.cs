@@ -226,6 +226,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         var handle = WithDescriptor(
             PathOf(file), path => new FileStream(path, PrivateFiles.Options(FileMode.CreateNew, Shared, reserved)).SafeFileHandle);
         _open.Add(file, handle);
+        FolderAccess.Inherit(PathOf(file));
         if (file.Kind == DiskFileKind.Journal)
             _padding = new(file, segmentBytes);
         WithDescriptor(FolderOf(file), FileSync.FlushFolder);

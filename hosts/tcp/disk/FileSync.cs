@@ -128,6 +128,7 @@ internal static partial class FileSync
             using (var source = new FileStream(from, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete))
             using (var copy = PrivateFiles.Replace(draft, FileShare.Read))
             {
+                FolderAccess.Inherit(draft);
                 source.CopyTo(copy);
                 copy.Flush();
                 Flush(copy.SafeFileHandle, draft);
@@ -150,6 +151,7 @@ internal static partial class FileSync
         if (parent is not null)
             CreateFolder(parent);
         PrivateFiles.CreateFolder(path);
+        FolderAccess.Inherit(path);
         if (parent is not null)
             FlushFolder(parent);
     }
@@ -160,6 +162,7 @@ internal static partial class FileSync
     {
         using (var file = PrivateFiles.Replace(path, FileShare.Read))
         {
+            FolderAccess.Inherit(path);
             file.Write(System.Text.Encoding.UTF8.GetBytes(text));
             file.Flush();
             Flush(file.SafeFileHandle, path);

@@ -2,13 +2,16 @@ using System.Runtime.InteropServices;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Finds what a program of another user, such as root, has left in the folder of a server.</summary>
-/// <remarks>Otherwise the server might start, and stop days later when it first changes that file.</remarks>
+/// <summary>Keeps the files of a server usable for those whose folder it is: its owner, and the group of a volume.</summary>
 internal static partial class FolderAccess
 {
+    private const UnixFileMode GroupsFile = UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
+    private const UnixFileMode GroupsFolder = GroupsFile | UnixFileMode.GroupExecute;
+    private const uint Root = 0, Unchanged = uint.MaxValue;
     private const int Read = 4, Write = 2, Denied = 13;
 
     /// <summary>Refuses a folder in which this user may not create files, or not change those of the server.</summary>
+    /// <remarks>Otherwise the server might start, and stop days later when it first changes such a file.</remarks>
     /// <param name="folder">The full path.</param>
     /// <param name="key">The configuration key of the folder.</param>
     /// <exception cref="StartRefusedException">A permission is missing. The message has the command that gives it.</exception>
@@ -16,12 +19,43 @@ internal static partial class FolderAccess
     {
         if (OperatingSystem.IsWindows() || (IsDenied(folder) ? folder : FilesOfServer(folder).FirstOrDefault(IsDenied)) is not { } path)
             return;
-        var user = Environment.UserName is { Length: > 0 } name ? name : $"{UserId()}";
+        var user = Environment.UserName is { Length: > 0 } name ? name : $"{FileStatus.User()}";
         var quoted = DataFolder.Quoted(folder);
         throw new StartRefusedException(
             $"{key}={folder} is not writable for this user: {user} may not change {path}. Choose another folder, or run as root: "
             + $"chown -R {user} {quoted} && chmod -R u+rwX {quoted}");
     }
+
+    /// <summary>
+    /// Whether a folder was given to a group, as Kubernetes (fsGroup) and OpenShift give volumes. The next server may be another user.
+    /// </summary>
+    public static bool IsOfGroup(string folder) =>
+        FileStatus.Of(folder) is { Mode: var mode } status && mode.HasFlag(GroupsFolder) && !mode.HasFlag(UnixFileMode.StickyBit)
+        && (mode.HasFlag(UnixFileMode.SetGroup)
+            || (!mode.HasFlag(UnixFileMode.OtherWrite) && (status.Owner == Root || status.Owner != FileStatus.User())));
+
+    /// <summary>Gives a new file or folder to the group of its folder if that is a volume, and to its owner if root has made it.</summary>
+    /// <remarks>It follows no link and skips hard links, which the owner of the folder could have planted for root.</remarks>
+    public static void Inherit(string path)
+    {
+        var parent = Path.GetDirectoryName(Path.GetFullPath(path))!;
+        if (FileStatus.Of(parent) is not { } folder || FileStatus.Of(path, followsLink: false) is not { } own
+            || own is not ({ IsFolder: true } or { IsRegular: true, Links: 1 }) || own.Owner != FileStatus.User())
+            return;
+        var isHandedOver = own.Owner == Root && folder.Owner != Root && !IsPlanted(parent, folder.Owner);
+        var isOfGroup = IsOfGroup(parent);
+        if (isHandedOver || isOfGroup)
+            _ = ChangeOwner(path, isHandedOver ? folder.Owner : Unchanged, folder.Group);
+        if (isOfGroup)
+            _ = ChangeMode(
+                FileStatus.CurrentFolder, path, own.Mode | (own.IsFolder ? GroupsFolder | UnixFileMode.SetGroup : GroupsFile),
+                FileStatus.OfLink);
+    }
+
+    /// <summary>Whether a user has a folder only because anybody can create one there, as in /tmp. It must not get root's data.</summary>
+    private static bool IsPlanted(string folder, uint user) =>
+        Path.GetDirectoryName(folder) is { } parent && FileStatus.Of(parent) is { } above
+        && (above.Owner == user ? IsPlanted(parent, user) : above.Mode.HasFlag(UnixFileMode.OtherWrite));
 
     // Not myid, zoo.cfg or a backup, which the server does not change.
     private static IEnumerable<string> FilesOfServer(string folder) => Directory.EnumerateFileSystemEntries(folder).Where(
@@ -33,6 +67,9 @@ internal static partial class FolderAccess
     [LibraryImport("libc", EntryPoint = "access", StringMarshalling = StringMarshalling.Utf8, SetLastError = true)]
     private static partial int Access(string path, int mode);
 
-    [LibraryImport("libc", EntryPoint = "getuid")]
-    private static partial uint UserId();
+    [LibraryImport("libc", EntryPoint = "lchown", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int ChangeOwner(string path, uint owner, uint group);
+
+    [LibraryImport("libc", EntryPoint = "fchmodat", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int ChangeMode(int folder, string path, UnixFileMode mode, int flags);
 }

@@ -13,7 +13,7 @@ internal static class PrivateFiles
 {
     private const UnixFileMode OwnersFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode OwnersFolder = OwnersFile | UnixFileMode.UserExecute;
-    private const UnixFileMode Others = (UnixFileMode)0b111_111;
+    private const UnixFileMode Others = (UnixFileMode)0b111_111, OutsideGroup = (UnixFileMode)0b111;
 
     /// <summary>Returns options for a file that is private from its creation on.</summary>
     /// <param name="mode">Whether to create the file.</param>
@@ -74,7 +74,7 @@ internal static class PrivateFiles
             Directory.CreateDirectory(path, OwnersFolder);
     }
 
-    /// <summary>Removes the permissions of other users from a folder and its files.</summary>
+    /// <summary>Removes the permissions of other users from a folder and its files. The group of a volume keeps them.</summary>
     /// <param name="folder">The folder. The permissions of a shared folder such as /tmp are kept, but not those of its files.</param>
     /// <param name="key">The configuration key of the folder, for the log.</param>
     /// <returns>A note for the log; null if nothing was changed.</returns>
@@ -84,20 +84,24 @@ internal static class PrivateFiles
             return null;
         try
         {
-            var isShared = File.GetUnixFileMode(folder).HasFlag(UnixFileMode.StickyBit);
-            var changed = !isShared && Tighten(folder) ? 1 : 0;
+            var isOfGroup = FolderAccess.IsOfGroup(folder);
+            var others = isOfGroup ? OutsideGroup : Others;
+            // A volume belongs to root. Others may see the names in it.
+            var isShared = File.GetUnixFileMode(folder).HasFlag(UnixFileMode.StickyBit)
+                || (isOfGroup && FileStatus.Of(folder)?.Owner != FileStatus.User());
+            var changed = !isShared && Tighten(folder, others) ? 1 : 0;
             foreach (var file in new DirectoryInfo(folder).EnumerateFiles())
-                if (file.LinkTarget is null && Tighten(file.FullName))
+                if (file.LinkTarget is null && Tighten(file.FullName, others))
                     changed++;
             return changed == 0 ? null : new(LogLevel.Warning, string.Create(CultureInfo.InvariantCulture,
                 $"{key}={folder}: other users of this machine had permissions on the folder or on files in it ({changed} changed). "
-                + $"Only the owner has permissions now."));
+                + $"Only the owner {(isOfGroup ? "and the group have" : "has")} permissions now."));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return new(LogLevel.Warning,
                 $"{key}={folder}: other users of this machine may be able to read the data, and the server cannot change that: {e.Message} "
-                + $"As the owner, run: chmod -R go= {folder}");
+                + $"As root, run: chown -R {FileStatus.User()} {folder}");
         }
     }
 
@@ -115,12 +119,12 @@ internal static class PrivateFiles
     }
 
     [UnsupportedOSPlatform("windows")]
-    private static bool Tighten(string path)
+    private static bool Tighten(string path, UnixFileMode others)
     {
         var mode = File.GetUnixFileMode(path);
-        if ((mode & Others) == 0)
+        if ((mode & others) == 0)
             return false;
-        File.SetUnixFileMode(path, mode & ~Others);
+        File.SetUnixFileMode(path, mode & ~others);
         return true;
     }
 }

@@ -9,7 +9,7 @@ internal sealed class ZooKeeperDataDir
     private readonly string _snapshots;
 
     /// <summary>Checks the folder. Nothing is written before <see cref="Write"/>.</summary>
-    /// <exception cref="StartRefusedException">The folder is not empty. Only the <c>myid</c> of a member is allowed.</exception>
+    /// <exception cref="StartRefusedException">The folder is not empty. A <c>myid</c> and lost+found are allowed.</exception>
     public ZooKeeperDataDir(string path)
     {
         DataDir = Path.GetFullPath(path);
@@ -19,7 +19,7 @@ internal sealed class ZooKeeperDataDir
         if (!Directory.Exists(DataDir))
             return;
         foreach (var entry in Directory.EnumerateFileSystemEntries(DataDir))
-            if (Path.GetFileName(entry) is var name && name != IdFile)
+            if (Path.GetFileName(entry) is var name && name is not (IdFile or "lost+found"))
                 throw new StartRefusedException($"{DataDir} is not empty: it holds {name}. Choose a new folder: --to DIR.");
     }
 
@@ -37,6 +37,7 @@ internal sealed class ZooKeeperDataDir
         {
             using (var file = new FileStream(part, PrivateFiles.Options(FileMode.CreateNew, FileShare.Read)).SafeFileHandle)
             {
+                FolderAccess.Inherit(part);
                 var length = 0L;
                 for (var portion = export.Next(); !portion.IsEmpty; portion = export.Next())
                 {

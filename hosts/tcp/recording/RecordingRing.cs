@@ -50,6 +50,7 @@ internal sealed class RecordingRing(RecordingOptions options, ServerId member, u
         CloseFile();
         var name = string.Create(CultureInfo.InvariantCulture, $"{_prefix}{++_number:D6}{RecordingFormat.Extension}");
         _file = new(Path.Combine(options.Folder, name), PrivateFiles.Options(FileMode.CreateNew, FileShare.ReadWrite | FileShare.Delete));
+        FolderAccess.Inherit(_file.Name);
         Append(header.ToBytes());
     }
 

@@ -1,0 +1,49 @@
+using System.Runtime.InteropServices;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The fields of Linux's struct statx that .NET does not tell. Its layout is the same on all processors.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 256)]
+internal readonly partial struct FileStatus
+{
+    /// <summary>The folder that stands for the working directory, and the flag that selects a link and not its target.</summary>
+    public const int CurrentFolder = -100, OfLink = 0x100;
+
+    private const int BasicFields = 0x7ff, TypeShift = 12, Pipe = 1, CharacterDevice = 2, Folder = 4, Regular = 8, Socket = 12;
+
+    [FieldOffset(16)] public readonly uint Links;
+    [FieldOffset(20)] public readonly uint Owner;
+    [FieldOffset(24)] public readonly uint Group;
+    [FieldOffset(28)] private readonly ushort _mode;
+    [FieldOffset(48)] public readonly long Blocks;
+
+    public UnixFileMode Mode => (UnixFileMode)(_mode & ((1 << TypeShift) - 1));
+
+    public bool IsFolder => _mode >> TypeShift == Folder;
+
+    public bool IsRegular => _mode >> TypeShift == Regular;
+
+    public bool IsStream => _mode >> TypeShift is Pipe or CharacterDevice or Socket;
+
+    /// <summary>The user of this process. Not supported on Windows.</summary>
+    [LibraryImport("libc", EntryPoint = "geteuid")]
+    public static partial uint User();
+
+    /// <summary>Returns the status of a path; null if it does not exist, or the system does not tell it.</summary>
+    public static FileStatus? Of(string path, bool followsLink = true)
+    {
+        try
+        {
+            return OperatingSystem.IsLinux() && Read(CurrentFolder, path, followsLink ? 0 : OfLink, BasicFields, out var status) == 0
+                ? status
+                : null;
+        }
+        catch (EntryPointNotFoundException)
+        {
+            return null;   // an old C library
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Read(int folder, string path, int flags, int wanted, out FileStatus status);
+}

@@ -1,0 +1,60 @@
+using System.Diagnostics;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts;
+
+/// <summary>Data folders that belong to a group, as in Kubernetes, or to another user than the one who writes.</summary>
+public sealed class VolumeTests : IDisposable
+{
+    private readonly TempFolder _folder = new();
+
+    public VolumeTests() => Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "only root can change owners");
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData("2775", "volume")]
+    [InlineData("2775", "volume/data")]
+    [InlineData("770", "volume/data")]
+    public async Task The_group_of_a_volume_can_use_all_files_and_others_none(string mode, string data)
+    {
+        await Shell($"install -d -g 2000 -m {mode} volume");
+        await (await RunningServer.Start(_folder[data], Cancel)).DisposeAsync();
+        var log = new LogLines();
+        await (await RunningServer.Start(_folder[data], Cancel, log: log)).DisposeAsync();
+        Assert.DoesNotContain(log.All, line => line.Contains("other users", StringComparison.Ordinal));
+        Assert.Equal("", await Shell("find volume/* ! -type s '(' ! -group 2000 -o ! -perm -060 -o -perm /007 ')'"));
+    }
+
+    [Fact]
+    public async Task What_root_writes_into_the_folder_of_a_server_belongs_to_the_server()
+    {
+        await Shell("install -d -o 1234 -g 1234 -m 700 server server/lost zookeeper");
+        await (await RunningServer.Start(_folder["server/lost"], Cancel)).DisposeAsync();
+        foreach (var command in (string[][])[
+            ["snapshot", _folder["server/lost"], "--to", _folder["backup"]],
+            ["restore", _folder["backup"], "--to", _folder["server/new/data"], "--no-wait"],
+            ["export", _folder["backup"], "--to", _folder["zookeeper"], "--no-wait"]])
+            Assert.Equal(0, (await QuorateProcess.Run(Cancel, command)).Code);
+        Assert.Equal("", await Shell("find server zookeeper ! -type s ! -user 1234"));
+    }
+
+    [Fact]
+    public async Task Root_hands_nothing_over_through_planted_links_and_folders()
+    {
+        await Shell("install -d -o 1234 server; touch a b; ln -s ../a server/soft; ln b server/hard; "
+            + "mkdir -m 1777 public; install -d -o 1234 public/planted; touch public/planted/c");
+        foreach (var file in (string[])["server/soft", "server/hard", "public/planted/c"])
+            FolderAccess.Inherit(_folder[file]);
+        Assert.Equal("", await Shell("find . -type f ! -user 0"));
+    }
+
+    private async Task<string> Shell(string line)
+    {
+        var (exit, output) = await Script.Run(new ProcessStartInfo("sh", ["-ec", line]) { WorkingDirectory = _folder.Path }, Cancel);
+        Assert.True(exit == 0, output);
+        return output.Trim();
+    }
+}
