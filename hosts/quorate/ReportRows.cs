@@ -8,6 +8,13 @@ internal static class ReportRows
 {
     public static void Write(string name, string value) => Console.WriteLine(PrintableText.Escape($"  {name,-11}{value}"));
 
+    /// <summary>Says how to hand over a new data folder if it belongs to root: a server rarely runs as root.</summary>
+    public static void WriteOwner(string folder)
+    {
+        if (FileStatus.Of(folder) is { Owner: 0 } && !FolderAccess.IsOfGroup(folder))
+            Write("owner", $"root; for a server that runs as another user: chown -R USER {folder}");
+    }
+
     public static string Count(long count, string what) =>
         string.Create(CultureInfo.InvariantCulture, $"{count} {what}{(count == 1 ? "" : "s")}");
 

@@ -44,14 +44,14 @@ internal sealed class BackupFile : IDisk
     private string PartPath => _path + ".part";
 
     /// <summary>Reads a backup.</summary>
-    /// <param name="path">The file.</param>
+    /// <param name="path">The file or pipe; - for standard input.</param>
     /// <param name="header">The header, if the file is the snapshot of a running member.</param>
     /// <exception cref="StartRefusedException">The file cannot be read.</exception>
     public static BackupReader Read(string path, byte[]? header = null)
     {
         try
         {
-            using var file = new FileStream(path, new FileStreamOptions
+            using var file = path == BackupPipe.Standard ? Console.OpenStandardInput() : new FileStream(path, new FileStreamOptions
             {
                 Share = FileShare.ReadWrite | FileShare.Delete,
                 BufferSize = CopyBytes,
@@ -60,14 +60,15 @@ internal sealed class BackupFile : IDisk
             var reading = new BackupReader();
             if (header is not null)
                 reading.Give(header);
-            byte[] buffer = [];
+            var buffer = new byte[CopyBytes];
             while (reading.Wanted > 0)
             {
-                // Never more than the rest of the file, whatever its content announces.
-                var wanted = (int)Math.Min(reading.Wanted, file.Length - file.Position);
-                if (buffer.Length < wanted)
-                    buffer = new byte[Math.Min(Array.MaxLength, Math.Max(wanted, 2 * buffer.Length))];
-                reading.Give(buffer.AsSpan(0, file.ReadAtLeast(buffer.AsSpan(0, wanted), wanted, throwOnEndOfStream: false)));
+                // The buffer grows with what arrives, whatever the content announces.
+                var held = 0;
+                while (held < reading.Wanted && file.Read(buffer, held, Math.Min(reading.Wanted, buffer.Length) - held) is > 0 and var read)
+                    if ((held += read) == buffer.Length)
+                        Array.Resize(ref buffer, (int)Math.Min(Array.MaxLength, 2L * held));
+                reading.Give(buffer.AsSpan(0, held));
             }
             return reading;
         }

@@ -165,6 +165,7 @@ internal static class Import
         ReportRows.Write("znodes", summary.Znodes.ToString(CultureInfo.InvariantCulture));
         ReportRows.Write("sessions", $"{summary.Sessions}, with {ReportRows.Count(summary.Ephemerals, "ephemeral")}");
         ReportRows.Write("last zxid", summary.LastZxid.ToString());
+        ReportRows.WriteOwner(to);
         ReportRows.Write("serve it", config is null ? $"quorate serve --dataDir {to}" : $"quorate serve {config}");
     }
 }

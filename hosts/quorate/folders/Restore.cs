@@ -14,7 +14,7 @@ internal static class Restore
 
     public static Command Command()
     {
-        var file = new Argument<string>("FILE") { Description = "A backup made by quorate snapshot." };
+        var file = new Argument<string>("FILE") { Description = "A backup made by quorate snapshot, or - for standard input." };
         var to = new Option<string>("--to")
         {
             Description = "The data folder to create. It must not hold data of a server.",
@@ -97,8 +97,9 @@ internal static class Restore
 
     private static void Print(BackupSummary summary, string file, string to)
     {
-        Console.WriteLine($"Restored {Path.GetFullPath(file)} into {to}.");
+        Console.WriteLine($"Restored {(file == BackupPipe.Standard ? "standard input" : Path.GetFullPath(file))} into {to}.");
         BackupReport.Write(summary);
+        ReportRows.WriteOwner(to);
         ReportRows.Write("serve it", $"quorate serve --dataDir {to}");
         ReportRows.Write("", "with server lines, start this member on this folder and all others on empty ones");
         Console.WriteLine("This folder starts a new ensemble, which refuses members of the former one. "

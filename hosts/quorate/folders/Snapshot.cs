@@ -15,7 +15,12 @@ internal static class Snapshot
     {
         var folder = new Argument<string?>("PATH") { Description = "The same as --dir.", Arity = ArgumentArity.ZeroOrOne };
         var dir = MemberFolder.Option();
-        var to = new Option<string>("--to") { Description = "The file to create.", HelpName = "FILE", Required = true };
+        var to = new Option<string>("--to")
+        {
+            Description = "The file to create, a pipe, or - for standard output.",
+            HelpName = "FILE",
+            Required = true,
+        };
         var logs = new Option<string?>("--dataLogDir")
         {
             Description = "Folder of the journal, if it is not the data folder. Only needed for a stopped member.",
@@ -49,18 +54,21 @@ internal static class Snapshot
             var folder = Path.GetFullPath(dataDir);
             if (!Directory.Exists(folder))
                 throw new StartRefusedException($"{folder} is not a folder.");
-            using var file = new BackupFile(to, force);
+            using var pipe = BackupPipe.Open(to);
+            using var file = new BackupFile(pipe?.Draft ?? to, force);
             var isRunning = DataFolder.HolderOf(folder) is not null;
             if (isRunning)
                 await OfRunning(folder, file, timeout, cancel);
             else
                 OfStopped(folder, logs ?? dataLogDir, file);
             var summary = file.Finish();
+            pipe?.Send();
+            var target = to == BackupPipe.Standard ? "standard output" : Path.GetFullPath(to);
             Console.WriteLine(isRunning
-                ? $"Wrote a backup of the running ensemble, from member {summary.Member}, to {Path.GetFullPath(to)}."
-                : $"Wrote a backup of the stopped member to {Path.GetFullPath(to)}.");
+                ? $"Wrote a backup of the running ensemble, from member {summary.Member}, to {target}."
+                : $"Wrote a backup of the stopped member to {target}.");
             BackupReport.Write(summary);
-            ReportRows.Write("restore it", $"quorate restore {to} --to NEWDIR");
+            ReportRows.Write("restore it", $"quorate restore {(pipe is null ? to : "FILE")} --to NEWDIR");
             return 0;
         }
         catch (StartRefusedException e)

@@ -1,0 +1,61 @@
+using Microsoft.Win32.SafeHandles;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Cli;
+
+/// <summary>A pipe, a device or an open descriptor as the target of a backup. It gets the bytes of a draft that has been checked.</summary>
+internal sealed class BackupPipe : IDisposable
+{
+    /// <summary>The name of standard input and output.</summary>
+    public const string Standard = "-";
+
+    private readonly Stream _target;
+    private readonly DirectoryInfo _drafts;
+
+    private BackupPipe(Stream target) => (_target, _drafts) = (target, Directory.CreateTempSubdirectory("quorate-backup-"));
+
+    /// <summary>The file to write the backup to first.</summary>
+    public string Draft => Path.Combine(_drafts.FullName, "backup");
+
+    /// <summary>Opens a target; null for a file or a new name. If it is standard output, the report goes to standard error.</summary>
+    /// <exception cref="StartRefusedException">The target must not get the backup.</exception>
+    public static BackupPipe? Open(string to)
+    {
+        var descriptor = to == Standard ? "1" : DescriptorOf(Path.GetFullPath(to));
+        if (descriptor is null && FileStatus.Of(to) is null or { IsRegular: true } or { IsFolder: true })
+            return null;
+        if (descriptor is null && FileStatus.Of(to) is { IsStream: false })
+            throw new StartRefusedException($"{to} is a disk. Give the name of a file or a pipe: --to FILE.");
+        if (to != Standard && FileStatus.Of(to, followsLink: false)?.Owner is > 0 and var owner && owner != FileStatus.User())
+            throw new StartRefusedException($"{to} belongs to another user, who would get the data. If you want that: --to - > {to}");
+        if (descriptor != "1")
+            return new(new FileStream(to, FileMode.Open, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0));
+        if (!Console.IsOutputRedirected)
+            throw new StartRefusedException("Standard output is a terminal. Send the backup to a program or a file: --to - | gzip > FILE");
+        Console.SetOut(Console.Error);
+        // The console's own stream hides that the reader of a pipe has ended.
+        return new(OperatingSystem.IsWindows()
+            ? Console.OpenStandardOutput()
+            : new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0));
+    }
+
+    /// <summary>Copies the draft to the target.</summary>
+    public void Send()
+    {
+        using var draft = File.OpenRead(Draft);
+        draft.CopyTo(_target);
+    }
+
+    public void Dispose()
+    {
+        _target.Dispose();
+        _drafts.Delete(recursive: true);
+    }
+
+    /// <summary>Returns the descriptor that a path such as /dev/stdout stands for; null if there is none.</summary>
+    private static string? DescriptorOf(string path, int linksMax = 8) =>
+        Path.GetDirectoryName(path) is "/dev/fd" or "/proc/self/fd" ? Path.GetFileName(path)
+        : linksMax > 0 && new FileInfo(path).LinkTarget is { } target
+            ? DescriptorOf(Path.GetFullPath(target, Path.GetDirectoryName(path)!), linksMax - 1)
+            : null;
+}

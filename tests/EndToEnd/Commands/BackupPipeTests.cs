@@ -1,0 +1,36 @@
+using Quorate.Tests.Hosts;
+
+namespace Quorate.Tests.Processes;
+
+/// <summary>Backups that go through pipes, descriptors and links to them.</summary>
+[Slow]
+public sealed class BackupPipeTests
+{
+    [Fact]
+    public async Task Backups_go_through_pipes_and_special_files_stay_what_they_are()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "the script is for Linux");
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        await using var server = await RunningServer.Start(folder["data"], cancel);
+        var script = $$"""
+            quorate() { "{{Tools.Dotnet}}" "{{QuorateProcess.CommandFile()}}" "$@"; }
+            mkdir drafts; export TMPDIR=$PWD/drafts DOTNET_EnableDiagnostics=0
+            quorate snapshot data --to - | gzip | gunzip | quorate restore - --to restored --no-wait
+            test -f restored/superblock
+
+            ln -s /dev/stdout output; quorate snapshot data --to output --force > redirected
+            test -L output
+            quorate inspect /dev/stdin < <(cat redirected)
+
+            mkfifo pipe; mkdir -p volume/lost+found
+            quorate snapshot data --to pipe --force & quorate export pipe --to volume --no-wait
+            wait $!; test -p pipe
+
+            if quorate snapshot data --to /dev/full; then exit 1; fi
+            test -c /dev/full; rmdir drafts
+            echo {{Script.Verdict}}
+            """;
+        await Script.RunToVerdict(new("bash", ["-exo", "pipefail", "-c", script]) { WorkingDirectory = folder.Path }, cancel);
+    }
+}
