@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Quorate.Hosts;
 
 namespace Quorate;
 
@@ -30,11 +31,18 @@ public static class ClientTls
                 RevocationMode = X509RevocationMode.NoCheck,
             };
             options.CertificateChainPolicy.CustomTrustStore.AddRange(authorities);
+            if (authorities.Any(static authority => authority.Subject != authority.Issuer))
+                options.RemoteCertificateValidationCallback = static (_, _, chain, errors) =>
+                    (errors & ~SslPolicyErrors.RemoteCertificateChainErrors) == 0 && TrustAnchors.Verify(chain!).Faults == 0;
         }
         if (certificateFile is not null)
-            Load(certificateFile, file => options.ClientCertificateContext =
-                SslStreamCertificateContext.Create(
-                    X509Certificate2.CreateFromPemFile(file, keyFile), additionalCertificates: null, offline: true));
+            Load(certificateFile, file =>
+            {
+                var chain = new X509Certificate2Collection();
+                chain.ImportFromPemFile(file);
+                options.ClientCertificateContext =
+                    SslStreamCertificateContext.Create(X509Certificate2.CreateFromPemFile(file, keyFile), chain, offline: true);
+            });
         return options;
     }
 

@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Net.Sockets;
+using Quorate.Hosts;
 
 namespace Quorate;
 
@@ -31,18 +32,6 @@ public sealed class TcpTransport : ClientTransport
         return link;
     }
 
-    private static async Task<Socket> Open(ServerAddress server, CancellationToken cancellationToken)
-    {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            await socket.ConnectAsync(server.Host, server.Port, cancellationToken).ConfigureAwait(false);
-            return socket;
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
+    private static Task<Socket> Open(ServerAddress server, CancellationToken cancellationToken) =>
+        HostConnector.Connect(server.Host, server.Port, Timeout.InfiniteTimeSpan, cancellationToken);
 }

@@ -172,8 +172,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     }
 
     private Func<ListenAddress, bool, IListener> Listener(ClientServices services, TlsAcceptor? tls) =>
-        (address, isSecure) =>
-            new ClientListener(address, options.ListenBacklog, _connectionLimiter!, services, isSecure ? tls : null);
+        (address, isSecure) => new ClientListener(
+            address, options.ListenBacklog, _connectionLimiter!, services, isSecure || options.Tls is { UnifiesPort: true } ? tls : null)
+        { AcceptsPlain = !isSecure };
 
     private Recorder? Record(ITrace trace)
     {

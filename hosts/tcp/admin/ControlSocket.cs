@@ -110,7 +110,9 @@ internal sealed class ControlSocket : IDisposable
         using var reader = new StreamReader(stream, Encoding.UTF8);
         try
         {
-            switch ((await reader.ReadLineAsync(over))?.Split(' '))
+            var request = await reader.ReadLineAsync(over);
+            await Task.Yield();   // requests read files, which a thread that serves sockets must not
+            switch (request?.Split(' '))
             {
                 case ["backup"]:
                     await Backup(stream, reader, over);

@@ -36,13 +36,16 @@ internal sealed class ClientListener : IListener
         Local = (IPEndPoint)_socket.LocalEndPoint!;
     }
 
+    /// <summary>Whether a port with TLS also accepts clients without it.</summary>
+    public bool AcceptsPlain { get; init; }
+
     /// <summary>The endpoint on which the port listens.</summary>
     public IPEndPoint Local { get; }
 
     /// <summary>Accepts connections until the listener is disposed.</summary>
     public async Task Run()
     {
-        HostLog.Listening(_services.Log, _tls is null ? Local.ToString() : $"{Local} (TLS)");
+        HostLog.Listening(_services.Log, _tls is null ? Local.ToString() : $"{Local} ({(AcceptsPlain ? "plain and TLS" : "TLS")})");
         while (true)
         {
             try
@@ -93,7 +96,7 @@ internal sealed class ClientListener : IListener
         try
         {
             socket.NoDelay = true;
-            if (_tls is null)
+            if (_tls is null || (AcceptsPlain && !await _tls.IsWanted(socket)))
                 await Serve(new PlainTransport(socket), remote, ReadOnlyMemory<byte>.Empty);
             else if (await _tls.Handshake(socket, remote, _services.Refused) is var (transport, verifiedIdentities))
                 await Serve(transport, remote, verifiedIdentities);

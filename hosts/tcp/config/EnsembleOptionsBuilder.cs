@@ -94,7 +94,8 @@ internal sealed class EnsembleOptionsBuilder
             Listen = new(ListenOnAll || !IsReachable(own) ? null : own.Host, own.PeerPort, "peer port") { Line = own.Source.Key },
             Secret = SecretText(),
             SecretFile = SecretFile?.Value,
-            Tls = IsEncrypted ? Tls.Build("sslQuorum=true") : null,
+            Tls = IsEncrypted ? Tls.Build("sslQuorum=true") : Tls.UnifiesPort ? Tls.Build("portUnification=true") : null,
+            DialsPlain = !IsEncrypted,
             VerifyHostNames = VerifyHostNames,
             Insecure = Insecure,
         };

@@ -19,6 +19,13 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <summary>Whether the port comes from the ensemble's member list and not from the configuration.</summary>
     public bool IsListed { get; init; }
 
+    /// <summary>Whether a failure of <see cref="Bind(int)"/> may pass: the host is a name that does not lead to this machine yet.</summary>
+    internal bool MayResolveLater(StartRefusedException failure) =>
+        Host is not null && !IPAddress.TryParse(Host, out _) && failure.InnerException is SocketException
+        {
+            SocketErrorCode: SocketError.AddressNotAvailable or SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData,
+        };
+
     /// <summary>Whether two addresses have the same host and port.</summary>
     public bool IsSameAs(ListenAddress? other) =>
         other is not null && Port == other.Port && string.Equals(Host, other.Host, StringComparison.OrdinalIgnoreCase);
@@ -33,7 +40,21 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <exception cref="StartRefusedException">The address cannot be bound. The message says what to change.</exception>
     internal Socket Bind(int backlog)
     {
-        var address = Resolve();
+        // A name can also have addresses of other machines, or a former one.
+        var addresses = Resolve();
+        for (var i = 0; ; i++)
+            try
+            {
+                return Bind(addresses[i], backlog);
+            }
+            catch (StartRefusedException e) when (i + 1 < addresses.Length && MayResolveLater(e))
+            {
+                // Try the next one.
+            }
+    }
+
+    private Socket Bind(IPAddress address, int backlog)
+    {
         var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
@@ -67,21 +88,21 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         : IsListed ? $"Correct {Line} with a reconfig"
         : $"Correct {Line}; if only other machines use this address, set quorumListenOnAllIPs=true";
 
-    private IPAddress Resolve()
+    private IPAddress[] Resolve()
     {
         if (Host is null)
-            return Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
+            return [Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any];
         if (IPAddress.TryParse(Host, out var literal))
-            return literal;
+            return [literal];
         try
         {
-            return Dns.GetHostAddresses(Host)[0];
+            return Dns.GetHostAddresses(Host) is { Length: > 0 } all ? all : throw new SocketException((int)SocketError.NoData);
         }
-        catch (Exception e) when (e is SocketException or ArgumentException or IndexOutOfRangeException)
+        catch (Exception e) when (e is SocketException or ArgumentException)
         {
             throw new StartRefusedException(Line is not null
                 ? $"{Line}: the host {Host} does not exist. {AnotherHost}."
-                : $"{HostKey}={Host}: no such host. Use an address or a name of this machine.");
+                : $"{HostKey}={Host}: no such host. Use an address or a name of this machine.", e);
         }
     }
 }

@@ -18,6 +18,9 @@ public sealed record PeerOptions
     /// <summary>The TLS options of the links (sslQuorum); null for no encryption.</summary>
     public TlsOptions? Tls { get; init; }
 
+    /// <summary>Whether this member connects without TLS, and uses <see cref="Tls"/> only for members that connect with it.</summary>
+    internal bool DialsPlain { get; init; }
+
     /// <summary>Whether a member's certificate must match the host in its server line (ssl.quorum.hostnameVerification).</summary>
     public bool VerifyHostNames { get; init; } = true;
 

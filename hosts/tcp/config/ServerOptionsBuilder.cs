@@ -59,6 +59,8 @@ internal sealed class ServerOptionsBuilder
     public List<string> SuperSasl { get; } = [];
     public bool RemoveHost { get; set; }
     public bool RemoveRealm { get; set; }
+    public PrincipalRules NameRules { get; set; } = PrincipalRules.Default;
+    public bool CreatesFolders { get; set; } = true;
     public bool EnforceAuth { get; set; }
     public bool IsClosed { get; set; }
     public string? DigestFile { get; set; }
@@ -96,14 +98,17 @@ internal sealed class ServerOptionsBuilder
             throw Refused("neither clientPort nor secureClientPort is set. Set the port for clients, as in clientPort=2181");
         if (DataDir is null && File is not null)
             throw Refused("dataDir is not set. Set the folder for the data, as in dataDir=/var/lib/quorate");
+        if (!CreatesFolders && new[] { dataDir, DataLogDir ?? dataDir }.FirstOrDefault(static it => !Directory.Exists(it)) is { } missing)
+            throw Refused($"{missing} does not exist, and datadir.autocreate is false. Mount its device, or create the folder");
 
-        if (IsClosed && secure is not null && Tls is { TrustStore: null, ClientCertificates: not ClientCertificates.None })
+        var hasTls = secure is not null || Tls.UnifiesPort;
+        if (IsClosed && hasTls && Tls is { TrustStore: null, ClientCertificates: not ClientCertificates.None })
             throw Refused(
                 "quorate.closed is true, but ssl.trustStore.location is not set, so a certificate of any public authority would open the "
                 + "ensemble. Name the file with your own authority");
 
         // ZooKeeper enables the scheme x509 if there is a secure port, or if it is configured.
-        settings = settings with { X509Enabled = X509Scheme || secure is not null };
+        settings = settings with { X509Enabled = X509Scheme || hasTls };
         var options = new ServerOptions
         {
             Settings = settings,
@@ -113,7 +118,7 @@ internal sealed class ServerOptionsBuilder
             ConfigFile = File,
             Clients = clients,
             SecureClients = secure,
-            Tls = secure is null ? null : BuildTls(),
+            Tls = hasTls ? BuildTls() : null,
             Sasl = BuildSasl(),
             DigestFile = DigestFile,
             Peers = Ensemble.HasPeers ? Ensemble.Build() : null,
@@ -290,7 +295,7 @@ internal sealed class ServerOptionsBuilder
             Note(
                 LogLevel.Warning,
                 "ssl.trustStore.location is not set: client certificates from every authority that this machine trusts are accepted.");
-        return Tls.Build("secureClientPort is set");
+        return Tls.Build(SecureClientPort > 0 ? "secureClientPort is set" : "client.portUnification=true");
     }
 
     private SaslOptions? BuildSasl()
@@ -302,6 +307,7 @@ internal sealed class ServerOptionsBuilder
                 Section = JaasSection ?? "Server",
                 RemovesHost = RemoveHost,
                 RemovesRealm = RemoveRealm,
+                Rules = NameRules,
             };
         const string Missing = "java.security.auth.login.config is not set: name the JAAS file with the users or the Kerberos key";
         if ((EnforceAuth || IsClosed) && Schemes is ["sasl"])

@@ -1,3 +1,4 @@
+using System.Net.Security;
 using System.Security.Authentication;
 
 namespace Quorate.Hosts.Tcp;
@@ -16,7 +17,7 @@ public enum ClientCertificates
 /// <summary>TLS options of a port.</summary>
 public sealed record TlsOptions
 {
-    /// <summary>The file with the server's certificate and key, PEM or PKCS#12 (ssl.keyStore.location).</summary>
+    /// <summary>The file with the server's certificate and key, PEM, PKCS#12 or JKS (ssl.keyStore.location).</summary>
     public required string KeyStore { get; init; }
 
     /// <summary>The password of <see cref="KeyStore"/>; null for none.</summary>
@@ -47,4 +48,13 @@ public sealed record TlsOptions
 
     /// <summary>Whether to check if a client's certificate was revoked (ssl.crl, ssl.ocsp).</summary>
     public bool CheckRevocation { get; init; }
+
+    /// <summary>The allowed cipher suites; null for those of the system (ssl.ciphersuites). Not supported on Windows.</summary>
+    public CipherSuitesPolicy? CipherSuites { get; init; }
+
+    /// <summary>Whether a client's certificate must name its address, or the DNS name of that (ssl.clientHostnameVerification).</summary>
+    public bool VerifiesClientHosts { get; init; }
+
+    /// <summary>Whether clientPort or the peer port accepts connections with and without TLS (portUnification).</summary>
+    public bool UnifiesPort { get; init; }
 }

@@ -1,3 +1,4 @@
+using System.Net.Security;
 using System.Security.Authentication;
 
 namespace Quorate.Hosts.Tcp;
@@ -19,14 +20,18 @@ internal sealed class TlsOptionsBuilder(string prefix)
     public SslProtocols? Protocol { get; set; }
     public SslProtocols? EnabledProtocols { get; set; }
     public bool CheckRevocation { get; set; }
+    public ConfigValue? CipherSuites { get; set; }
+    public bool VerifiesHosts { get; set; } = true;
+    public bool VerifiesClientHosts { get; set; }
+    public bool UnifiesPort { get; set; }
 
     /// <summary>Builds the options.</summary>
     /// <param name="because">The setting that requires TLS, for the error message.</param>
     /// <exception cref="StartRefusedException">There is no certificate.</exception>
-    public TlsOptions Build(string because) => new()
+    public TlsOptions Build(string because) => WithCipherSuites(new()
     {
         KeyStore = KeyStore ?? throw new StartRefusedException(
-            $"{because}, but {prefix}keyStore.location is not set: name a PEM or PKCS#12 file with this server's certificate and key."),
+            $"{because}, but {prefix}keyStore.location is not set: name a PEM, PKCS#12 or JKS file with the server's certificate and key."),
         KeyStorePassword = KeyStorePassword,
         KeyStorePasswordFile = KeyStorePasswordFile,
         TrustStore = TrustStore,
@@ -36,5 +41,27 @@ internal sealed class TlsOptionsBuilder(string prefix)
         Clients = ClientCertificates,
         Protocols = EnabledProtocols ?? Protocol ?? BothProtocols,
         CheckRevocation = CheckRevocation,
-    };
+        VerifiesClientHosts = VerifiesHosts && VerifiesClientHosts,
+        UnifiesPort = UnifiesPort,
+    });
+
+    /// <summary>As in Java, a version of TLS is used only if the list has one of its suites. Unknown suites are left out.</summary>
+    private TlsOptions WithCipherSuites(TlsOptions options)
+    {
+        if (CipherSuites is not { Value.Length: > 0 } listed)
+            return options;
+        if (OperatingSystem.IsWindows())
+            throw listed.Refused("on Windows, the policy of the system chooses the cipher suites. Set them there, and remove this key");
+        var policy = new CipherSuitesPolicy(
+            from name in listed.List()
+            let suite = Enum.TryParse<TlsCipherSuite>(name.Replace("SSL_", "TLS_", StringComparison.Ordinal), out var known) ? known : 0
+            where suite != 0
+            select suite);
+        var protocols = options.Protocols & policy.AllowedCipherSuites.Select(IsOfTls13)
+            .Aggregate(SslProtocols.None, static (all, isNew) => all | (isNew ? SslProtocols.Tls13 : SslProtocols.Tls12));
+        return protocols != SslProtocols.None ? options with { CipherSuites = policy, Protocols = protocols } : throw listed.Refused(
+            "at least one suite that this system has for the enabled versions of TLS, as in TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384");
+
+        static bool IsOfTls13(TlsCipherSuite suite) => (int)suite >> 8 == 0x13;
+    }
 }

@@ -26,7 +26,9 @@ public sealed class ZooConfig
 
     private const string SystemPropertyPrefix = "zookeeper.";
     private const string OwnPrefix = "quorate.";
-    private const string BareServer = "SERVER";
+
+    /// <summary>The keys that end in a number.</summary>
+    private static readonly string[] NumberedKeys = [ServerLine.Prefix, "group.", "weight."];
 
     /// <summary>Variables with the prefix that the command quorate reads. They are no keys.</summary>
     private static readonly string[] CommandVariables =
@@ -40,7 +42,7 @@ public sealed class ZooConfig
     private const string OtlpVariable = "OTEL_EXPORTER_OTLP_ENDPOINT";
 
     private readonly ServerOptionsBuilder _builder = new();
-    private readonly List<ConfigValue> _values = [];
+    private readonly List<ConfigValue> _values = [], _ignored = [];
 
     /// <summary>The supported keys with their descriptions.</summary>
     public static IEnumerable<(string Name, string About)> Keys => ConfigKeys.Honoured.Select(static key => (key.Name, key.Description));
@@ -108,7 +110,9 @@ public sealed class ZooConfig
         foreach (var value in _values)
             if (ReferenceEquals(last[value.Key], value))
                 Apply(value);
-        return _builder.Build();
+        var options = _builder.Build();
+        ProtectiveKeys.Check(_ignored, _builder, options);
+        return options;
     }
 
     /// <summary>
@@ -145,11 +149,10 @@ public sealed class ZooConfig
     private void AddLoosely(string name, string value, string origin)
     {
         var bare = Bare(name);
-        if (bare.StartsWith(BareServer, StringComparison.Ordinal) && bare[BareServer.Length..].All(char.IsAsciiDigit))
-            name = ServerLine.Prefix + bare[BareServer.Length..];
-        var known = ConfigKeys.Honoured.FirstOrDefault(key => Bare(key.Name) == bare || Bare(SystemPropertyPrefix + key.Name) == bare
-            || Bare(key.Name) == Bare(OwnPrefix) + bare);
-        Add(known?.Name ?? name, value, origin);
+        var number = bare[bare.AsSpan().TrimEnd("0123456789").Length..];
+        var known = Keys.Select(static key => key.Name).Concat(ProtectiveKeys.Names).Concat(NumberedKeys.Select(key => key + number))
+            .FirstOrDefault(key => Bare(key) == bare || Bare(SystemPropertyPrefix + key) == bare || Bare(key) == Bare(OwnPrefix) + bare);
+        Add(known ?? name, value, origin);
     }
 
     private void Apply(ConfigValue value)
@@ -163,7 +166,14 @@ public sealed class ZooConfig
             _builder.Ensemble.Add(value);
         else if (value.Key.StartsWith("authProvider", StringComparison.Ordinal))
             NoteProvider(value);
-        else if (IgnoredKeys.Reason(value.Key) is { } reason)
+        else
+            Ignore(value);
+    }
+
+    private void Ignore(ConfigValue value)
+    {
+        _ignored.Add(value);
+        if (IgnoredKeys.Reason(value.Key) is { } reason)
             _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: {reason}.");
         else
             _builder.Note(LogLevel.Warning, $"{value.Origin}: unknown key {value.Key}; it has no effect{Suggestion(value.Key)}.");
@@ -184,7 +194,8 @@ public sealed class ZooConfig
             _builder.Note(
                 LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: world, ip, digest and x509 are built in.");
         else if (!names && !isSasl)
-            _builder.Note(LogLevel.Warning, value, "authentication by Java classes is not supported, so no client can get such identities");
+            throw value.Refused("Java classes cannot run here, and this one may replace a built-in scheme by a stricter one. Remove the "
+                + "line if digest, x509, ip and sasl are enough");
     }
 
     private static string Suggestion(string name)

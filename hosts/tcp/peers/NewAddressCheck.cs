@@ -46,15 +46,12 @@ internal sealed class NewAddressCheck(PeerSlot slot, PeerAddress address, PeerSe
     /// <summary>Tries once. Returns why the member cannot be reached at the address; null if it can.</summary>
     public async Task<string?> FindProblem()
     {
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        using var late = new CancellationTokenSource(PeerLinks.HandshakeTimeout);
-        using var cut = late.Token.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
         try
         {
-            await socket.ConnectAsync(address.Host, address.Port, late.Token);
-            using var transport = services.Tls is { } tls
-                ? await tls.AuthenticateAsClient(socket, address.Host)
-                : new PlainTransport(socket);
+            using var socket = await HostConnector.Connect(address.Host, address.Port, PeerLinks.HandshakeTimeout, CancellationToken.None);
+            using var late = new CancellationTokenSource(PeerLinks.HandshakeTimeout);
+            using var cut = late.Token.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
+            using var transport = (await services.Dial(socket, address.Host)).Transport;
             var handshake = new PeerHandshake(services.Self, transport);
             var fault = await handshake.Probe(slot.Id);
             _foundProcess = handshake.ProcessId;

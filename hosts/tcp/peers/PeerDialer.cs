@@ -51,8 +51,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
     /// <summary>Connects once. If that succeeds, runs the link until it ends.</summary>
     private async Task Connect(PeerAddress address, CancellationToken stop)
     {
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        if (await Linked(socket, address, stop) is not { } link)
+        if (await Linked(address, stop) is not { } link)
             return;
         var begun = SystemClock.Instant();
         await link.Receive();
@@ -60,19 +59,17 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
             _backoff.Reset();
     }
 
-    private async Task<PeerSocket?> Linked(Socket socket, PeerAddress address, CancellationToken stop)
+    private async Task<PeerSocket?> Linked(PeerAddress address, CancellationToken stop)
     {
+        Socket? socket = null;
+        PeerSocket? link = null;
         try
         {
-            using (var late = CancellationTokenSource.CreateLinkedTokenSource(stop))
-            {
-                late.CancelAfter(ConnectTimeout);
-                await socket.ConnectAsync(address.Host, address.Port, late.Token);
-            }
+            socket = await HostConnector.Connect(address.Host, address.Port, ConnectTimeout, stop);
             using var slow = CancellationTokenSource.CreateLinkedTokenSource(stop);
             slow.CancelAfter(PeerLinks.HandshakeTimeout);
             using var cut = slow.Token.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
-            return await Handshake(socket, address);
+            return link = await Handshake(socket, address);
         }
         catch (AuthenticationException e)
         {
@@ -87,6 +84,11 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         {
             HostLog.PeerBroke(services.Log, e, address.ToString());
         }
+        finally
+        {
+            if (link is null)
+                socket?.Dispose();
+        }
         return null;
     }
 
@@ -96,9 +98,12 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         if (Equals(socket.LocalEndPoint, socket.RemoteEndPoint))
             return Unreached(address, "no server listens there");
         services.Prepare(socket);
-        if (!services.AcceptsRemote && !PeerServices.IsLocal(socket))
+        var (transport, tls) = await services.Dial(socket, address.Host);
+        if (tls is null && !services.AcceptsRemote && !PeerServices.IsLocal(socket))
             return Refused(address, PeerFaults.Describe(PeerFault.NotAuthenticated), "Then restart them.");
-        var transport = services.Tls is { } tls ? await tls.AuthenticateAsClient(socket, address.Host) : new PlainTransport(socket);
+        // The name or TLS may have taken so long that the member has connected to this one.
+        if (!slot.LinkEnded.IsCompleted)
+            return null;
         var greeting = new PeerHandshake(services.Self, transport);
         var fault = await greeting.Initiate(slot.Id);
         var remedy = PeerFaults.Remedy(fault, slot.Id, greeting.Sender);
@@ -107,8 +112,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         if (fault != PeerFault.None)
             return Refused(address, PeerFaults.Describe(fault) + (greeting.IsRefusedByPeer ? " (reported by that member)" : ""), remedy);
         var (link, _) = await slot.Link(
-            greeting.ProcessId,
-            () => Task.FromResult<PeerSocket>(new(slot.Id, greeting.ProcessId, address.ToString(), transport, services)));
+            greeting.ProcessId, () => Task.FromResult(services.Link(greeting, address.ToString(), transport, tls)));
         return link;
     }
 

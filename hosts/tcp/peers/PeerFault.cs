@@ -69,7 +69,7 @@ internal static class PeerFaults
     {
         PeerFault.Incomplete => "the connection ended during the handshake",
         PeerFault.UnknownProtocol => "the other side does not use Quorate's peer protocol",
-        PeerFault.UnexpectedTls => "only one side uses TLS: sslQuorum must be the same on all members",
+        PeerFault.UnexpectedTls => "only one side uses TLS: sslQuorum must be the same on all members, unless portUnification=true",
         PeerFault.VersionMismatch => "the members use different versions of the peer protocol",
         PeerFault.WrongMember => "another member was expected at this address: compare the server lines with the myid files",
         PeerFault.DuplicateId => "both members have the same id: compare the server lines with the myid files",

@@ -37,6 +37,9 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
     /// <summary>Whether the peer refused the link.</summary>
     public bool IsRefusedByPeer { get; private set; }
 
+    /// <summary>Whether the secret of the completed handshake is still one of this member's.</summary>
+    public bool IsSecretAccepted => self.Secrets.Accepted.Any(secret => secret.AsSpan().SequenceEqual(_secret));
+
     private static ReadOnlySpan<byte> InitiatorRole => "caller"u8;
 
     private static ReadOnlySpan<byte> ResponderRole => "called"u8;

@@ -42,10 +42,15 @@ internal sealed class PeerLinks : IDisposable
         _services = new(
             secrets is null ? LocalPeer.Of(settings.Id, options.Secret) : new(settings.Id, () => secrets.Current),
             tls,
-            AcceptsRemote: options.Insecure || options.Secret is not null || options.Tls is not null,
+            AcceptsRemote: options.Insecure || options.Secret is not null,
             limits, mailbox, frameBytesMax, options.UnsentBytesMax,
             silence > SilenceMin ? silence : SilenceMin,
-            log, new RepeatedMessageFilter(RepeatedLineInterval));
+            log, new RepeatedMessageFilter(RepeatedLineInterval))
+        {
+            SecretFile = secrets,
+            DialsPlain = options.DialsPlain,
+            AcceptsPlain = options.Tls is { UnifiesPort: true },
+        };
     }
 
     /// <summary>The secrets and certificates that are read again when their files change.</summary>
@@ -72,6 +77,8 @@ internal sealed class PeerLinks : IDisposable
         lock (_gate)
         {
             _members = members;
+            if (PeerAddress.TryParse(members.FirstOrDefault(member => member.Id == _services.Self.Id)?.PeerAddress ?? "", out var own))
+                _services.Tls?.OwnHost = own.Host;
             if (_disposed || !_started)
                 return;
             var addresses = members.Where(member => member.Id != _services.Self.Id).ToLookup(

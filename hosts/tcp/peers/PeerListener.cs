@@ -106,8 +106,9 @@ internal sealed class PeerListener : IListener
     {
         _services.Prepare(socket);
         var isNear = PeerServices.IsLocal(socket);
-        var (transport, certificate) = _services.Tls is { } tls
-            ? await tls.AuthenticateAsServer(socket)
+        var (transport, tls) = _services.Tls is not null
+            && (!_services.AcceptsPlain || await HandshakeStream.Begins(socket, PeerLinks.HandshakeTimeout))
+            ? await _services.Tls.Authenticate(socket, host: null)
             : (new PlainTransport(socket), null);
         var greeting = new PeerHandshake(_services.Self, transport);
         var fault = await greeting.Respond();
@@ -119,16 +120,16 @@ internal sealed class PeerListener : IListener
             return Refuse(caller, PeerFaults.Describe(fault));
 
         var slot = _slots(greeting.Peer);
-        if (!isNear && !_services.AcceptsRemote)
+        if (tls is null && !isNear && !_services.AcceptsRemote)
             return Refuse(caller, PeerFaults.Describe(await greeting.Refuse(PeerFault.NotAuthenticated)));
-        if (_services.Tls?.IsFor(certificate, slot.Addresses) == false)
+        if (tls is not null && !_services.Tls!.IsFor(tls.Certificate!, slot.Addresses))
             return Refuse(caller, PeerFaults.Describe(await greeting.Refuse(PeerFault.WrongCertificate)));
 
         var place = AddressOf(socket);
         (var link, fault) = await slot.Link(greeting.ProcessId, async () =>
         {
             await greeting.Accept();
-            return new(greeting.Peer, greeting.ProcessId, place, transport, _services);
+            return _services.Link(greeting, place, transport, tls);
         }, () => NewAddressCheck.Listens(slot, greeting.ProcessId, _services));
         if (fault != PeerFault.None)
             Refuse(caller, $"{PeerFaults.Describe(await greeting.Refuse(fault))} (the connected one is at {slot.LinkedAddress})");

@@ -7,7 +7,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Services that all links of a server share.</summary>
 /// <param name="Self">The identity of this server.</param>
 /// <param name="Tls">The encryption of the links; null for none.</param>
-/// <param name="AcceptsRemote">Whether members on other machines are accepted; otherwise only those on this machine.</param>
+/// <param name="AcceptsRemote">Whether members on other machines are accepted without TLS; otherwise only those on this machine.</param>
 /// <param name="Limits">The limits of the server.</param>
 /// <param name="Mailbox">The input queue of the kernel thread.</param>
 /// <param name="FrameBytesMax">The largest frame.</param>
@@ -29,6 +29,30 @@ internal sealed record PeerServices(
 {
     private const int LinuxTcp = 6;
     private const int LinuxUserTimeout = 18;
+
+    /// <summary>The secrets if they come from a file.</summary>
+    public Reloadable<PeerSecrets>? SecretFile { get; init; }
+
+    /// <summary>Whether this member connects without TLS, although it has <see cref="Tls"/>.</summary>
+    public bool DialsPlain { get; init; }
+
+    /// <summary>Whether the peer port accepts connections without TLS.</summary>
+    public bool AcceptsPlain { get; init; }
+
+    /// <summary>Returns the transport of a connection to a member, after the TLS handshake if there is one.</summary>
+    public async Task<(Transport Transport, TlsHandshake? Tls)> Dial(Socket socket, string host) =>
+        Tls is null || DialsPlain ? (new PlainTransport(socket), null) : await Tls.Authenticate(socket, host);
+
+    /// <summary>Creates a link. It ends when the secret or the certificate with which it began is no longer accepted.</summary>
+    public PeerSocket Link(PeerHandshake greeting, string place, Transport transport, TlsHandshake? tls)
+    {
+        var link = new PeerSocket(greeting.Peer, greeting.ProcessId, place, transport, this);
+        tls?.Recheck(() => !link.Ended.IsCompleted, link.Abort);
+        _ = SecretFile?.Recheck(
+            () => !link.Ended.IsCompleted,
+            () => Task.FromResult(greeting.IsSecretAccepted ? null : "its secret was removed from quorate.peerSecretFile"), link.Abort);
+        return link;
+    }
 
     /// <summary>Whether the peer of a connection is on this machine.</summary>
     public static bool IsLocal(Socket socket)

@@ -41,10 +41,11 @@ internal sealed class GssapiExchange(KerberosService service) : ISaslExchange
 
     private SaslAnswer Accept(ReadOnlySpan<byte> token)
     {
+        service.UseKeyTab();
         var proof = _context.GetOutgoingBlob(token, out var status) ?? [];
         if (status is not (NegotiateAuthenticationStatusCode.Completed or NegotiateAuthenticationStatusCode.ContinueNeeded))
-            return Over($"its Kerberos ticket is not accepted ({status}): compare the service that it is for with the keys of the server "
-                + "(klist -k), and the clocks");
+            return Over($"its Kerberos ticket is not accepted ({status}): compare the service that it is for with the principal in the "
+                + "JAAS file, and the clocks");
         if (status == NegotiateAuthenticationStatusCode.ContinueNeeded)
             return new(proof);
         _stage = Stage.Proof;

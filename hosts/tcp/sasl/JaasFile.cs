@@ -100,7 +100,8 @@ internal sealed class JaasFile
         if (_at < _text.Length && IsMark(_text[_at]))
             _at++;
         else
-            while (_at < _text.Length && !char.IsWhiteSpace(_text[_at]) && !IsMark(_text[_at]) && _text[_at] != '"')
+            while (_at < _text.Length && !char.IsWhiteSpace(_text[_at]) && !IsMark(_text[_at]) && _text[_at] != '"'
+                && !Follows("//") && !Follows("/*"))
                 _at++;
         _token = _text[start.._at];
     }

@@ -1,63 +1,111 @@
+using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The Kerberos service that clients authenticate to, from a Krb5LoginModule.</summary>
-internal sealed partial class KerberosService
+/// <remarks>
+/// The Kerberos library accepts a ticket for any key in its key file, and whoever has one of these keys can forge tickets. So the library
+/// gets a file in memory with only the keys of the service. Its replay cache is in memory as well, since /var/tmp may be read-only.
+/// </remarks>
+/// <param name="keyTab">The file with the service's keys; null for the default of the Kerberos library.</param>
+/// <param name="principal">The service, such as zookeeper/host.example.com@EXAMPLE.COM; null or * for all in the file.</param>
+/// <param name="options">How the principals of clients become identities.</param>
+internal sealed partial class KerberosService(string? keyTab, string? principal, SaslOptions options)
 {
-    private readonly string? _keyTab;
-    private readonly string? _realm;   // with @
-    private readonly SaslOptions _options;
+    private const int CloseOnExec = 1;
 
-    /// <summary>Checks the options of the login module.</summary>
-    /// <param name="keyTab">The file with the service's keys; null for the default of the Kerberos library.</param>
-    /// <param name="principal">The service, such as zookeeper/host.example.com@EXAMPLE.COM.</param>
-    /// <param name="options">How the principals of clients become identities.</param>
-    /// <exception cref="FormatException">The realm is missing, and is needed.</exception>
-    public KerberosService(string? keyTab, string? principal, SaslOptions options)
-    {
-        _keyTab = keyTab;
-        _realm = principal?.Split('@') is [_, var realm] ? "@" + realm : null;
-        _options = options;
-        if (_realm is null && options.RemovesRealm)
-            throw new FormatException(
-                "kerberos.removeRealmFromPrincipal=true needs the realm of the server in the option principal, "
-                + "as in principal=\"zookeeper/host.example.com@EXAMPLE.COM\"");
-    }
+    private static readonly Lock Gate = new();
+    private static byte[] _registered = [];
 
-    /// <summary>Returns the identity of a client.</summary>
-    /// <param name="principal">The principal of the client, such as bob/admin@EXAMPLE.COM.</param>
-    public string IdentityOf(string principal)
-    {
-        var at = principal.LastIndexOf('@');
-        var (name, realm) = at < 0 ? (principal, "") : (principal[..at], principal[at..]);
-        var slash = name.IndexOf('/', StringComparison.Ordinal);
-        if (_options.RemovesHost && slash > 0 && slash == name.LastIndexOf('/'))
-            name = name[..slash];
-        return _options.RemovesRealm && realm == _realm ? name : name + realm;
-    }
+    private readonly string _keyTab = (keyTab ?? Environment.GetEnvironmentVariable("KRB5_KTNAME") ?? "/etc/krb5.keytab") is var name
+        && name.Split(':', 2) is ["file" or "FILE" or "WRFILE", var path] ? path : name;
 
-    /// <summary>Makes the Kerberos library use the key file. It has one for the whole process, and reads it at each exchange.</summary>
-    /// <exception cref="FormatException">The file cannot be read, or the library is missing.</exception>
+    private string? _realm = principal?.Split('@') is [_, var realm] ? realm : null;
+
+    /// <summary>Returns the identity of a client. As in ZooKeeper, that is its whole principal if no rule gives it a short name.</summary>
+    /// <param name="client">The principal of the client, such as bob/admin@EXAMPLE.COM.</param>
+    public string IdentityOf(string client) =>
+        client.Split('@') is [var whole, var home] && whole.Split('/') is { Length: <= 2 } parts
+        && options.Rules.ShortName([home, .. parts], _realm) is { } user
+            ? user + (options.RemovesHost || parts.Length == 1 ? "" : "/" + parts[1]) + (options.RemovesRealm ? "" : "@" + home)
+            : client;
+
+    /// <summary>Makes the Kerberos library use the present keys of the service. It has one key file for the whole process.</summary>
+    /// <exception cref="FormatException">The file cannot be used, or the library is missing.</exception>
     public void UseKeyTab()
     {
-        if (_keyTab is null)
-            return;
         try
         {
-            File.OpenHandle(_keyTab).Dispose();
-            _ = Register(_keyTab);
+            var keys = KeysOfService(File.ReadAllBytes(_keyTab));
+            lock (Gate)
+            {
+                if (keys.AsSpan().SequenceEqual(_registered))
+                    return;
+                if (_registered.Length == 0 && Environment.GetEnvironmentVariable("KRB5RCACHEDIR") is null)
+                    _ = SetVariable("KRB5RCACHENAME", "file2:" + InMemory([]), overwrites: 0);
+                _ = Register("FILE:" + InMemory(keys));
+                _registered = keys;
+            }
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
             throw new FormatException($"the keyTab cannot be read: {e.Message.TrimEnd('.')}", e);
         }
         catch (Exception e) when (e is DllNotFoundException or EntryPointNotFoundException)
         {
-            throw new FormatException("Krb5LoginModule needs MIT Kerberos. On Debian, install libgssapi-krb5-2", e);
+            throw new FormatException("Krb5LoginModule needs Linux and MIT Kerberos. On Debian, install libgssapi-krb5-2", e);
         }
+    }
+
+    /// <summary>Returns a key file with only the entries of the service. An entry is its length, the principal, and the key.</summary>
+    private byte[] KeysOfService(ReadOnlySpan<byte> file)
+    {
+        if (file is not [5, 2, .. var rest])
+            throw new FormatException($"{_keyTab} is no key file of Kerberos. Check it: klist -k {_keyTab}");
+        List<byte> kept = [5, 2];
+        while (rest.Length > sizeof(int) && BinaryPrimitives.ReadInt32BigEndian(rest) is not 0 and var length)
+        {
+            var entry = rest[..(sizeof(int) + (int)Math.Min(Math.Abs((long)length), rest.Length - sizeof(int)))];
+            rest = rest[entry.Length..];
+            if (length < 0 || PrincipalOf(entry[sizeof(int)..]) is not [var home, .. var parts]
+                || (principal is not (null or "*") && $"{string.Join('/', parts)}@{home}" != $"{principal.Split('@')[0]}@{_realm ?? home}"))
+                continue;   // a deleted entry, or that of another service
+            _realm ??= home;
+            kept.AddRange(entry);
+        }
+        return kept.Count > 2 ? [.. kept] : throw new FormatException(
+            $"{_keyTab} has no key for the principal {principal}. Choose one of those that it has: klist -k {_keyTab}");
+    }
+
+    /// <summary>Reads the realm and the components of a principal.</summary>
+    private static string[] PrincipalOf(ReadOnlySpan<byte> entry)
+    {
+        var parts = new string[1 + BinaryPrimitives.ReadUInt16BigEndian(entry)];
+        for (int i = 0, at = sizeof(ushort), length; i < parts.Length; i++, at += sizeof(ushort) + length)
+        {
+            length = BinaryPrimitives.ReadUInt16BigEndian(entry[at..]);
+            parts[i] = Encoding.UTF8.GetString(entry.Slice(at + sizeof(ushort), length));
+        }
+        return parts;
+    }
+
+    /// <summary>Returns the path of a new file in memory. It stays open: an exchange may be reading it, and keys change rarely.</summary>
+    private static string InMemory(ReadOnlySpan<byte> content)
+    {
+        using var file = new SafeFileHandle(CreateInMemory("kerberos", CloseOnExec), ownsHandle: false);
+        RandomAccess.Write(file, content, 0);
+        return $"/proc/self/fd/{file.DangerousGetHandle()}";
     }
 
     [LibraryImport("libgssapi_krb5.so.2", EntryPoint = "krb5_gss_register_acceptor_identity", StringMarshalling = StringMarshalling.Utf8)]
     private static partial uint Register(string keyTab);
+
+    [LibraryImport("libc", EntryPoint = "memfd_create", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int CreateInMemory(string name, int flags);
+
+    [LibraryImport("libc", EntryPoint = "setenv", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int SetVariable(string name, string value, int overwrites);
 }

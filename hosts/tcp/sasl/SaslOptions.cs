@@ -14,7 +14,10 @@ internal sealed record SaslOptions
 
     /// <summary>
     /// Whether the identity of a Kerberos client lacks the realm of its principal (kerberos.removeRealmFromPrincipal). The realms of others
-    /// stay: their users must not be taken for users of the server's realm.
+    /// stay unless a rule maps them: their users must not be taken for users of the server's realm.
     /// </summary>
     public bool RemovesRealm { get; init; }
+
+    /// <summary>The rules that give the principals of clients their short names (security.auth_to_local).</summary>
+    public PrincipalRules Rules { get; init; } = PrincipalRules.Default;
 }

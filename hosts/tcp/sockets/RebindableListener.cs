@@ -31,6 +31,9 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         }
     }
 
+    /// <summary>Why the wanted port is not bound; null if it is.</summary>
+    public string? Problem { get; private set; }
+
     /// <summary>Binds the first port.</summary>
     /// <exception cref="StartRefusedException">The port cannot be bound. The message says what to change.</exception>
     public void Bind(ListenAddress address)
@@ -79,7 +82,6 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
 
     private async Task MoveToWanted()
     {
-        string? lastError = null;
         while (Next() is { } address)
         {
             try
@@ -92,12 +94,13 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
             catch (StartRefusedException e)
             {
                 Reopen();
-                if (lastError != e.Message)
+                if (Problem != e.Message)
                     HostLog.PortNotMoved(log, e.Message, _current is null ? "no port" : $"{_address}");
-                lastError = e.Message;
+                Problem = e.Message;
                 await Task.Delay(RetryInterval);
             }
         }
+        Problem = null;
     }
 
     private ListenAddress? Next()
@@ -113,7 +116,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     {
         try
         {
-            Adopt(bind(address), address);
+            Adopt(await HostConnector.OnOwnThread(() => bind(address)), address);
         }
         catch (StartRefusedException e) when (IsTaken(e) && (_mayBeSwapped || address.Port == _address?.Port) && _current is not null)
         {

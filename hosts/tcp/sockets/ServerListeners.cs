@@ -38,18 +38,23 @@ internal sealed class ServerListeners : IDisposable
     /// <summary>The endpoint for other members; null in an ensemble of one.</summary>
     public IPEndPoint? Peers => _peers?.Local;
 
+    /// <summary>Why ports are not open, and what to do.</summary>
+    public IEnumerable<string> Problems => new[] { _peers?.Problem, _clients?.Problem, _secureClients?.Problem }.OfType<string>();
+
     /// <summary>Binds all ports. If a reconfig has changed the member list, the ports from the list are used.</summary>
     /// <exception cref="StartRefusedException">A configured port cannot be bound. The message says what to change.</exception>
     public void Bind()
     {
+        // A name server may be slow, and the kernel thread takes the lock.
+        var list = Volatile.Read(ref _list);
+        Bind(_peers, _peers is null ? null : MemberListPorts.Peers(_options, list));
+        Bind(_clients, MemberListPorts.Clients(_options, list));
+        Bind(_secureClients, _options.SecureClients);
         lock (_gate)
         {
-            if (_peers is not null)
-                Bind(_peers, MemberListPorts.Peers(_options, _list));
-            if (_clients is not null)
-                Bind(_clients, MemberListPorts.Clients(_options, _list)!);
-            _secureClients?.Bind(_options.SecureClients!);
             _isBound = true;
+            if (_list != list)
+                Follow(_list!);
         }
     }
 
@@ -98,15 +103,17 @@ internal sealed class ServerListeners : IDisposable
 
     /// <summary>
     /// Binds a port. If a port from the member list is in use, the server starts anyway: its list may be out of date, and the other members
-    /// have a newer one.
+    /// have a newer one. A member also waits for its own name, which a new pod or machine often gets after its start.
     /// </summary>
-    private static void Bind(RebindableListener listener, ListenAddress address)
+    private void Bind(RebindableListener? listener, ListenAddress? address)
     {
+        if (listener is null || address is null)
+            return;
         try
         {
             listener.Bind(address);
         }
-        catch (StartRefusedException) when (address.IsListed)
+        catch (StartRefusedException e) when (address.IsListed || (_peers is not null && address.MayResolveLater(e)))
         {
             listener.Move(address, mayBeSwapped: false);
         }

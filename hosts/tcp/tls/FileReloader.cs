@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// Reads certificates and secrets again when their files have changed. Connections that exist keep what they began with. Warns before a
-/// certificate expires.
+/// Reads certificates and secrets again when their files have changed. Lets connections check whether their credentials still count.
+/// Warns before a certificate expires.
 /// </summary>
 internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log) : IDisposable
 {
@@ -25,8 +25,12 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
     public DateTimeOffset? FirstExpiry =>
         values.OfType<Reloadable<TlsCertificates>>().Select(static value => (DateTimeOffset?)value.Current.Expires).Min();
 
-    /// <summary>Says which certificates have expired or will soon, and what to do.</summary>
-    public IEnumerable<string> Warnings() => values.Select(WarningOf).OfType<string>();
+    /// <summary>Says which certificates have expired or will soon, which changed files are not in use, and what to do.</summary>
+    public IEnumerable<string> Warnings() => values.Select(WarningOf).OfType<string>().Concat(
+        from value in values
+        let problem = value.Problem
+        where problem is not null
+        select $"{value.Source}: the files have changed, and the server still uses their former content. {problem}");
 
     /// <summary>Reads all files that have changed, because an operator has asked for it.</summary>
     public void Reload() => Reload(isRequested: true);
@@ -83,6 +87,8 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
                     HostLog.FilesNotRead(log, value.Source, e.Message);
                 }
             }
+            foreach (var value in values)
+                value.BeginRound();
         }
     }
 

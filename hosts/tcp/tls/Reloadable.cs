@@ -5,6 +5,11 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>A value that is read from files, and can be read again while it is in use.</summary>
 internal abstract class Reloadable
 {
+    private TaskCompletionSource _round = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Why the content of the files is not in use; null if it is.</summary>
+    public string? Problem { get; protected set; }
+
     /// <summary>The configuration key and the main file, for the log.</summary>
     public abstract string Source { get; }
 
@@ -13,8 +18,28 @@ internal abstract class Reloadable
 
     /// <summary>Reads the value again if a file has changed. If that fails, the former value stays.</summary>
     /// <returns>Whether there is a new value.</returns>
-    /// <exception cref="StartRefusedException">The new files cannot be used. They are not read again before their next change.</exception>
+    /// <exception cref="StartRefusedException">The new files cannot be used, for another reason than at the last call.</exception>
     public abstract bool Reload();
+
+    /// <summary>Lets <see cref="Recheck"/> check all connections.</summary>
+    public void BeginRound() => Interlocked.Exchange(ref _round, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+
+    /// <summary>Checks the credential of a connection in each round, and ends the connection when it is no longer accepted.</summary>
+    /// <param name="isOpen">Returns whether the connection still exists.</param>
+    /// <param name="findFault">Returns why the credential is no longer accepted; null if it is.</param>
+    /// <param name="end">Ends the connection, with that reason.</param>
+    public async Task Recheck(Func<bool> isOpen, Func<Task<string?>> findFault, Action<string> end)
+    {
+        for (var round = _round.Task; ;)
+        {
+            await round;
+            round = _round.Task;
+            if (!isOpen())
+                return;
+            if (await findFault() is { } fault)
+                end(fault);
+        }
+    }
 }
 
 /// <summary>A value that is read from files.</summary>
@@ -22,7 +47,9 @@ internal abstract class Reloadable
 /// <param name="files">The files; null for those that are not configured.</param>
 /// <param name="isWatched">Whether changes are noticed without a request of an operator.</param>
 /// <param name="read">Reads the value.</param>
-internal sealed class Reloadable<T>(string source, string?[] files, bool isWatched, Func<T> read) : Reloadable
+/// <param name="check">Returns why a value must not replace the one in use, which comes first; null if it may.</param>
+internal sealed class Reloadable<T>(string source, string?[] files, bool isWatched, Func<T> read, Func<T, T, string?>? check = null)
+    : Reloadable
     where T : class
 {
     private byte[] _digest = DigestOf(files);   // before the value, so that a change in between is noticed
@@ -38,11 +65,26 @@ internal sealed class Reloadable<T>(string source, string?[] files, bool isWatch
     public override bool Reload()
     {
         var digest = DigestOf(files);
-        if (digest.AsSpan().SequenceEqual(_digest))
+        // A problem can pass without a change: a certificate becomes valid, or a file that these refer to is corrected.
+        if (digest.AsSpan().SequenceEqual(_digest) && Problem is null)
             return false;
         _digest = digest;
-        _current = read();
-        return true;
+        try
+        {
+            var next = read();
+            _current = check?.Invoke(_current, next) is { } fault ? throw new StartRefusedException(fault) : next;
+            Problem = null;
+            return true;
+        }
+        catch (StartRefusedException e) when (e.Message == Problem)
+        {
+            return false;
+        }
+        catch (StartRefusedException e)
+        {
+            Problem = e.Message;
+            throw;
+        }
     }
 
     /// <summary>

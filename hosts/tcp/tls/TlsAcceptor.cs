@@ -43,12 +43,16 @@ internal sealed class TlsAcceptor
     /// <summary>The certificates.</summary>
     public Reloadable<TlsCertificates> Certificates { get; }
 
+    /// <summary>Returns whether a client begins with TLS, on a port that accepts both.</summary>
+    public Task<bool> IsWanted(Socket socket) => HandshakeStream.Begins(socket, _timeout);
+
     /// <summary>Runs a TLS handshake. If it fails, closes the socket and returns null.</summary>
     public async Task<(Transport Transport, ReadOnlyMemory<byte> Vouched)?> Handshake(
         Socket socket, IPEndPoint remote, RefusedConnections refused)
     {
-        var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
-        var handshake = new TlsHandshake(_options, Certificates.Current);
+        var below = new HandshakeStream(socket);
+        var stream = new SslStream(below);
+        var handshake = new TlsHandshake(_options, Certificates, "it has no certificate (ssl.clientAuth=need)");
         HandshakeSlot? turn = null;
         var waits = false;
         try
@@ -62,6 +66,13 @@ internal sealed class TlsAcceptor
                 waits = false;
                 return handshake.AuthenticationOptions();
             }, null, late.Token);
+            below.IsEstablished = true;
+            await handshake.Complete(_options.VerifiesClientHosts ? remote.Address : null, late.Token);
+            handshake.Recheck(() => !socket.SafeHandle.IsClosed, fault =>
+            {
+                HostLog.ClientRefused(_log, remote, fault);
+                socket.Dispose();
+            });
             return (new TlsTransport(socket, stream), IdentitiesOf(stream.RemoteCertificate));
         }
         catch (Exception e) when (e is AuthenticationException or AsnContentException || Transport.IsEnd(e))

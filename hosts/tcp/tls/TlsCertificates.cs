@@ -7,19 +7,21 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The certificate of a server for a kind of connection, and the authorities whose certificates it accepts.</summary>
 internal sealed class TlsCertificates
 {
+    private const string ServerUsage = "1.3.6.1.5.5.7.3.1", ClientUsage = "1.3.6.1.5.5.7.3.2";
+
     private static readonly TimeSpan WarnBefore = TimeSpan.FromDays(30);
+
+    private readonly X509Certificate2[] _chain;
 
     private TlsCertificates(TlsOptions options, string prefix)
     {
         var (own, others) =
             TlsFiles.Identity(options.KeyStore, PasswordOf(options.KeyStorePassword, options.KeyStorePasswordFile), prefix + "keyStore");
+        _chain = [own, .. others];
+        TrustKey = prefix + "trustStore.location";
         Own = SslStreamCertificateContext.Create(own, others, offline: true);
-        Policy = new()
-        {
-            RevocationMode = options.CheckRevocation ? X509RevocationMode.Online : X509RevocationMode.NoCheck,
-            // The certificate of a peer must not make the server download anything. Peers send their intermediate certificates.
-            DisableCertificateDownloads = true,
-        };
+        // Downloads of .NET block the thread. Peers send their intermediate certificates, and Revocation asks the authorities.
+        Policy = new() { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
         if (options.TrustStore is null)
             return;
         Policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
@@ -36,20 +38,71 @@ internal sealed class TlsCertificates
     /// <summary>When the server's certificate expires.</summary>
     public DateTimeOffset Expires => Own.TargetCertificate.NotAfter;
 
-    /// <summary>Reads the certificates.</summary>
+    /// <summary>The configuration key of the trusted authorities.</summary>
+    public string TrustKey { get; }
+
+    /// <summary>Reads the certificates. Later ones are used only if they have no fault that those in use do not have.</summary>
     /// <param name="options">The options of the connections.</param>
     /// <param name="prefix">The prefix of their configuration keys.</param>
+    /// <param name="memberHosts">
+    /// Null for the client port. For members, it returns the hosts of which the certificate must name one, or null if they are unknown.
+    /// </param>
     /// <exception cref="StartRefusedException">A file cannot be used.</exception>
-    public static Reloadable<TlsCertificates> Read(TlsOptions options, string prefix) => new(
+    public static Reloadable<TlsCertificates> Read(TlsOptions options, string prefix, Func<string[]?>? memberHosts = null) => new(
         $"{prefix}keyStore.location={options.KeyStore}",
         [options.KeyStore, options.KeyStorePasswordFile, options.TrustStore, options.TrustStorePasswordFile],
-        options.WatchesFiles, () => new(options, prefix));
+        options.WatchesFiles, () => new(options, prefix),
+        (former, next) => next.FaultAfter(former, memberHosts is not null, memberHosts?.Invoke() ?? former.Names()) is { } fault
+            ? $"The certificate {next._chain[0].Subject} {fault}. Correct the files: hosts/docs/operating/security.md, Replace "
+                + "certificates and secrets. A restart would use them as they are."
+            : null);
+
+    /// <summary>Returns the faults of a certificate, which its intermediate certificates follow, for all of some key usages.</summary>
+    public X509ChainStatusFlags Verify(X509Certificate2[] certificates, params string[] usages)
+    {
+        using var chain = new X509Chain { ChainPolicy = Policy.Clone() };
+        chain.ChainPolicy.ExtraStore.AddRange(certificates[1..]);
+        foreach (var usage in usages)
+            chain.ChainPolicy.ApplicationPolicy.Add(new(usage));
+        chain.Build(certificates[0]);
+        return TrustAnchors.Verify(chain).Faults;
+    }
+
+    /// <summary>Describes the faults of a certificate, as the end of a sentence; null if there are none.</summary>
+    public string? Describe(X509ChainStatusFlags faults) => faults switch
+    {
+        X509ChainStatusFlags.NoError => null,
+        _ when (faults & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0 =>
+            $"is not from a trusted authority ({TrustKey})",
+        _ when faults.HasFlag(X509ChainStatusFlags.NotTimeValid) => "has expired, or is not valid yet",
+        _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) => "is not valid for this use (extendedKeyUsage)",
+        _ => $"is not valid: {faults}",
+    };
 
     /// <summary>Describes when the certificate expires, if that is soon or has happened, as the end of a sentence.</summary>
     public string? DescribeExpiry(DateTimeOffset now) =>
         Expires <= now ? string.Create(CultureInfo.InvariantCulture, $"has expired on {Expires.UtcDateTime:yyyy-MM-dd}")
         : Expires <= now + WarnBefore ? string.Create(CultureInfo.InvariantCulture, $"expires on {Expires.UtcDateTime:yyyy-MM-dd}")
         : null;
+
+    /// <summary>Describes why those who accept the former certificate would refuse this one; null if nothing suggests that.</summary>
+    private string? FaultAfter(TlsCertificates former, bool isMember, string[] hosts)
+    {
+        if (hosts.Any(former.IsFor) && !hosts.Any(IsFor))
+            return $"does not name {string.Join(" or ", hosts)}";
+        string[] usages = isMember ? [ServerUsage, ClientUsage] : [ServerUsage];
+        var (had, has, hadWithNew) = (former.Verify(former._chain, usages), Verify(_chain, usages), former.Verify(_chain, usages));
+        // The trust store of the client port is about clients: it may drop the authority of the server.
+        return Describe((isMember ? has : has & hadWithNew) & ~had)
+            ?? (isMember && (hadWithNew & Verify(former._chain) & ~had).HasFlag(X509ChainStatusFlags.UntrustedRoot)
+                ? $"and {TrustKey} change the authority at once, which cuts this member off from those with the former files"
+                : null);
+    }
+
+    private bool IsFor(string host) => Uri.CheckHostName(host) != UriHostNameType.Unknown && _chain[0].MatchesHostname(host);
+
+    private string[] Names() => [.. _chain[0].Extensions.OfType<X509SubjectAlternativeNameExtension>().SelectMany(static names =>
+        names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(static address => address.ToString())))];
 
     private static string? PasswordOf(string? password, string? file)
     {

@@ -1,21 +1,23 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using System.Text.RegularExpressions;
+using Org.BouncyCastle.Pkcs;
+using Org.BouncyCastle.Security;
 
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// Reads certificates and keys from PEM and PKCS#12 files. The format is detected from the content, not from the file name.
+/// Reads certificates and keys from PEM, PKCS#12 and JKS files. The format is detected from the content, not from the file name.
 /// </summary>
-internal static class TlsFiles
+internal static partial class TlsFiles
 {
-    private static readonly byte[] JavaKeyStore = [0xfe, 0xed, 0xfe, 0xed];
-
     /// <summary>Reads the server's own certificate with its key, and the intermediate certificates.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used. The message names it and says what to do.</exception>
     public static (X509Certificate2 Own, X509Certificate2Collection Others) Identity(
         string path, string? password, string key)
     {
-        var all = Load(path, password, key);
+        var all = Load(path, password, key, wantsKey: true);
         var own = all.FirstOrDefault(static certificate => certificate.HasPrivateKey)
             ?? throw new StartRefusedException($"{key}.location={path}: the file has no private key, only certificates.");
         all.Remove(own);
@@ -24,49 +26,103 @@ internal static class TlsFiles
 
     /// <summary>Reads the certificates of the trusted authorities.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used. The message names it and says what to do.</exception>
-    public static X509Certificate2Collection Trusted(string path, string? password, string key)
-    {
-        var all = Load(path, password, key);
-        return all.Count > 0 ? all : throw new StartRefusedException($"{key}.location={path}: the file has no certificate.");
-    }
+    public static X509Certificate2Collection Trusted(string path, string? password, string key) =>
+        Load(path, password, key, wantsKey: false);
 
-    private static X509Certificate2Collection Load(string path, string? password, string key)
+    private static X509Certificate2Collection Load(string path, string? password, string key, bool wantsKey)
     {
         try
         {
             var bytes = File.ReadAllBytes(path);
-            if (bytes.AsSpan().StartsWith(JavaKeyStore))
-                throw new StartRefusedException(
-                    $"{key}.location={path} is a Java key store (JKS), which only Java can read. Convert it: keytool -importkeystore "
-                    + $"-srckeystore {path} -destkeystore {Path.ChangeExtension(path, ".p12")} -deststoretype PKCS12");
-            return bytes.AsSpan().IndexOf("-----BEGIN "u8) >= 0 ? Pem(path, bytes, password, key) : Pkcs12(bytes, password);
+            var all = bytes switch
+            {
+                [0xfe, 0xed, 0xfe, 0xed, ..] => Jks(bytes, password, key, wantsKey),
+                [0xce, 0xce, 0xce, 0xce, ..] => throw new FormatException("only Java reads the format JCEKS. Convert it: keytool "
+                    + $"-importkeystore -srckeystore {path} -destkeystore {Path.ChangeExtension(path, ".p12")} -deststoretype PKCS12"),
+                _ when bytes.AsSpan().IndexOf("-BEGIN "u8) >= 0 => Pem(Encoding.Latin1.GetString(bytes), password, key, wantsKey),
+                _ => Pkcs12(bytes, password, key),
+            };
+            return all.Count > 0 ? all : throw new FormatException("the file has no certificate");
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)   // the readers of JKS and ASN.1 throw many types for a damaged file
+        {
+            throw new StartRefusedException($"{key}.location={path}: {e.Message.TrimEnd('.')}.", e);
+        }
+    }
+
+    private static X509Certificate2Collection Pem(string text, string? password, string key, bool wantsKey)
+    {
+        var blocks = PemBlock().Matches(text).Select(static it => (Label: it.Groups[1].Value, Body: it.Groups[2].Value)).ToArray();
+        X509Certificate2Collection all = [.. blocks.Where(static block => block.Label.EndsWith("CERTIFICATE", StringComparison.Ordinal))
+            .Select(static block => X509CertificateLoader.LoadCertificate(Convert.FromBase64String(block.Body)))];
+        var (label, body) = blocks.FirstOrDefault(static block => block.Label.EndsWith("PRIVATE KEY", StringComparison.Ordinal));
+        if (!wantsKey || label is null || all.Count == 0)
+            return all;
+        if (body.Contains("DEK-Info", StringComparison.Ordinal))
+            throw new FormatException("the private key has OpenSSL's legacy encryption. Convert it: openssl pkcs8 -topk8 -in FILE");
+        var isEncrypted = label == "ENCRYPTED PRIVATE KEY";
+        if (isEncrypted && string.IsNullOrEmpty(password))
+            throw new FormatException($"the private key is encrypted. Set {key}.password, or {key}.passwordPath");
+        return WithKey(all, PemEncoding.WriteString(label, Convert.FromBase64String(body)), isEncrypted ? password : null, key);
+    }
+
+    /// <summary>Gives a key in PEM to the certificate that it belongs to.</summary>
+    private static X509Certificate2Collection WithKey(X509Certificate2Collection all, string pem, string? password, string key)
+    {
+        for (var i = 0; i < all.Count; i++)
+            try
+            {
+                all[i] = password is null
+                    ? X509Certificate2.CreateFromPem(all[i].ExportCertificatePem(), pem)
+                    : X509Certificate2.CreateFromEncryptedPem(all[i].ExportCertificatePem(), pem, password);
+                return all;
+            }
+            catch (Exception e) when (e is CryptographicException or ArgumentException)
+            {
+                // It may belong to the next one.
+            }
+        throw new FormatException(all[0].GetKeyAlgorithm() is not ("1.2.840.113549.1.1.1" or "1.2.840.10045.2.1")
+            ? $"the certificate has a key of the type {all[0].PublicKey.Oid.FriendlyName ?? all[0].GetKeyAlgorithm()}. Use RSA or ECDSA"
+            : $"{(password is null ? "" : $"{key}.password is wrong, or ")}the private key belongs to none of the certificates");
+    }
+
+    private static X509Certificate2Collection Jks(byte[] bytes, string? password, string key, bool wantsKey)
+    {
+        var store = new JksStore();
+        try
+        {
+            // As in Java, certificates can be read without the password.
+            store.Load(new MemoryStream(bytes), string.IsNullOrEmpty(password) ? null : password.ToCharArray());
+            var aliases = store.Aliases.Order(StringComparer.Ordinal);
+            if (!wantsKey || aliases.FirstOrDefault(store.IsKeyEntry) is not { } own)
+                return [.. aliases.Select(alias => X509CertificateLoader.LoadCertificate(store.GetCertificate(alias).GetEncoded()))];
+            var secret = PrivateKeyInfoFactory.CreatePrivateKeyInfo(store.GetKey(own, (password ?? "").ToCharArray()));
+            return WithKey(
+                [.. store.GetCertificateChain(own).Select(static it => X509CertificateLoader.LoadCertificate(it.GetEncoded()))],
+                PemEncoding.WriteString("PRIVATE KEY", secret.GetEncoded()), null, key);
+        }
+        catch (IOException e)
+        {
+            throw new FormatException($"{key}.password is wrong for this JKS file or its key, or the file is damaged ({e.Message})", e);
+        }
+    }
+
+    private static X509Certificate2Collection Pkcs12(byte[] bytes, string? password, string key)
+    {
+        try
+        {
+            // The limits are for files from strangers. Java's own trust store can exceed them.
+            return X509Certificate2.GetCertContentType(bytes) == X509ContentType.Cert
+                ? [X509CertificateLoader.LoadCertificate(bytes)]
+                : X509CertificateLoader.LoadPkcs12Collection(bytes, password, loaderLimits: Pkcs12LoaderLimits.DangerousNoLimits);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw new StartRefusedException(
-                $"{key}.location={path}: the file is not PEM or PKCS#12, or {key}.password is wrong ({e.Message}).", e);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new StartRefusedException($"{key}.location={path}: {e.Message}", e);
+            throw new FormatException($"the file is not PEM or PKCS#12 or JKS, or {key}.password is wrong ({e.Message})", e);
         }
     }
 
-    private static X509Certificate2Collection Pem(string path, ReadOnlySpan<byte> bytes, string? password, string key)
-    {
-        var all = new X509Certificate2Collection();
-        all.ImportFromPemFile(path);
-        if (all.Count == 0 || bytes.IndexOf("PRIVATE KEY-----"u8) < 0)
-            return all;
-        var isEncrypted = bytes.IndexOf("-----BEGIN ENCRYPTED PRIVATE KEY-----"u8) >= 0;
-        if (isEncrypted && string.IsNullOrEmpty(password))
-            throw new StartRefusedException(
-                $"{key}.location={path}: the private key is encrypted. Set {key}.password, or {key}.passwordPath.");
-        // The first certificate of the file is the server's own; the key belongs to it.
-        all[0] = isEncrypted ? X509Certificate2.CreateFromEncryptedPemFile(path, password) : X509Certificate2.CreateFromPemFile(path);
-        return all;
-    }
-
-    private static X509Certificate2Collection Pkcs12(byte[] bytes, string? password) =>
-        X509CertificateLoader.LoadPkcs12Collection(bytes, password, X509KeyStorageFlags.DefaultKeySet);
+    /// <summary>As lenient as ZooKeeper: a block need not begin on a new line.</summary>
+    [GeneratedRegex("-BEGIN ([A-Z0-9 ]+)-+(.*?)-+END ", RegexOptions.Singleline)]
+    private static partial Regex PemBlock();
 }

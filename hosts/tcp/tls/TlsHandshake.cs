@@ -1,65 +1,125 @@
+using System.Net;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A TLS handshake on the secure client port: its options and its result.</summary>
-internal sealed class TlsHandshake(TlsOptions options, TlsCertificates certificates)
+/// <summary>A TLS handshake with a client or a member: its options, and the checks of the other side's certificate.</summary>
+/// <param name="options">The options of the port.</param>
+/// <param name="source">The certificates.</param>
+/// <param name="missing">The refusal of a side without a certificate.</param>
+internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificates> source, string missing = "it has no certificate")
 {
-    private const X509ChainStatusFlags Untrusted =
-        X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.NotSignatureValid;
+    /// <summary>The age from which an authority is asked again about revocations: for a new connection, and for an existing one.</summary>
+    private static readonly TimeSpan AgeForNew = TimeSpan.FromSeconds(5), AgeForExisting = TimeSpan.FromMinutes(1);
+
+    private TlsCertificates _certificates = source.Current;
+    private X509Certificate2[] _chain = [];   // of the other side
+    private int _issued;                      // how many of them come before the trusted one
 
     /// <summary>Whether the client has sent the first message of a handshake.</summary>
     public bool HasBegun { get; private set; }
 
-    /// <summary>Why the client was refused; null if it was not.</summary>
+    /// <summary>Why the other side was refused; null if it was not.</summary>
     public string? Refusal { get; private set; }
 
-    /// <summary>Returns the TLS options. Called when the client's first message has arrived.</summary>
+    /// <summary>The certificate of the other side; null if it has none.</summary>
+    public X509Certificate2? Certificate => _chain.FirstOrDefault();
+
+    /// <summary>Returns the options of the accepting side. Called when the client's first message has arrived.</summary>
     public SslServerAuthenticationOptions AuthenticationOptions()
     {
         HasBegun = true;
         return new()
         {
-            ServerCertificateContext = certificates.Own,
+            ServerCertificateContext = _certificates.Own,
             EnabledSslProtocols = options.Protocols,
+            CipherSuitesPolicy = options.CipherSuites,
             ClientCertificateRequired = options.Clients != ClientCertificates.None,
-            CertificateChainPolicy = certificates.Policy,
-            RemoteCertificateValidationCallback = Accept,
+            CertificateChainPolicy = _certificates.Policy,
+            RemoteCertificateValidationCallback = (_, certificate, chain, _) => Accept(certificate, chain),
+            AllowTlsResume = false,   // a resumed session lacks the intermediate certificates
         };
     }
 
-    /// <summary>Records why the server has ended the handshake.</summary>
-    public void Refuse(string why) => Refusal = why;
-
-    private bool Accept(object stream, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+    /// <summary>Returns the options of the connecting side.</summary>
+    public SslClientAuthenticationOptions OptionsFor(string host) => new()
     {
-        if (certificate is not null)
-            Refusal = errors == SslPolicyErrors.None
-                ? null
-                : $"its certificate {certificate.Subject} {Faults(chain, "ssl.trustStore.location")}";
-        else if (options.Clients == ClientCertificates.Need)
-            Refusal = "it has no certificate (ssl.clientAuth=need)";
+        TargetHost = host,
+        ClientCertificateContext = _certificates.Own,
+        EnabledSslProtocols = options.Protocols,
+        CipherSuitesPolicy = options.CipherSuites,
+        CertificateChainPolicy = _certificates.Policy,
+        RemoteCertificateValidationCallback = (_, certificate, chain, _) => Accept(certificate, chain),
+        AllowTlsResume = false,
+        AllowRenegotiation = false,
+    };
+
+    /// <summary>Records why the other side is refused, and returns that as an exception.</summary>
+    public AuthenticationException Refuse(string why)
+    {
+        Refusal = why;
+        return new(why);
+    }
+
+    /// <summary>Runs the checks that ask other servers. Call it after the TLS handshake, before the connection is used.</summary>
+    /// <param name="client">The address that the certificate must name, itself or by its DNS name; null for no such check.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    /// <exception cref="AuthenticationException">The certificate is refused.</exception>
+    public async Task Complete(IPAddress? client, CancellationToken cancel)
+    {
+        if (await FindRevoked(AgeForNew, isDoubtEnough: true, cancel) is { } fault)
+            throw Refuse(fault);
+        if (client is not null && Certificate is { } shown && !shown.MatchesHostname(client.ToString())
+            && !await HostConnector.OnOwnThread(() => NamesHostOf(shown, client)).WaitAsync(cancel))
+            throw Refuse(About($"names neither {client} nor the host name of that address (ssl.clientHostnameVerification)")!);
+    }
+
+    /// <summary>Ends the connection when the other side's certificate is revoked, or its authority is no longer trusted.</summary>
+    public void Recheck(Func<bool> isOpen, Action<string> end) => _ = Certificate is null ? null : source.Recheck(isOpen, () =>
+    {
+        var former = Interlocked.Exchange(ref _certificates, source.Current);
+        return former != _certificates && _certificates.Verify(_chain).HasFlag(X509ChainStatusFlags.UntrustedRoot)
+            ? Task.FromResult(About($"is no longer from a trusted authority ({_certificates.TrustKey})"))
+            : FindRevoked(AgeForExisting, isDoubtEnough: false, CancellationToken.None);
+    }, end);
+
+    private bool Accept(X509Certificate? certificate, X509Chain? chain)
+    {
+        if (certificate is null || chain is null)
+            Refusal = options.Clients == ClientCertificates.Need ? missing : null;
+        else
+        {
+            var (faults, length) = TrustAnchors.Verify(chain);
+            (_chain, _issued) = ([.. chain.ChainElements.Select(static it => new X509Certificate2(it.Certificate))], length - 1);
+            Refusal = About(_certificates.Describe(faults));
+        }
         return Refusal is null;
     }
 
-    /// <summary>Describes what is wrong with a certificate, as the end of a sentence.</summary>
-    /// <param name="chain">The result of building its chain.</param>
-    /// <param name="trustKey">The configuration key of the trusted authorities.</param>
-    internal static string Faults(X509Chain? chain, string trustKey)
+    private async Task<string?> FindRevoked(TimeSpan ageMax, bool isDoubtEnough, CancellationToken cancel)
     {
-        var faults = X509ChainStatusFlags.NoError;
-        foreach (var status in chain?.ChainStatus ?? [])
-            faults |= status.Status;
-        return faults switch
+        for (var i = 0; options.CheckRevocation && i < _issued; i++)
+            if (await Revocation.Check(_chain[i], _chain[i + 1], ageMax, cancel) is var (fault, isRevoked) && (isRevoked || isDoubtEnough))
+                return About(i == 0 ? fault : $"is from {_chain[i].Subject}, which {fault}");
+        return null;
+    }
+
+    private string? About(string? fault) => fault is null ? null : $"its certificate {Certificate?.Subject} {fault}";
+
+    private static bool NamesHostOf(X509Certificate2 certificate, IPAddress address)
+    {
+        try
         {
-            _ when faults.HasFlag(X509ChainStatusFlags.Revoked) => "has been revoked",
-            _ when (faults & Untrusted) != 0 =>
-                $"is not from a trusted authority ({trustKey})",
-            _ when faults.HasFlag(X509ChainStatusFlags.NotTimeValid) => "has expired, or is not valid yet",
-            _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) => "is not valid for this use",
-            _ => $"is not valid: {faults}",
-        };
+            // The owner of an address chooses its name, so the name must lead back to the address.
+            var name = Dns.GetHostEntry(address).HostName;
+            return certificate.MatchesHostname(name) && Dns.GetHostAddresses(name).Contains(address);
+        }
+        catch (Exception e) when (e is SocketException or ArgumentException)
+        {
+            return false;
+        }
     }
 }

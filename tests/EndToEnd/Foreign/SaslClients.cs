@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Foreign;
 
@@ -83,13 +84,33 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     }
 
     [Fact]
-    public async Task A_ticket_for_a_service_that_the_server_has_no_key_for()
+    public async Task A_ticket_for_another_service_of_the_key_file_is_refused()
     {
         Tools.NeedSaslForKazoo();
         Tools.NeedKerberos();
-        await using var server = await Start(false, Kerberos(realm.ClientKeys, KerberosRealm.Client) + ";\n");
+        await using var server = await Start(false, Kerberos(realm.ServerKeys, "zookeeper/127.0.0.1") + ";\n");
         await Script.RunToVerdict(Kazoo(server, "GSSAPI", "nobody"), Cancel);
         Assert.True(await server.Prints("its Kerberos ticket is not accepted", TimeSpan.FromSeconds(60), Cancel), server.Output);
+    }
+
+    [Fact]
+    public async Task A_key_file_as_a_URL_a_principal_without_realm_and_no_folder_for_temporary_files()
+    {
+        Tools.NeedSaslForKazoo();
+        Tools.NeedKerberos();
+        await using var server = await Start(
+            false, $"x.Krb5LoginModule required keyTab=\"file://{realm.ServerKeys}\" principal=\"zookeeper/localhost\";",
+            ("kerberos.removeRealmFromPrincipal", "true"), ("security.auth_to_local", "RULE:[1:$1](nobody)s/.*/x/ DEFAULT"));
+        await Script.RunToVerdict(Kazoo(server, "GSSAPI", KerberosRealm.Client), Cancel);
+    }
+
+    [Fact]
+    public void A_principal_without_a_key_is_refused_at_the_start()
+    {
+        Tools.NeedKerberos();
+        var file = _folder.Write("server.jaas", $"Server {{ {Kerberos(realm.ServerKeys, "zookeeper/elsewhere")}; }};");
+        var refusal = Assert.Throws<StartRefusedException>(() => SaslAccounts.Read(new() { JaasFile = file }));
+        Assert.Contains("has no key for the principal zookeeper/elsewhere@", refusal.Message, StringComparison.Ordinal);
     }
 
     /// <summary>kazoo's tests start ZooKeeper with the command java. Here this command starts Quorate with the same files.</summary>
@@ -146,6 +167,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
         }
         ServerProcess server = isZooKeeper ? new ZooKeeperProcess(settings) : new QuorateProcess(settings);
         server.Variables["KRB5_CONFIG"] = realm.ClientConfig;
+        server.Variables["TMPDIR"] = _folder["missing"];   // as on a read-only file system
         await server.Start(Cancel);
         return server;
     }

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Quorate.Tests.Foreign;
 
 /// <summary>quorate serve with files that are not valid for TLS. The error names the file and the remedy, and no server starts.</summary>
@@ -13,12 +11,9 @@ public sealed class SecurePortRefusals(TlsAuthority authority) : IClassFixture<T
     [InlineData("server.crt", "", "no private key")]
     [InlineData("missing.pem", "", "Could not find file")]
     [InlineData("names", "", "the file is not PEM or PKCS#12")]
-    [InlineData("store.jks", TlsAuthority.Password, "keytool -importkeystore")]
     public async Task A_key_store_that_cannot_be_used(string file, string password, string part)
     {
         Tools.NeedOpenSsl();
-        if (file == "store.jks")
-            await MakeJavaKeyStore();
         var (code, _, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken,
             "serve", "--dataDir", authority["data"], "--secureClientPort", "1", "--clientPort", "0",
             "--ssl.keyStore.location", authority[file], "--ssl.keyStore.password", password, "--ssl.trustStore.location",
@@ -31,16 +26,5 @@ public sealed class SecurePortRefusals(TlsAuthority authority) : IClassFixture<T
         Assert.StartsWith("quorate: ssl.keyStore.location=" + authority[file], line, StringComparison.Ordinal);
         Assert.Contains(part, line, StringComparison.Ordinal);
         Assert.False(Directory.Exists(authority["data"]));
-    }
-
-    private async Task MakeJavaKeyStore()
-    {
-        Tools.NeedKeytool();
-        var (code, output) = await Script.Run(new ProcessStartInfo(Tools.Keytool!,
-        [
-            "-importkeystore", "-srckeystore", authority["server.p12"], "-srcstorepass", TlsAuthority.Password,
-            "-destkeystore", authority["store.jks"], "-deststoretype", "JKS", "-deststorepass", TlsAuthority.Password, "-noprompt",
-        ]), TestContext.Current.CancellationToken);
-        Assert.True(code == 0, output);
     }
 }

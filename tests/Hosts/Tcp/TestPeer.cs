@@ -25,6 +25,7 @@ internal sealed class TestPeer : IDisposable
         options ??= new() { Listen = Loopback(0) };
         options = options with { Listen = options.Listen with { Port = port } };
         _links = new(options, new Settings { Id = Id }, limits ?? new(), frameBytesMax, _mailbox, Log);
+        Files = new(_links.Files, Log);
         _listener = _links.Listen(options.Listen);
         _thread = new(Run) { IsBackground = true };
         _thread.Start();
@@ -33,6 +34,8 @@ internal sealed class TestPeer : IDisposable
     public ServerId Id { get; }
 
     public LogLines Log { get; } = new();
+
+    public FileReloader Files { get; }
 
     public int Port => _listener.Local.Port;
 
@@ -89,6 +92,7 @@ internal sealed class TestPeer : IDisposable
     {
         _listener.Dispose();
         _links.Dispose();
+        Files.Dispose();
         _isOver = true;
         _mailbox.Close();
         _thread.Join();

@@ -151,8 +151,8 @@ public class ZooConfigTests
         { "snapshot.trust.empty", "true" }, { "snapshot.compression.method", "gz" }, { "request_throttle_max_requests", "1" },
         { "request_throttle_stall_time", "1" }, { "request_throttle_drop_stale", "true" }, { "throttled_op_wait_time", "1" },
         { "maxResponseCacheSize", "400" }, { "maxGetChildrenResponseCacheSize", "400" }, { "leaderServes", "yes" },
-        { "serverCnxnFactory", "org.apache.zookeeper.server.NettyServerCnxnFactory" }, { "client.portUnification", "true" },
-        { "portUnification", "false" }, { "fastleader.minNotificationInterval", "1" }, { "cnxTimeout", "5000" },
+        { "serverCnxnFactory", "org.apache.zookeeper.server.NettyServerCnxnFactory" },
+        { "fips-mode", "false" }, { "fastleader.minNotificationInterval", "1" }, { "cnxTimeout", "5000" },
         { "watchManagerName", "x.Y" }, { "ssl.quorum.clientAuth", "need" }, { "ssl.keyStore.type", "JKS" }, { "audit.impl.class", "x.Y" },
         {
             "connectionMaxTokens", "1"
@@ -238,6 +238,9 @@ public class ZooConfigTests
             "kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal", "ssl.keyStore.passwordPath",
             "ssl.trustStore.passwordPath"];
         elsewhere = [.. elsewhere, "client.certReload", "sslQuorumReloadCertFiles", "quorate.recordingDir", "quorate.httpHostNames"];
+        elsewhere = [.. elsewhere, "ssl.ciphersuites", "ssl.quorum.ciphersuites"];
+        elsewhere = [.. elsewhere, "ssl.hostnameVerification", "ssl.clientHostnameVerification"];
+        elsewhere = [.. elsewhere, "portUnification", "client.portUnification", "security.auth_to_local", "datadir.autocreate"];
         elsewhere = [.. elsewhere, .. EnsembleConfigTests.Keys];
         var tested =
             Honoured.Select(row => row.Data.Item1.Replace("zookeeper.", "", StringComparison.Ordinal)).Concat(elsewhere).ToHashSet();

@@ -12,14 +12,20 @@ internal sealed class Certificates : IDisposable
 
     private readonly ECDsa _key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
-    public Certificates()
+    /// <summary>Creates a root, or an authority below another one.</summary>
+    public Certificates(string name = "CN=Test Authority", Certificates? parent = null)
     {
-        var request = new CertificateRequest("CN=Test Authority", _key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(name, _key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
-        Authority = request.CreateSelfSigned(From, To);
+        Authority = parent is null
+            ? request.CreateSelfSigned(From, To)
+            : request.Create(parent.Authority, From, To, RandomNumberGenerator.GetBytes(8)).CopyWithPrivateKey(_key);
     }
 
     public X509Certificate2 Authority { get; }
+
+    /// <summary>Further extensions of the certificates that are issued from now on.</summary>
+    public List<X509Extension> Extensions { get; } = [];
 
     public X509Certificate2 Issue(string name, string host = "localhost", params string[] otherHosts)
     {
@@ -33,6 +39,7 @@ internal sealed class Certificates : IDisposable
         if (host == "localhost")
             names.AddIpAddress(IPAddress.Loopback);
         request.CertificateExtensions.Add(names.Build());
+        Extensions.ForEach(request.CertificateExtensions.Add);
         using var issued = request.Create(Authority, From, To.AddDays(-1), RandomNumberGenerator.GetBytes(8));
         return issued.CopyWithPrivateKey(key);
     }

@@ -1,3 +1,4 @@
+using System.Security.Cryptography.X509Certificates;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 
@@ -92,6 +93,92 @@ public sealed class PeerTlsTests : IDisposable
         var refusal = Assert.Throws<StartRefusedException>(() => new PeerTls(options.Tls! with { TrustStore = null }, true));
         Assert.Contains("ssl.quorum.trustStore.location is not set", refusal.Message, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("authority", "is not from a trusted authority")]
+    [InlineData("name", "does not name localhost")]
+    [InlineData("usage", "is not valid for this use")]
+    [InlineData("trust store", "is not from a trusted authority")]
+    [InlineData("both files", "change the authority at once")]
+    public async Task Changed_files_that_members_would_refuse_are_reported_and_not_used_until_they_are_corrected(string wrong, string fault)
+    {
+        using var others = new Certificates("CN=others");
+        var options = Options(_authority);
+        var (one, two) = (End(1, options), End(2, Options(_authority)));
+        var (files, key, trust) = (options.Tls!, File.ReadAllText(options.Tls!.KeyStore), File.ReadAllText(options.Tls.TrustStore!));
+        if (wrong == "usage")
+            _authority.Extensions.Add(new X509EnhancedKeyUsageExtension([new("1.3.6.1.5.5.7.3.1")], critical: false));
+        if (wrong != "trust store")
+            Write(files.KeyStore, Certificates.Pem((wrong is "authority" or "both files" ? others : _authority)
+                .Issue("CN=next", wrong == "name" ? "elsewhere" : "localhost")));
+        if (wrong is "trust store" or "both files")
+            Write(files.TrustStore!, others.Authority.ExportCertificatePem());
+        one.Files.Reload();
+        Assert.Contains(one.Files.Warnings(), warning => warning.Contains(fault, StringComparison.Ordinal));
+        Start(one, two);
+        await one.Until(InputKind.PeerConnected, two, 1, Cancel);
+
+        Write(files.KeyStore, key);
+        Write(files.TrustStore!, trust);
+        one.Files.Reload();
+        Assert.DoesNotContain(one.Files.Warnings(), warning => warning.Contains("former content", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task The_steps_of_the_guide_change_the_authority_and_end_the_links_of_the_former_one()
+    {
+        using var root = new Certificates("CN=root");
+        using var next = new Certificates("CN=next", root);
+        PeerOptions[] options = [Options(_authority), Options(_authority)];
+        TestPeer[] ends = [End(1, options[0]), End(2, options[1])];
+        Start(ends[0], ends[1]);
+        await ends[0].Until(InputKind.PeerConnected, ends[1], 1, Cancel);
+        foreach (var step in (Action<TlsOptions>[])[
+            files => File.AppendAllText(files.TrustStore!, next.Authority.ExportCertificatePem()),
+            files => Write(files.KeyStore, Certificates.Pem(next.Issue("CN=member"))),
+            files => Write(files.TrustStore!, next.Authority.ExportCertificatePem())])
+            for (var i = 0; i < ends.Length; i++)
+            {
+                step(options[i].Tls!);
+                ends[i].Files.Reload();
+            }
+        await ends[0].Until(InputKind.PeerConnected, ends[1], 2, Cancel);
+        Assert.DoesNotContain(ends.SelectMany(end => end.Log.All), line => line.StartsWith("Error", StringComparison.Ordinal));
+    }
+
+    /// <summary>The steps are: the secret alone, portUnification, sslQuorum as well, and sslQuorum alone.</summary>
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(1, 0)]
+    [InlineData(1, 2)]
+    [InlineData(2, 1)]
+    [InlineData(2, 3)]
+    [InlineData(3, 2)]
+    public async Task Members_that_are_a_step_apart_on_the_way_from_a_secret_to_TLS_are_linked(int ofOne, int ofTwo)
+    {
+        var (one, two) = (End(1, At(ofOne)), End(2, At(ofTwo)));
+        Start(one, two);
+        await one.Until(InputKind.PeerConnected, two, 1, Cancel);
+        Assert.DoesNotContain(one.Log.All, line => line.Contains("only one side uses TLS", StringComparison.Ordinal));
+
+        PeerOptions At(int step)
+        {
+            var files = Options(_authority).Tls!;
+            _folder.Write("myid", "1");
+            return new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"""
+                dataDir={_folder.Path}
+                server.1=127.0.0.1:1:2;3
+                server.2=127.0.0.1:4:5;6
+                quorate.peerSecret=the secret until today
+                ssl.quorum.keyStore.location={files.KeyStore}
+                ssl.quorum.trustStore.location={files.TrustStore}
+                portUnification={step is 1 or 2}
+                sslQuorum={step >= 2}
+                """)).Build().Peers!;
+        }
+    }
+
+    private static void Write(string file, string text) => File.WriteAllText(file, text);
 
     private static void Start(TestPeer one, TestPeer two)
     {

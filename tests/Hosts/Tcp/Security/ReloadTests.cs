@@ -78,6 +78,42 @@ public sealed class ReloadTests : IDisposable
             await one.Log.Has("the members have different values of quorate.peerSecret", Cancel);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_link_ends_when_its_secret_is_removed_and_not_before(int changed)
+    {
+        using var one = new TestPeer(1, new() { Listen = TestPeer.Loopback(0), SecretFile = _folder.Write("1", Old) });
+        using var two = new TestPeer(2, new() { Listen = TestPeer.Loopback(0), SecretFile = _folder.Write("2", Old) });
+        var (member, other) = changed == 1 ? (one, two) : (two, one);
+        one.Start(two);
+        two.Start(one);
+        await member.Until(Kernel.InputKind.PeerConnected, other, 1, Cancel);
+        await other.Until(Kernel.InputKind.PeerConnected, member, 1, Cancel);
+        _folder.Write($"{changed}", New + "\n" + Old);
+        member.Files.Reload();
+        other.Send(member, [1]);
+        await member.Until(Kernel.InputKind.PeerFrame, other, 1, Cancel);
+        Assert.Equal(2, member.Of(other).Length);
+
+        _folder.Write($"{changed}", New);
+        member.Files.Reload();
+        await member.Log.Has("its secret was removed", Cancel);
+        await other.Log.Has("the members have different values of quorate.peerSecret", Cancel);
+    }
+
+    [Fact]
+    public async Task The_status_reports_a_certificate_for_clients_that_is_not_used_because_it_has_another_name()
+    {
+        await using var port = new TlsPort();
+        await port.Start();
+        port.Folder.Write("server.pem", Certificates.Pem(port.Authority.Issue("CN=next", "elsewhere")));
+        port.Server.Server.ReloadFiles();
+        Assert.Contains(
+            (await port.Server.Server.Operators!.Status()).Problems,
+            problem => problem.Contains("CN=next does not name localhost", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void A_secret_file_is_read_again_and_a_short_secret_is_refused()
     {

@@ -17,7 +17,7 @@ public sealed class SaslAccountsTests : IDisposable
                for clients */
             Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="bob" password="no"; };
             Server {
-                org.apache.zookeeper.server.auth.DigestLoginModule required   // the only module
+                org.apache.zookeeper.server.auth.DigestLoginModule required// the only module
                 user_super="admin secret"
                 "user_bob@x"="a\"b\\c;}"
                 user_al = al1;
@@ -73,12 +73,22 @@ public sealed class SaslAccountsTests : IDisposable
         Assert.Equal(identity, new KerberosService(null, "zookeeper/host@EXAMPLE.COM", options).IdentityOf(principal));
     }
 
-    [Fact]
-    public void The_realm_can_only_be_removed_if_it_is_known()
+    [Theory]
+    [InlineData("RULE:[2:$1@$0](nn@EXAMPLE.COM)s/.*/hdfs/ DEFAULT", "nn/host@EXAMPLE.COM", "hdfs")]
+    [InlineData("RULE:[2:$1@$0](nn@EXAMPLE.COM)s/.*/hdfs/ DEFAULT", "ann/host@EXAMPLE.COM", "ann")]
+    [InlineData("RULE:[2:$1@$0](nn@EXAMPLE.COM)s/.*/hdfs/ DEFAULT", "nn@EXAMPLE.COM", "nn")]
+    [InlineData("RULE:[1:$1@$0](.*@OTHER.COM)s/@.*//", "bob@OTHER.COM", "bob")]
+    [InlineData("RULE:[1:$1@$0](.*@OTHER.COM)s/@.*//", "bob@EXAMPLE.COM", "bob@EXAMPLE.COM")]
+    [InlineData("RULE:[1:$1](a|b)s/.+/c/", "ab@EXAMPLE.COM", "ab@EXAMPLE.COM")]
+    [InlineData("RULE:[2:$2-$1]s/(o)/$1$1/g", "bob/host@EXAMPLE.COM", "hoost-boob")]
+    [InlineData("RULE:[2:$2-$1]s/o/0/", "bob/host@EXAMPLE.COM", "h0st-bob")]
+    [InlineData("RULE:[1:admin@$0]DEFAULT", "bob@EXAMPLE.COM", "bob@EXAMPLE.COM")]
+    public void The_first_rule_that_applies_gives_the_short_name(string rules, string principal, string identity)
     {
-        var options = new SaslOptions { JaasFile = "", RemovesRealm = true };
-        Assert.Throws<FormatException>(() => new KerberosService(null, "zookeeper/host", options));
-        Assert.Throws<FormatException>(() => new KerberosService(null, null, options));
+        var options = new ZooConfig().AddOption("java.security.auth.login.config", "jaas").AddOption("security.auth_to_local", rules)
+            .Build().Sasl! with
+        { RemovesHost = true, RemovesRealm = true };
+        Assert.Equal(identity, new KerberosService(null, "zookeeper/host@EXAMPLE.COM", options).IdentityOf(principal));
     }
 
     private SaslAccounts Read(string text) => SaslAccounts.Read(new() { JaasFile = _folder.Write("jaas", text) }).Current;

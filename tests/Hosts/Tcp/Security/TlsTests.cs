@@ -46,9 +46,9 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
-    public void A_Java_key_store_is_refused_with_the_command_that_converts_it()
+    public void A_JCEKS_file_is_refused_with_the_command_that_converts_it()
     {
-        File.WriteAllBytes(_folder["store.jks"], [0xfe, 0xed, 0xfe, 0xed, 0, 0, 0, 2]);
+        File.WriteAllBytes(_folder["store.jks"], [0xce, 0xce, 0xce, 0xce, 0, 0, 0, 2]);
         var refusal = Assert.Throws<StartRefusedException>(() => TlsFiles.Identity(_folder["store.jks"], "x", "ssl.keyStore"));
         Assert.Contains($"keytool -importkeystore -srckeystore {_folder["store.jks"]} -destkeystore {_folder["store.p12"]}",
             refusal.Message, StringComparison.Ordinal);

@@ -1,0 +1,37 @@
+namespace Quorate.Hosts;
+
+/// <summary>The answer of another server, such as a name server. While that server is slow or down, its last answer is used.</summary>
+/// <remarks>One query runs at a time. It continues when its caller gives up, so that the next caller has the answer.</remarks>
+/// <param name="query">Asks the server.</param>
+/// <param name="patience">How long a caller waits for a new answer if there is an older one.</param>
+internal sealed class CachedLookup<T>(Func<Task<T>> query, TimeSpan patience)
+    where T : class
+{
+    private readonly Lock _gate = new();
+    private Task<T>? _latest;
+    private long _askedAt;
+    private volatile T? _answer;
+
+    /// <summary>Returns the answer, and asks again if it is too old. Throws the error of the query only if there never was one.</summary>
+    public async Task<T> Get(TimeSpan ageMax, CancellationToken cancel)
+    {
+        Task<T> latest;
+        lock (_gate)
+        {
+            var now = Environment.TickCount64;
+            if (_latest is null or { IsFaulted: true } or { IsCanceled: true }
+                || (_latest.IsCompleted && now - _askedAt >= ageMax.TotalMilliseconds))
+            {
+                _ = _latest?.Exception;   // its callers may have given up
+                (_latest, _askedAt) = (Ask(), now);
+            }
+            latest = _latest;
+        }
+        if (_answer is null)
+            return await latest.WaitAsync(cancel).ConfigureAwait(false);
+        await ((Task)latest.WaitAsync(patience, cancel)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return _answer;
+    }
+
+    private async Task<T> Ask() => _answer = await query().ConfigureAwait(false);
+}

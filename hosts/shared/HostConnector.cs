@@ -1,0 +1,101 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+
+namespace Quorate.Hosts;
+
+/// <summary>Opens TCP connections to hosts. It resolves a name apart from connecting, and tries all its addresses (RFC 8305).</summary>
+internal static class HostConnector
+{
+    /// <summary>How long a name server or an address may be silent before the last answer or the next address is used.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
+
+    private static readonly ConcurrentDictionary<string, CachedLookup<IPAddress[]>> Names = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Returns the first connection that one of the host's addresses accepts.</summary>
+    /// <param name="host">A name or an IP address.</param>
+    /// <param name="port">The port.</param>
+    /// <param name="timeout">How long the last address may take to accept. The time to resolve the name does not count.</param>
+    /// <param name="cancel">Ends the attempt.</param>
+    /// <exception cref="SocketException">The name has no address, or the last attempt has failed.</exception>
+    /// <exception cref="OperationCanceledException">No address has answered in time, or the caller has cancelled.</exception>
+    public static async Task<Socket> Connect(string host, int port, TimeSpan timeout, CancellationToken cancel)
+    {
+        var untried = new Queue<IPAddress>(await Resolve(host, cancel).ConfigureAwait(false));
+        var attempts = new List<Task<Socket>>();
+        using var race = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        try
+        {
+            while (true)
+            {
+                if (untried.TryDequeue(out var address))
+                {
+                    race.CancelAfter(timeout);
+                    attempts.Add(Attempt(new(address, port), race.Token));
+                }
+                var first = Task.WhenAny(attempts);
+                if (untried.Count > 0 && await Task.WhenAny(first, Task.Delay(Patience, cancel)).ConfigureAwait(false) != first)
+                    continue;
+                var ended = await first.ConfigureAwait(false);
+                attempts.Remove(ended);
+                if (ended is { Exception: null, IsCanceled: false } || attempts.Count + untried.Count == 0)
+                    return await ended.ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            foreach (var loser in attempts)
+                _ = loser.ContinueWith(Discard, TaskScheduler.Default);
+            await race.CancelAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Runs a call of the system's resolver on its own thread. A dead name server would block the pool's threads.</summary>
+    public static Task<T> OnOwnThread<T>(Func<T> call) =>
+        Task.Factory.StartNew(call, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    /// <summary>Returns the addresses, the preferred family first. Within it the order is random: they may be several servers.</summary>
+    private static async Task<IEnumerable<IPAddress>> Resolve(string host, CancellationToken cancel)
+    {
+        if (IPAddress.TryParse(host, out var literal))
+            return [literal];
+        var lookup = Names.GetOrAdd(host, static name => new(() => OnOwnThread(() => AddressesOf(name)), Patience));
+        var all = await lookup.Get(TimeSpan.Zero, cancel).ConfigureAwait(false);
+        return all is [var preferred, ..]
+            ? all.Shuffle().OrderBy(address => address.AddressFamily != preferred.AddressFamily)
+            : throw new SocketException((int)SocketError.HostNotFound);
+    }
+
+    private static IPAddress[] AddressesOf(string name)
+    {
+        try
+        {
+            return Dns.GetHostAddresses(name);
+        }
+        catch (SocketException e) when (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData)
+        {
+            return [];   // an answer as well: the former addresses may belong to others now
+        }
+    }
+
+    private static async Task<Socket> Attempt(IPEndPoint endpoint, CancellationToken cancel)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(endpoint, cancel).ConfigureAwait(false);
+            return socket;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    private static void Discard(Task<Socket> attempt)
+    {
+        if (attempt is { Exception: null, IsCanceled: false })
+            attempt.Result.Dispose();
+    }
+}

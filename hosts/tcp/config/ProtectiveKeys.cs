@@ -1,0 +1,81 @@
+using System.Globalization;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>Refuses keys without effect if a server would be less protected than they ask for, or would count another quorum.</summary>
+internal static class ProtectiveKeys
+{
+    private const string Group = "group.", Weight = "weight.";
+    private const string OneVote = "every participant has one vote here, so the quorum would change. Remove all group and weight "
+        + "lines. Make members that must not vote observers, as in server.4=host:2888:3888:observer";
+
+    /// <summary>The keys, each with a function that returns what to do if its value cannot be ignored, and otherwise null.</summary>
+    private static readonly Dictionary<string, Func<ConfigValue, ServerOptionsBuilder, ServerOptions, string?>> All = new()
+    {
+        ["quorum.auth.enableSasl"] = MemberSasl,
+        ["quorum.auth.serverRequireSasl"] = MemberSasl,
+        ["quorum.auth.learnerRequireSasl"] = MemberSasl,
+        ["oraclePath"] = static (_, _, options) =>
+            options.Peers is null ? null : "only a majority decides here. Remove the key, and add a third participant",
+        ["ssl.context.supplier.class"] = static (_, _, options) => options.Tls is null ? null : Supplier("ssl"),
+        ["ssl.quorum.context.supplier.class"] = static (_, _, options) => options.Peers?.Tls is null ? null : Supplier("ssl.quorum"),
+        ["ssl.authProvider"] = static (value, _, options) =>
+            options.Tls is null || value.Value == "x509" ? null : "x509. Java classes cannot check certificates here",
+        ["ssl.revocationEnabled"] = static (value, _, options) =>
+            Is(value, "true") && options.Tls is { CheckRevocation: false } ? "set ssl.crl=true instead" : null,
+        ["ssl.quorum.revocationEnabled"] = static (value, _, options) =>
+            Is(value, "true") && options.Peers?.Tls is { CheckRevocation: false } ? "set ssl.quorum.crl=true instead" : null,
+        ["ssl.allowReverseDnsLookup"] = static (value, _, options) => Is(value, "false") && options.Tls is { VerifiesClientHosts: true }
+            ? "ssl.clientHostnameVerification also accepts the DNS name of an address. Remove the key if that is safe" : null,
+        ["SASLAuthenticationProvider.superPassword"] = static (_, _, options) =>
+            options.Sasl is null ? null : "set the password as user_super in the JAAS file, and remove the key",
+        ["admin.needClientAuth"] = static (value, _, options) => Is(value, "true") && options.Http?.Admin is not null
+            ? "the HTTP port has no TLS. Set admin.enableServer=false, or put a proxy before it and remove the key" : null,
+        ["metricsProvider.httpsPort"] = static (_, draft, options) => options.Http?.Metrics is not null && draft.Http.MetricsPort is null
+            ? "the HTTP ports have no TLS. Set metricsProvider.httpPort: to 0, or to a port for metrics without TLS" : null,
+    };
+
+    /// <summary>The names of the keys, without group and weight.</summary>
+    public static IEnumerable<string> Names => All.Keys;
+
+    /// <summary>Checks the values of the keys that have no effect.</summary>
+    /// <exception cref="StartRefusedException">A value cannot be ignored. The message says what to do.</exception>
+    public static void Check(IReadOnlyList<ConfigValue> ignored, ServerOptionsBuilder draft, ServerOptions options)
+    {
+        foreach (var value in ignored)
+            if (All.GetValueOrDefault(value.Key)?.Invoke(value, draft, options) is { } advice)
+                throw value.Refused(advice);
+        long[] voters = [.. options.Settings.Ensemble.Where(static it => !it.IsObserver).Select(static it => (long)it.Id.Value)];
+        if (voters.Length > 0 && (UnequalWeight(ignored, voters) ?? UnequalGroup(ignored, voters)) is { } unequal)
+            throw unequal.Refused(OneVote);
+    }
+
+    private static ConfigValue? UnequalWeight(IReadOnlyList<ConfigValue> ignored, long[] voters)
+    {
+        var lines = Array.ConvertAll(voters, id => ignored.FirstOrDefault(
+            value => value.Key.StartsWith(Weight, StringComparison.Ordinal) && Number(value.Key[Weight.Length..]) == id));
+        var weights = Array.ConvertAll(lines, static line => line is null ? 1 : Number(line.Value));
+        return weights.All(it => it > 0 && it == weights[0]) ? null : lines.First(it => it is not null && Number(it.Value) != 1);
+    }
+
+    /// <summary>A majority of the majorities of groups is a plain majority with one group of all, or with a group for each voter.</summary>
+    private static ConfigValue? UnequalGroup(IReadOnlyList<ConfigValue> ignored, long[] voters)
+    {
+        var lines = ignored.Where(static value => value.Key.StartsWith(Group, StringComparison.Ordinal)).ToArray();
+        var groups = lines.Select(line => line.Value.Split(':').Select(Number).Intersect(voters).ToArray())
+            .Where(static group => group.Length > 0).ToArray();
+        return groups.SelectMany(static it => it).Order().SequenceEqual(voters.Order())
+            && (groups.Length == 1 || groups.Length == voters.Length) ? null : lines.FirstOrDefault();
+    }
+
+    private static string? MemberSasl(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options) =>
+        Is(value, "true") && options.Peers is { Secret: null } and not { Tls.UnifiesPort: false, VerifyHostNames: true }
+            ? "members do not use SASL here. Let them authenticate with quorate.peerSecretFile=FILE, the same on all of them" : null;
+
+    private static string Supplier(string prefix) =>
+        $"Java classes cannot supply keys here. Remove the key, and set {prefix}.keyStore.location and {prefix}.trustStore.location";
+
+    private static bool Is(ConfigValue value, string word) => value.Value.Equals(word, StringComparison.OrdinalIgnoreCase);
+
+    private static long Number(string text) => long.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : -1;
+}

@@ -1,0 +1,62 @@
+using System.Text.RegularExpressions;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The rules of auth_to_local, which map Kerberos principals to short names. The first rule that applies counts.</summary>
+internal sealed partial class PrincipalRules
+{
+    /// <summary>What the rules must be, for error messages.</summary>
+    public const string Expected = "DEFAULT or rules such as RULE:[2:$1@$0](nn@EXAMPLE.COM)s/.*/hdfs/, separated by spaces";
+
+    private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>A rule takes the realm and the components of a principal, and the realm of the server. Null if it does not apply.</summary>
+    private readonly Func<string[], string?, string?>[] _rules;
+
+    private PrincipalRules(string text) => _rules = [.. Rule().Matches(text).Select(Compile)];
+
+    /// <summary>The rule DEFAULT alone: principals of the server's realm get their first component.</summary>
+    public static PrincipalRules Default { get; } = new("DEFAULT");
+
+    /// <summary>Parses rules; null if the text is not valid.</summary>
+    public static PrincipalRules? Parse(string text)
+    {
+        try
+        {
+            return Rule().Replace(text, "").Length == 0 ? new(text) : null;
+        }
+        catch (ArgumentException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns the short name of a principal; null if no rule gives it one without / and @.</summary>
+    /// <param name="parts">The realm of the principal, then its components.</param>
+    /// <param name="ownRealm">The realm of the server.</param>
+    public string? ShortName(string[] parts, string? ownRealm) =>
+        _rules.Select(rule => rule(parts, ownRealm)).FirstOrDefault(static name => name is not null) is { Length: > 0 } found
+        && found.AsSpan().IndexOfAny('/', '@') < 0 ? found : null;
+
+    private static Func<string[], string?, string?> Compile(Match rule)
+    {
+        if (rule.Groups["count"] is not { Success: true, Value: [var count] })
+            return static (parts, ownRealm) => parts[0] == ownRealm ? parts[1] : null;
+        var format = rule.Groups["format"].Value;
+        if (Parameter().Matches(format).Any(parameter => parameter.Value[1] > count))
+            throw new ArgumentException("The principal has no such component.", nameof(rule));
+        var filter = rule.Groups["filter"] is { Success: true } only ? new Regex($@"\A(?:{only.Value})\z", default, MatchTimeout) : null;
+        var from = rule.Groups["from"] is { Success: true } pattern ? new Regex(pattern.Value, default, MatchTimeout) : null;
+        return (parts, _) => parts.Length - 1 == count - '0'
+            && Parameter().Replace(format, parameter => parts[parameter.Value[1] - '0']) is var name && filter?.IsMatch(name) != false
+                ? from?.Replace(name, rule.Groups["to"].Value, rule.Groups["all"].Success ? -1 : 1) ?? name
+                : null;
+    }
+
+    [GeneratedRegex(@"\G\s*(DEFAULT|RULE:\[(?<count>[0-9]):(?<format>[^]]*)](\((?<filter>[^)]*)\))?"
+        + "(s/(?<from>[^/]*)/(?<to>[^/]*)/(?<all>g)?)?)")]
+    private static partial Regex Rule();
+
+    [GeneratedRegex(@"\$[0-9]")]
+    private static partial Regex Parameter();
+}

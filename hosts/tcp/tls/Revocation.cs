@@ -1,0 +1,117 @@
+using System.Collections.Concurrent;
+using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using Org.BouncyCastle.Asn1.X509;
+using Org.BouncyCastle.Math;
+using Org.BouncyCastle.Ocsp;
+using Org.BouncyCastle.X509;
+using Certificate = Org.BouncyCastle.X509.X509Certificate;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>Asks authorities whether they have revoked a certificate: by their lists (CRL) and by OCSP, over HTTP.</summary>
+/// <remarks>
+/// The check of .NET blocks its thread, downloads from the addresses in the certificates of strangers, and keeps a list until it expires.
+/// </remarks>
+internal static class Revocation
+{
+    private const int AnswersMax = 100_000;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long an answer of OCSP counts that does not say so itself.</summary>
+    private static readonly TimeSpan DefaultValidity = TimeSpan.FromMinutes(15);
+
+    private static readonly ConcurrentDictionary<(string Url, string Subject), CachedLookup<Answer>> Answers = new();
+
+    private static readonly HttpClient Http = new(new SocketsHttpHandler
+    {
+        ConnectCallback = static async (to, cancel) => new NetworkStream(
+            await HostConnector.Connect(to.DnsEndPoint.Host, to.DnsEndPoint.Port, TimeSpan.FromSeconds(5), cancel), ownsSocket: true),
+    })
+    { Timeout = TimeSpan.FromSeconds(30), MaxResponseContentBufferSize = 32 << 20 };
+
+    /// <summary>Describes why a certificate is refused, as the end of a sentence; null if it is good.</summary>
+    /// <param name="certificate">A certificate that is trusted otherwise. Strangers must not choose what the server downloads.</param>
+    /// <param name="issuer">The certificate of its authority.</param>
+    /// <param name="ageMax">The age from which the authority is asked again.</param>
+    /// <param name="cancel">Ends the wait; the downloads continue.</param>
+    public static async Task<(string Fault, bool IsRevoked)?> Check(
+        X509Certificate2 certificate, X509Certificate2 issuer, TimeSpan ageMax, CancellationToken cancel)
+    {
+        if (Answers.Count > AnswersMax)
+            Answers.Clear();
+        var serial = new BigInteger(certificate.SerialNumberBytes.ToArray());
+        var responders = certificate.Extensions.OfType<X509AuthorityInformationAccessExtension>().SelectMany(it => it.EnumerateOcspUris());
+        Task<Answer>[] asked =
+        [
+            .. ListsOf(certificate).Where(IsHttp).Select(url => Ask(url, "", () => DownloadList(url, new(issuer.RawData)))),
+            .. responders.Where(IsHttp).Select(url => Ask(url, $"{serial}", () => AskResponder(url, serial, new(issuer.RawData)))),
+        ];
+        // One source is enough, but a slow one may know more.
+        await foreach (var ended in Task.WhenEach(asked))
+            if (ended.IsCompletedSuccessfully)
+                break;
+        await ((Task)Task.WhenAll(asked).WaitAsync(Patience, cancel)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var answers = asked.Where(static it => it.IsCompletedSuccessfully).Select(static it => it.Result).ToArray();
+        if (answers.Any(answer => answer.Revoked.Contains(serial)))
+            return ("has been revoked", true);
+        var why = asked.Length == 0 ? "it names no revocation list and no OCSP responder with HTTP"
+            : answers.Length > 0 ? "the last answer of its authority has expired"
+            : asked[0].Exception?.InnerException?.Message ?? "its authority does not answer";
+        return answers.Any(static answer => answer.Expires > DateTime.UtcNow) ? null : ($"may be revoked: {why}", false);
+
+        Task<Answer> Ask(string url, string about, Func<Task<Answer>> query) =>
+            Answers.GetOrAdd((url, issuer.Thumbprint + about), _ => new(() => Explained(url, query), Patience)).Get(ageMax, cancel);
+    }
+
+    private static bool IsHttp(string url) => url.StartsWith("http", StringComparison.OrdinalIgnoreCase);
+
+    private static IEnumerable<string> ListsOf(X509Certificate2 certificate) =>
+        from point in CrlDistPoint.GetInstance(certificate.Extensions["2.5.29.31"]?.RawData)?.GetDistributionPoints() ?? []
+        from name in (point.DistributionPointName?.Name as GeneralNames)?.GetNames() ?? []
+        where name.TagNo == GeneralName.UniformResourceIdentifier
+        select name.Name.ToString();
+
+    private static async Task<Answer> Explained(string url, Func<Task<Answer>> query)
+    {
+        try
+        {
+            return await Task.Run(query);
+        }
+        catch (Exception e)
+        {
+            throw new IOException($"{url} gives no valid answer ({e.Message.TrimEnd('.')})", e);
+        }
+    }
+
+    private static async Task<Answer> DownloadList(string url, Certificate issuer)
+    {
+        var bytes = await Http.GetByteArrayAsync(new Uri(url));
+        await Task.Yield();   // a list can be long, and this may be a thread that serves sockets
+        var list = new X509CrlParser().ReadCrl(bytes) ?? throw new FormatException("it is no revocation list");
+        list.Verify(issuer.GetPublicKey());
+        return new([.. list.GetRevokedCertificates()?.Select(static it => it.SerialNumber) ?? []], list.NextUpdate ?? DateTime.MaxValue);
+    }
+
+    private static async Task<Answer> AskResponder(string url, BigInteger serial, Certificate issuer)
+    {
+        var (id, request) = (new CertificateID(CertificateID.DigestSha1, issuer, serial), new OcspReqGenerator());
+        request.AddRequest(id);
+        using var body = new ByteArrayContent(request.Generate().GetEncoded());
+        body.Headers.ContentType = new("application/ocsp-request");
+        using var reply = await Http.PostAsync(new Uri(url), body);
+        var bytes = await reply.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync();
+        await Task.Yield();
+        var response = new OcspResp(bytes).GetResponseObject() as BasicOcspResp ?? throw new FormatException("it refuses the request");
+        var delegates = response.GetCerts().Where(signer => signer.IsValidNow && signer.IsSignatureValid(issuer.GetPublicKey())
+            && signer.GetExtendedKeyUsage()?.Contains(KeyPurposeID.id_kp_OCSPSigning) == true);
+        if (!delegates.Append(issuer).Any(signer => response.Verify(signer.GetPublicKey())))
+            throw new FormatException("the authority has not signed it");
+        var single = response.Responses.FirstOrDefault(it => id.Equals(it.GetCertID()) && it.GetCertStatus() is not UnknownStatus)
+            ?? throw new FormatException("it does not know the certificate");
+        return new(single.GetCertStatus() is RevokedStatus ? [serial] : [], single.NextUpdate ?? single.ThisUpdate + DefaultValidity);
+    }
+
+    private sealed record Answer(HashSet<BigInteger> Revoked, DateTime Expires);
+}

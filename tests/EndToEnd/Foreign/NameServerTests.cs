@@ -1,0 +1,22 @@
+using System.Diagnostics;
+
+namespace Quorate.Tests.Foreign;
+
+/// <summary>Members and the .NET client in a network of their own, with a name server that the test controls.</summary>
+[Slow]
+public sealed class NameServerTests
+{
+    [Fact]
+    public async Task Slow_answers_dead_addresses_and_a_late_own_name_only_delay()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Tools.NeedKazoo();
+        Assert.SkipUnless(
+            File.Exists("/dev/net/tun") && (await Script.Run(new("unshare", ["--net", "--mount", "true"]), cancel)).Exit == 0,
+            "network namespaces are not allowed here");
+        using var folder = new TempFolder();
+        string[] arguments =
+            ["--net", "--mount", Tools.PythonWithKazoo!, "-B", Script.PathOf("slow_names.py"), Tools.Dotnet, QuorateProcess.CommandFile()];
+        await Script.RunToVerdict(new ProcessStartInfo("unshare", arguments) { WorkingDirectory = folder.Path }, cancel);
+    }
+}

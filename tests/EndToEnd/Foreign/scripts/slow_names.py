@@ -1,0 +1,86 @@
+"""Two members and a client whose name server is slow. Runs in new network and mount namespaces. Arguments: the command quorate."""
+import fcntl
+import os
+import socket
+import struct
+import subprocess
+import sys
+import threading
+import time
+
+QUORATE = sys.argv[1:]
+# What is sent to MIRROR arrives at LOCAL, but not within the call as on the loopback interface. What is sent to DEAD is lost.
+LOCAL, MIRROR, DEAD = "198.18.0.1", "198.18.0.2", "198.18.0.3"
+TUNSETIFF, TUN_WITHOUT_HEADER = 0x400454CA, 0x1001
+delay = 1.5
+names = {b"two": [DEAD, MIRROR]}
+
+
+def mirror(device):
+    while packet := bytearray(os.read(device, 1 << 16)):
+        if packet[16:20] == socket.inet_aton(MIRROR):
+            packet[12:16], packet[16:20] = packet[16:20], packet[12:16]
+            threading.Timer(0.002, os.write, (device, packet)).start()
+
+
+def name_server(port):
+    while True:
+        query, asker = port.recvfrom(512)
+        question = query[12:query.index(0, 12) + 5]
+        known = names.get(question[1:1 + question[0]])
+        addresses = known if known and question[-3] == 1 else []
+        reply = query[:2] + struct.pack(">HHHI", 0x8180 if known else 0x8183, 1, len(addresses), 0) + question
+        for address in addresses:
+            reply += struct.pack(">HHHIH", 0xC00C, 1, 1, 0, 4) + socket.inet_aton(address)
+        threading.Timer(delay if known else 0, port.sendto, (reply, asker)).start()
+
+
+def start(member, settings):
+    os.mkdir(member)
+    with open(f"{member}/myid", "w") as myid, open(f"{member}.cfg", "w") as config:
+        myid.write(member)
+        config.write(f"dataDir={member}\nserver.1=one.test:2001:3001;2181\nserver.2=two.test:2002:3002;2182\n"
+                     f"quorate.peerSecret=0123456789abcdef\npreAllocSize=4096\n{settings}")
+    with open(f"{member}.log", "w") as log:
+        return subprocess.Popen([*QUORATE, "serve", f"{member}.cfg"], stdout=log, stderr=log)
+
+
+def log_of(member):
+    with open(f"{member}.log") as log:
+        return log.read()
+
+
+def wait_for(member, text):
+    deadline = time.monotonic() + 120
+    while text not in log_of(member):
+        assert time.monotonic() < deadline and all(server.poll() is None for server in servers), f"no {text}"
+        time.sleep(0.1)
+
+
+tun = os.open("/dev/net/tun", os.O_RDWR)
+fcntl.ioctl(tun, TUNSETIFF, struct.pack("16sH", b"wire", TUN_WITHOUT_HEADER))
+subprocess.run(f"ip link set lo up && ip address add {LOCAL}/24 dev wire && ip link set wire up"
+               "&& echo nameserver 127.0.0.1 > resolv.conf && mount --bind resolv.conf /etc/resolv.conf", shell=True, check=True)
+udp = socket.socket(type=socket.SOCK_DGRAM)
+udp.bind(("127.0.0.1", 53))
+threading.Thread(target=mirror, args=[tun], daemon=True).start()
+threading.Thread(target=name_server, args=[udp], daemon=True).start()
+
+servers = [start("1", ""), start("2", "quorumListenOnAllIPs=true")]
+try:
+    # Member 2 cannot resolve member 1 yet. So this link comes from a slow answer whose first address is dead.
+    wait_for("1", "the host one.test does not exist")
+    wait_for("1", "Linked with member 2")
+    status = subprocess.run([*QUORATE, "status", "1"], capture_output=True, text=True)
+    assert status.returncode and "one.test does not exist" in " ".join(status.stdout.split()), status
+    # An attempt of this client lasts a third of its session timeout, which is less than the name server takes.
+    delay = 4
+    subprocess.run([*QUORATE, "ls", "/", "--server", "two.test:2182", "--wait", "120"], check=True)
+    delay, names[b"one"] = 0, [DEAD, LOCAL]
+    wait_for("1", f"Listening for other members on {LOCAL}:2001")
+    print("VERDICT ok")
+finally:
+    for server in servers:
+        server.kill()
+        server.wait()
+    print(log_of("1"), log_of("2"))

@@ -1,0 +1,73 @@
+using System.Diagnostics;
+using System.Security.Cryptography.X509Certificates;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts;
+
+/// <summary>Files with keys and certificates in the forms that ZooKeeper's users have.</summary>
+public sealed class KeyFileTests : IDisposable
+{
+    private const string Key = "ssl.keyStore", Password = "open sesame";
+
+    private readonly TempFolder _folder = new();
+    private readonly Certificates _authority = new();
+
+    public void Dispose()
+    {
+        _authority.Dispose();
+        _folder.Dispose();
+    }
+
+    [Fact]
+    public async Task A_JKS_file_of_keytool_is_a_key_store_and_a_trust_store()
+    {
+        Tools.NeedKeytool();
+        var (cancel, own, store) = (TestContext.Current.CancellationToken, _authority.Issue("CN=server"), _folder["store"]);
+        await File.WriteAllBytesAsync(_folder["p12"], own.Export(X509ContentType.Pkcs12, Password), cancel);
+        var (code, output) = await Script.Run(new ProcessStartInfo(Tools.Keytool!,
+        [
+            "-J-XX:TieredStopAtLevel=1", "-importkeystore", "-srckeystore", _folder["p12"], "-srcstorepass", Password,
+            "-destkeystore", store, "-deststoretype", "JKS", "-deststorepass", Password,
+        ]), cancel);
+        Assert.True(code == 0, output);
+        Assert.True(TlsFiles.Identity(store, Password, Key).Own is { HasPrivateKey: true, Subject: "CN=server" });
+        Assert.Equal(own.RawData, Assert.Single(TlsFiles.Trusted(store, Password, Key)).RawData);
+        Assert.Single(TlsFiles.Trusted(store, null, Key));
+        foreach (var wrong in (string?[])["wrong", null])
+            Assert.Contains("password is wrong for this JKS file", Refusal(store, wrong), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void PEM_blocks_are_found_in_any_order_without_line_breaks_and_among_other_text()
+    {
+        var (root, own) = (_authority.Authority.ExportCertificatePem(), Certificates.Pem(_authority.Issue("CN=server"), Password));
+        string[] texts =
+        [
+            root + own, $"\uFEFFBag Attributes\r\n{own.ReplaceLineEndings("\r\n")}{root}",
+            (own + root).Replace(" CERTIFICATE", " X509 CERTIFICATE", StringComparison.Ordinal),
+        ];
+        foreach (var file in texts.Select(text => _folder.Write("store", text)))
+        {
+            var (found, others) = TlsFiles.Identity(file, Password, Key);
+            Assert.Equal(("CN=server", "CN=Test Authority"), (found.Subject, Assert.Single(others).Subject));
+            Assert.Equal(2, TlsFiles.Trusted(file, null, Key).Count);
+        }
+    }
+
+    [Fact]
+    public void The_message_names_the_real_reason()
+    {
+        var (certificate, key) = (_authority.Issue("CN=server").ExportCertificatePem(), _authority.Issue("CN=other").GetECDsaPrivateKey()!);
+        foreach (var (text, reason) in new[]
+        {
+            (key.ExportPkcs8PrivateKeyPem(), "the file has no certificate"),
+            (certificate + key.ExportPkcs8PrivateKeyPem(), ": the private key belongs to none of the certificates"),
+            (certificate + "-----BEGIN EC PRIVATE KEY-----\nDEK-Info: AES-128-CBC,00\n\nAA==\n-----END EC PRIVATE KEY-----",
+                "openssl pkcs8"),
+        })
+            Assert.Contains(reason, Refusal(_folder.Write("store", text), null), StringComparison.Ordinal);
+    }
+
+    private static string Refusal(string file, string? password) =>
+        Assert.Throws<StartRefusedException>(() => TlsFiles.Identity(file, password, Key)).Message;
+}

@@ -1,0 +1,82 @@
+using System.Collections;
+using CsCheck;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts;
+
+/// <summary>A setting that protects, or that changes the quorum, is honoured or keeps the server from starting.</summary>
+public sealed class ProtectiveKeyTests : IDisposable
+{
+    private const string Three = "server.1=127.0.0.1:11:12\nserver.2=127.0.0.1:21:22\nserver.3=127.0.0.1:31:32\n";
+    private const string Tls = "secureClientPort=2281\nssl.keyStore.location=/k\n";
+    private const string MemberTls = Three + "sslQuorum=true\nssl.quorum.keyStore.location=/k\n";
+    private const string Prometheus = "metricsProvider.className=x.PrometheusMetricsProvider\n";
+
+    private readonly TempFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData(Three + "group.1=1:2:3\nweight.3=0", "Make members that must not vote observers")]
+    [InlineData(Three + "group.1=1:2\ngroup.2=3", "Remove all group and weight lines")]
+    [InlineData(Three + "weight.1=0\nweight.2=0\nweight.3=0", "the quorum would change")]
+    [InlineData(Three + "oraclePath=/o", "add a third participant")]
+    [InlineData(Three + "quorum.auth.serverRequireSasl=true", "quorate.peerSecretFile")]
+    [InlineData(MemberTls + "portUnification=true\nquorum.auth.learnerRequireSasl=true", "quorate.peerSecretFile")]
+    [InlineData(MemberTls + "ssl.quorum.context.supplier.class=x.Y", "set ssl.quorum.keyStore.location")]
+    [InlineData(MemberTls + "ssl.quorum.ciphersuites=NONSENSE", "at least one suite")]
+    [InlineData(Three + "portUnification=true", "ssl.quorum.keyStore.location is not set")]
+    [InlineData("client.portUnification=true", "ssl.keyStore.location is not set")]
+    [InlineData("client.portUnification=true\nssl.keyStore.location=/k\nquorate.closed=true", "ssl.trustStore.location is not set")]
+    [InlineData(Tls + "ssl.protocol=TLSv1.2\nssl.ciphersuites=TLS_AES_256_GCM_SHA384", "at least one suite")]
+    [InlineData(Tls + "ssl.authProvider=mine", "Java classes cannot check certificates")]
+    [InlineData(Tls + "ssl.revocationEnabled=true", "set ssl.crl=true")]
+    [InlineData("authProvider.1=com.example.Ldap", "Remove the line")]
+    [InlineData("admin.enableServer=true\nadmin.needClientAuth=true", "admin.enableServer=false")]
+    [InlineData(Prometheus + "metricsProvider.httpsPort=7443", "Set metricsProvider.httpPort")]
+    [InlineData("datadir.autocreate=false\ndataLogDir=/does/not/exist", "Mount its device")]
+    [InlineData("security.auth_to_local=RULE:[1:$2]", "DEFAULT or rules such as")]
+    [InlineData("security.auth_to_local=RULE:[1:$1]s/[/x/", "DEFAULT or rules such as")]
+    [InlineData("security.auth_to_local=DEFAULT nonsense", "DEFAULT or rules such as")]
+    public void A_value_that_cannot_be_ignored_is_refused_with_what_to_do(string settings, string advice) =>
+        Assert.Contains(advice, Assert.Throws<StartRefusedException>(() => Config(settings).Build()).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData(Three + "group.1=1:2:3\nweight.1=2\nweight.2=2\nweight.3=2")]
+    [InlineData(Three + "group.1=1\ngroup.2=2\ngroup.3=3")]
+    [InlineData(Three + "server.4=127.0.0.1:41:42:observer\ngroup.1=1:2:3:4\nweight.4=0")]
+    [InlineData(Three + "quorum.auth.enableSasl=false\nportUnification=false")]
+    [InlineData(Three + "quorum.auth.serverRequireSasl=true\nquorate.peerSecret=0123456789abcdef")]
+    [InlineData(MemberTls + "quorum.auth.serverRequireSasl=true")]
+    [InlineData(Tls + "ssl.authProvider=x509\nssl.ciphersuites=")]
+    [InlineData("admin.needClientAuth=true\nclient.portUnification=false\ndatadir.autocreate=false")]
+    [InlineData(Prometheus + "metricsProvider.httpsPort=7443\nmetricsProvider.httpPort=7000")]
+    public void A_harmless_value_is_accepted(string settings) => Assert.NotNull(Config(settings).Build());
+
+    [Theory]
+    [InlineData("QUORATE_WEIGHT_2", "0")]
+    [InlineData("QUORATE_QUORUM_AUTH_SERVER_REQUIRE_SASL", "true")]
+    public void Environment_variables_are_checked_too(string name, string value) =>
+        Assert.Throws<StartRefusedException>(() => Config(Three).AddEnvironment(new Hashtable { [name] = value }).Build());
+
+    [Fact]
+    public void Groups_and_weights_are_accepted_only_if_their_quorums_are_the_majorities() =>
+        Gen.Select(Gen.Int[1, 5], Gen.Frequency((6, Gen.Const(1)), (1, Gen.Int[0, 3]))).Array[2, 5].Sample(
+            voters =>
+            {
+                var all = voters.Select(static (voter, i) => (Id: i + 1, Group: voter.Item1, Weight: voter.Item2)).ToArray();
+                var groups = all.GroupBy(static voter => voter.Group).ToArray();
+                var lines = all.Select(static it => $"server.{it.Id}=127.0.0.1:{it.Id}1:{it.Id}2\nweight.{it.Id}={it.Weight}")
+                    .Concat(groups.Select(static group => $"group.{group.Key}={string.Join(':', group.Select(static it => it.Id))}"));
+                return Record.Exception(() => Config(string.Join('\n', lines)).Build()) is StartRefusedException
+                    || Enumerable.Range(0, 1 << all.Length).All(set => (2 * int.PopCount(set) > all.Length) == (2 * groups.Count(group =>
+                        2 * group.Sum(it => (set >> (it.Id - 1) & 1) * it.Weight) > group.Sum(static it => it.Weight)) > groups.Length));
+            },
+            iter: 300, threads: 1);
+
+    private ZooConfig Config(string settings)
+    {
+        _folder.Write("myid", "1");
+        return new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"dataDir={_folder.Path}\nclientPort=2181\n{settings}\n"));
+    }
+}

@@ -1,0 +1,155 @@
+using System.Diagnostics;
+using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Quorate.Tests.Hosts;
+
+/// <summary>Certificates that their authority revokes, by a list or by OCSP.</summary>
+[Slow]
+public sealed class RevocationTests : IAsyncDisposable
+{
+    private readonly TlsPort _port = new();
+    private readonly HttpListener _web = new();
+    private readonly string _url = $"http://127.0.0.1:{ServerProcess.FreePort()}/";
+
+    public RevocationTests()
+    {
+        _web.Prefixes.Add(_url);
+        _web.Start();
+    }
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public async ValueTask DisposeAsync()
+    {
+        await _port.DisposeAsync();
+        _web.Close();
+    }
+
+    [Fact]
+    public async Task A_certificate_that_is_revoked_later_is_refused_and_its_connection_ends()
+    {
+        var (held, returning, good) = (Listed("CN=held"), Listed("CN=returning"), Listed("CN=good"));
+        var list = List(_port.Authority);
+        _ = Answer(_ => Task.FromResult(list));
+        await _port.Start("ssl.crl=true");
+        await using var client = await _port.Connect(TlsPort.As(held));
+        list = List(_port.Authority, held, returning);
+        while (await _port.Serves(TlsPort.As(returning)))
+            await Task.Delay(500, Cancel);
+        _port.Server.Server.ReloadFiles();
+        await _port.Log.Has("CN=returning has been revoked", Cancel);
+        await _port.Log.Has("CN=held has been revoked", Cancel);
+        Assert.True(await _port.Serves(TlsPort.As(good)));
+    }
+
+    [Fact]
+    public async Task Without_a_current_list_of_its_own_authority_a_certificate_is_refused()
+    {
+        using var namesake = new Certificates();
+        var then = DateTimeOffset.UtcNow.AddHours(-2);
+        var expired = new CertificateRevocationListBuilder().Build(
+            _port.Authority.Authority, 1, then.AddHours(1), HashAlgorithmName.SHA256, null, then);
+        _ = Answer(request => Task.FromResult(request.RawUrl == "/expired" ? expired : List(namesake)));
+        await _port.Start("ssl.crl=true");
+        foreach (var (certificate, reason) in new[]
+        {
+            (_port.Authority.Issue("CN=bare"), "it names no revocation list"),
+            (Listed("CN=forged", "forged"), $"{_url}forged gives no valid answer"),
+            (Listed("CN=expired", "expired"), "the last answer of its authority has expired"),
+        })
+        {
+            Assert.False(await _port.Serves(TlsPort.As(certificate)));
+            await _port.Log.Has($"{certificate.Subject} may be revoked: {reason}", Cancel);
+        }
+    }
+
+    [Fact]
+    public async Task The_responder_of_OpenSSL_decides_if_the_authority_has_signed_its_answer()
+    {
+        Tools.NeedOpenSsl();
+        var (folder, authority) = (_port.Folder, _port.Authority);
+        var signer = folder.Write("signer.pem", Certificates.Pem(authority.Issue("CN=any client")));
+        authority.Extensions.Add(new X509AuthorityInformationAccessExtension([_url], null));
+        var (good, revoked, forged) = (authority.Issue("CN=good"), authority.Issue("CN=revoked"), authority.Issue("CN=forged"));
+        folder.Write("index", string.Concat(new[] { good, revoked, forged }.Select(it =>
+            $"{(it == revoked ? "R" : "V")}\t491231000000Z\t{(it == revoked ? "250101000000Z" : "")}\t"
+            + $"{(it.SerialNumber.StartsWith("00", StringComparison.Ordinal) ? it.SerialNumber[2..] : it.SerialNumber)}"
+            + $"\tx\t/{it.Subject}\n")));
+        var root = folder.Write("root.pem", Certificates.Pem(authority.Authority));
+        _ = Answer(async request =>
+        {
+            await using (var file = File.Create(folder["request"]))
+                await request.InputStream.CopyToAsync(file, Cancel);
+            await Script.Run(new ProcessStartInfo(Tools.OpenSsl!,
+                ["ocsp", "-index", "index", "-CA", root, "-rsigner", signer, "-reqin", "request", "-respout", "reply"])
+            { WorkingDirectory = folder.Path }, Cancel);
+            return await File.ReadAllBytesAsync(folder["reply"], Cancel);
+        });
+        await _port.Start("ssl.ocsp=true");
+        Assert.False(await _port.Serves(TlsPort.As(forged)));
+        await _port.Log.Has("the authority has not signed it", Cancel);
+        signer = root;
+        Assert.True(await _port.Serves(TlsPort.As(good)), string.Join('\n', _port.Log.All));
+        Assert.False(await _port.Serves(TlsPort.As(revoked)));
+        await _port.Log.Has("CN=revoked has been revoked", Cancel);
+    }
+
+    /// <summary>Only the command runs callbacks on the threads that poll the sockets.</summary>
+    [Fact]
+    public async Task The_command_serves_others_while_it_waits_for_a_list_and_downloads_nothing_for_strangers()
+    {
+        var secure = ServerProcess.FreePort();
+        _port.Trust(_port.Authority.Authority);
+        await using var server = new QuorateProcess(new Dictionary<string, string>
+        {
+            ["secureClientPort"] = $"{secure}",
+            ["secureClientPortAddress"] = "127.0.0.1",
+            ["ssl.keyStore.location"] = _port.Folder.Write("server.pem", Certificates.Pem(_port.Authority.Issue("CN=server"))),
+            ["ssl.trustStore.location"] = _port.Folder["trust.pem"],
+            ["ssl.crl"] = "true",
+        });
+        await server.Start(Cancel);
+        var asked = new List<(string?, bool)>();
+        _ = Answer(async request =>
+        {
+            asked.Add((request.RawUrl, await TlsPort.Serves(server.Port, null)));
+            return List(_port.Authority);
+        });
+        using var others = new Certificates("CN=others");
+        others.Extensions.Add(CertificateRevocationListBuilder.BuildCrlDistributionPointExtension([_url + "stranger"]));
+        Assert.False(await TlsPort.Serves(secure, TlsPort.As(others.Issue("CN=stranger"), others.Authority)));
+        Assert.True(await TlsPort.Serves(secure, TlsPort.As(Listed("CN=good"))), server.Output);
+        Assert.Equal([("/list", true)], asked);
+    }
+
+    private X509Certificate2 Listed(string name, string list = "list")
+    {
+        _port.Authority.Extensions.Add(CertificateRevocationListBuilder.BuildCrlDistributionPointExtension([_url + list]));
+        var certificate = _port.Authority.Issue(name);
+        _port.Authority.Extensions.Clear();
+        return certificate;
+    }
+
+    private static byte[] List(Certificates authority, params X509Certificate2[] revoked)
+    {
+        var list = new CertificateRevocationListBuilder();
+        foreach (var certificate in revoked)
+            list.AddEntry(certificate);
+        return list.Build(authority.Authority, revoked.Length, DateTimeOffset.UtcNow.AddDays(7), HashAlgorithmName.SHA256);
+    }
+
+    private async Task Answer(Func<HttpListenerRequest, Task<byte[]>> answer)
+    {
+        try
+        {
+            while (await _web.GetContextAsync() is var call)
+                call.Response.Close(await answer(call.Request), willBlock: true);
+        }
+        catch (Exception e) when (e is ObjectDisposedException or HttpListenerException)
+        {
+            // The test has ended.
+        }
+    }
+}
