@@ -1,11 +1,12 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Net.Security;
 using System.Text;
 using Quorate.Cli.Operator;
 
 namespace Quorate.Cli.Data;
 
-/// <summary>The options for the session of a command: the servers, the identities and the timeout.</summary>
+/// <summary>The options for the session of a command: the servers, TLS, the identities and the timeout.</summary>
 internal sealed class SessionOptions
 {
     private const string ServerVariable = "QUORATE_SERVER";
@@ -40,6 +41,18 @@ internal sealed class SessionOptions
         DefaultValueFactory = static _ => WaitSeconds,
     };
 
+    private readonly Option<bool> _tls = new("--tls")
+    {
+        Description = "Connect with TLS, as the other TLS options imply. Without it, QUORATE_TLS=true counts.",
+        DefaultValueFactory = static _ => Environment.GetEnvironmentVariable("QUORATE_TLS") is "true" or "1",
+    };
+
+    private readonly Option<string?> _authority =
+        PemFile("--tls-ca", "QUORATE_TLS_CA", "The authorities to trust, in place of those of the system.");
+
+    private readonly Option<string?> _certificate = PemFile("--tls-cert", "QUORATE_TLS_CERT", "The certificate of this client.");
+    private readonly Option<string?> _key = PemFile("--tls-key", "QUORATE_TLS_KEY", "Its private key, if that is in another file.");
+
     /// <summary>The session of quorate shell, in which its commands run; null outside of it.</summary>
     public static ZooClient? Shared { get; set; }
 
@@ -52,17 +65,24 @@ internal sealed class SessionOptions
                 && !(int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) && seconds is > 0 and <= 86_400))
                 result.AddError($"--wait {text} is not allowed: 1 to 86400 seconds.");
         });
-        command.Add(_server);
-        command.Add(_folder);
-        command.Add(_identities);
-        command.Add(_wait);
+        foreach (var option in All)
+            command.Add(option);
     }
 
+    private Option[] All => [_server, _folder, _identities, _wait, _tls, _authority, _certificate, _key];
+
+    /// <summary>Returns the arguments that give these options to another process of quorate with the same environment.</summary>
+    public IEnumerable<string> ArgumentsOf(ParseResult parsed) =>
+        All.Select(parsed.GetResult).Where(static given => given is { Implicit: false }).SelectMany(static given =>
+            given!.Tokens.Select(token => $"{given.Option.Name}={token.Value}").DefaultIfEmpty(given.Option.Name));
+
     /// <summary>Returns the options of a client.</summary>
+    /// <exception cref="ArgumentException">A file for TLS cannot be used.</exception>
     public ZooClientOptions OptionsOf(ParseResult parsed) => new()
     {
         ConnectionString = parsed.GetValue(_server)!,
         ConnectTimeout = TimeSpan.FromSeconds(parsed.GetValue(_wait)),
+        Tls = TlsOf(parsed),
         Transport = parsed.GetValue(_folder) is { } place ? RunningMember.TransportTo(MemberFolder.OfRunning(place)) : null,
     };
 
@@ -76,8 +96,7 @@ internal sealed class SessionOptions
         var client = await ZooClient.ConnectAsync(OptionsOf(parsed) with { SessionTimeout = timeout }, cancel);
         try
         {
-            foreach (var (scheme, credential) in IdentitiesOf(parsed))
-                await client.AddAuthAsync(scheme, credential, cancel);
+            await Authenticate(client, parsed, cancel);
             return client;
         }
         catch
@@ -87,13 +106,34 @@ internal sealed class SessionOptions
         }
     }
 
-    /// <summary>Returns the identities.</summary>
-    public IEnumerable<(string Scheme, byte[] Credential)> IdentitiesOf(ParseResult parsed) => IdentityTexts(parsed).Select(static text =>
-        text.Split(':', 2) is [{ Length: > 0 } scheme, var credential]
-            ? (scheme, Encoding.UTF8.GetBytes(credential))
-            : throw new ArgumentException($"The identity '{text}' has no scheme. Expected: digest:user:password."));
+    /// <summary>Gives a session the identities.</summary>
+    public async ValueTask Authenticate(ZooClient client, ParseResult parsed, CancellationToken cancel)
+    {
+        foreach (var (scheme, credential) in IdentitiesOf(parsed))
+            await client.AddAuthAsync(scheme, credential, cancel);
+    }
 
-    private string[] IdentityTexts(ParseResult parsed) =>
+    /// <summary>Returns the identities.</summary>
+    /// <exception cref="ArgumentException">An identity has no scheme.</exception>
+    public (string Scheme, byte[] Credential)[] IdentitiesOf(ParseResult parsed) => Array.ConvertAll(
         parsed.GetValue(_identities) is { Length: > 0 } given ? given
-        : Environment.GetEnvironmentVariable(IdentityVariable) is { Length: > 0 } secret ? [secret] : [];
+        : Environment.GetEnvironmentVariable(IdentityVariable) is { Length: > 0 } secret ? [secret] : [],
+        static identity => identity.Split(':', 2) is [{ Length: > 0 } scheme, var credential]
+            ? (scheme, Encoding.UTF8.GetBytes(credential))
+            : throw new ArgumentException($"The identity '{identity}' has no scheme. Expected: digest:user:password."));
+
+    private static Option<string?> PemFile(string name, string variable, string description) => new(name)
+    {
+        Description = $"{description} Without it, {variable} counts.",
+        HelpName = "PEM_FILE",
+        DefaultValueFactory = _ => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } file ? file : null,
+    };
+
+    private SslClientAuthenticationOptions? TlsOf(ParseResult parsed) =>
+        (parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key)) switch
+        {
+            (null, null, null) when !parsed.GetValue(_tls) => null,
+            (_, null, { } key) => throw new ArgumentException($"The key '{key}' has no certificate. Name its file with --tls-cert."),
+            var (authority, certificate, key) => ClientTls.FromPem(authority, certificate, key),
+        };
 }
