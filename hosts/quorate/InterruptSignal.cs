@@ -8,7 +8,7 @@ namespace Quorate.Cli;
 internal sealed class InterruptSignal : IDisposable
 {
     /// <summary>Added to the number of the signal to form the exit code, as shells do.</summary>
-    private const int Signalled = 128;
+    public const int Signalled = 128;
 
     private readonly List<PosixSignalRegistration> _signals = [];
     private readonly CancellationTokenSource _source = new();

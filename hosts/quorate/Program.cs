@@ -13,7 +13,12 @@ using Quorate.Cli.Shell;
 Set("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", 1);
 Set("DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT", Math.Max(1, Environment.ProcessorCount / 4));
 
-Terminal.EscapeOutput();
+// Each job waits for its guard, which needs none of the other commands.
+if (args is [JobGuard.Name, ..])
+    return await CommandLines.Run(JobGuard.Command().Parse(args, CommandLines.Literal));
+// The first use of the console changes the mode of the terminal, which belongs to the program of a job: see JobOptions.Print.
+if (args is not ["lock" or "elect" or "register", ..])
+    Terminal.EscapeOutput();
 RootCommand root = null!;
 root = new("Quorate: coordination for distributed applications. Speaks ZooKeeper's protocol.")
 {
@@ -48,7 +53,6 @@ root = new("Quorate: coordination for distributed applications. Speaks ZooKeeper
     JobCommands.Lock(),
     JobCommands.Elect(),
     Register.Command(),
-    JobGuard.Command(),
 };
 // These are paths of znodes here.
 foreach (var alias in (string[])["/h", "/?"])

@@ -36,10 +36,10 @@ internal sealed class CommandProcess : IDisposable
         }
     }
 
-    /// <summary>The process that the command has started.</summary>
-    public int Child => Directory.EnumerateDirectories("/proc").Select(Path.GetFileName)
+    /// <summary>The process that runs the program of quorate lock, elect or register.</summary>
+    public int Guard => Directory.EnumerateDirectories("/proc").Select(Path.GetFileName)
         .Where(static name => char.IsAsciiDigit(name![0])).Select(static name => int.Parse(name!, CultureInfo.InvariantCulture))
-        .First(process => ParentOf(process) == _process.Id);
+        .First(process => ParentOf(process) == _process.Id && File.ReadAllText($"/proc/{process}/comm") == "job-guard\n");
 
     /// <summary>Sends a signal to the command.</summary>
     public void Signal(int signal) => Signals.Send(_process.Id, signal);

@@ -25,6 +25,8 @@ internal static class Tools
 
     public static string? Chromium { get; } = Candidates("chromium").FirstOrDefault();
 
+    public static string? Flock { get; } = Candidates("flock").FirstOrDefault();
+
     public static string? Go { get; } = Candidates("go").FirstOrDefault();
 
     /// <summary>The programs of a Kerberos server: they create its database, add principals, and serve it.</summary>
@@ -94,6 +96,8 @@ internal static class Tools
     public static void NeedOpenSsl() => Need(OpenSsl is not null, "openssl");
 
     public static void NeedChromium() => Need(Chromium is not null, "chromium");
+
+    public static void NeedFlock() => Need(Flock is not null && Candidates("pgrep").Any(), "util-linux (flock) and procps");
 
     public static void NeedGit() => Need(Candidates("git").Any(), "git");
 

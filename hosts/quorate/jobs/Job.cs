@@ -1,123 +1,141 @@
-using System.Diagnostics;
-using System.IO.Pipes;
-using Quorate.Hosts;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Jobs;
 
-/// <summary>A program that runs only while this process holds a lease, and everything that the program starts.</summary>
+/// <summary>One run of a program and its descendants, as seen by the holder: the process that has the session.</summary>
 /// <remarks>
-/// Two processes keep the deadline: this one, and a <see cref="JobGuard"/> that starts the program. If one of them is stopped or killed,
-/// the other ends the program before another client can get the lease. If both are killed, a <see cref="GroupKillPipe"/> ends it.
+/// A <see cref="JobGuard"/> starts the program, and ends it in time if the holder is stopped or killed. The holder kills the tree itself if
+/// the guard is killed or late. The guard starts before the program's turn, so that it also closes the session of a holder that waits.
 /// </remarks>
-internal sealed class Job : IDisposable
+internal sealed class Job : IAsyncDisposable
 {
-    private const long NanosecondsPerTick = 100;
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The time between SIGKILL and the end of the lease. The system needs some of it to end all processes.</summary>
-    private static readonly TimeSpan KillMargin = TimeSpan.FromMilliseconds(300);
+    private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _guardEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<(int, bool)> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Cgroup _cgroup;
+    private readonly ProcessTree _tree;
+    private readonly JobLink _link;
 
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(100);
+    /// <summary>Starts the guard.</summary>
+    /// <param name="sessionArguments">The options with which the guard reaches the servers.</param>
+    public Job(IEnumerable<string> sessionArguments)
+    {
+        if (!ProcessTree.CanBeSeen)
+            throw new StartRefusedException(
+                "Cannot follow the processes of a program in /proc. Mount it for this PID namespace, as with unshare --mount-proc, and " +
+                "use a Linux that has CONFIG_PROC_CHILDREN.");
+        var id = $"{Guid.NewGuid():N}";
+        var (own, other) = UnixProcess.SocketPair();
+        var socket = (int)other.DangerousGetHandle();
+        var start = OwnProgram.With([JobGuard.Name, $"{socket}", id, .. sessionArguments]);
+        string[] command = [.. start.ArgumentList.Prepend(start.FileName).Select(UnixProcess.Raw)];
+        _cgroup = Cgroup.Of(id);
+        using (other)
+            _tree = new(_cgroup, () => UnixProcess.Start(command, UnixProcess.Variables, SignalRelay.Blocked, (socket, socket)));
+        _link = new(own, Receive);
+    }
 
-    private readonly AnonymousPipeServerStream _pipe = new(PipeDirection.Out, HandleInheritability.Inheritable);
-    private readonly AnonymousPipeServerStream _killPipe = new(PipeDirection.Out, HandleInheritability.Inheritable);
-    private readonly StreamWriter _deadlines;
-    private readonly Func<TimeSpan> _timeLeft;
-    private readonly TimeSpan _grace;
-    private readonly Process _guard;
-    private JobDeadlines _sent;
+    /// <summary>Gets the decisions about the program's instance. It must return at once.</summary>
+    public Action<JobAction>? Listing { get; set; }
 
-    /// <summary>Starts a program.</summary>
+    /// <summary>Names the session that the guard closes if this process is killed.</summary>
+    public void Guard(ZooClient client) => _link.Send("session", client.Session.Value, Convert.ToHexString(client.SessionPassword.Span));
+
+    /// <inheritdoc cref="Supervisor.Checked"/>
+    public void Checked(bool isHealthy) => _link.Send("checked", isHealthy);
+
+    /// <inheritdoc cref="Supervisor.Withdrawn"/>
+    public void Withdrawn() => _link.Send("withdrawn");
+
+    /// <summary>Ends the program, because the servers have refused its instance.</summary>
+    public void Refused() => _link.Send("refused");
+
+    /// <summary>Runs the program, and returns when its whole tree is gone.</summary>
     /// <param name="command">The program and its arguments.</param>
-    /// <param name="environment">Variables to add to its environment.</param>
-    /// <param name="timeLeft">Returns how long the lease is still valid; not positive when it has ended.</param>
-    /// <param name="grace">The time between SIGTERM and SIGKILL.</param>
-    public Job(IReadOnlyList<string> command, IEnumerable<(string Name, string Value)> environment, Func<TimeSpan> timeLeft, TimeSpan grace)
+    /// <param name="times">The times for its end.</param>
+    /// <param name="signals">The signals to pass on.</param>
+    /// <param name="held">The lease under which it runs, if any.</param>
+    /// <returns>Its exit code, and <see cref="Supervisor.WasStopped"/>.</returns>
+    public async Task<(int Code, bool WasStopped)> Run(
+        string[] command, JobTimes times, SignalRelay signals, (Lease Lease, ZooClient Client)? held = null)
     {
-        (_timeLeft, _grace) = (timeLeft, grace);
-        _deadlines = new(_pipe) { AutoFlush = true };
-        var start = OwnProgram.With(
-            [JobGuard.Name, _pipe.GetClientHandleAsString(), _killPipe.GetClientHandleAsString(), "--", .. command]);
-        foreach (var (name, value) in environment)
-            start.Environment[name] = value;
-        _guard = OwnProgram.Start(start);
-        _pipe.DisposeLocalCopyOfClientHandle();
-        _killPipe.DisposeLocalCopyOfClientHandle();
-        Send(Deadlines());
-    }
+        ContinueGuard();
+        await Task.WhenAny(_ready.Task, _guardEnded.Task).WaitAsync(signals.Interrupted);
+        if (_guardEnded.Task.IsCompleted)
+            throw new StartRefusedException($"Cannot run {command[0]}: its guard, process {_tree.Root}, has ended. Try again.");
+        string[] variables = held is var (own, _) ? [$"QUORATE_FENCING_TOKEN={own.FencingToken}", $"QUORATE_LEASE={own.Path}"] : [];
+        var (deadline, leaseEnd) = (Instant.Never, Supervisor.Never);
+        signals.PassTo((signal, toGroup) => _link.Send("signal", signal, toGroup));
+        SendLease();
+        _link.Send(
+            "start", UnixProcess.RawArguments(command), Array.ConvertAll(variables, UnixProcess.Raw),
+            UnixProcess.SignalsOf("thread-self", "SigBlk"), times.Grace, times.LeaseGrace, times.KillAfter, times.Drain);
+        // The guard has a head start, and the rest of the margin is for this process.
+        bool IsGuardLate() => JobLink.Now >= leaseEnd - Supervisor.KillMargin + CheckInterval;
+        for (var over = Task.WhenAny(_ended.Task, _guardEnded.Task); !over.IsCompleted && !IsGuardLate(); SendLease())
+            await Task.WhenAny(over, Task.Delay(CheckInterval));
+        var isLate = IsGuardLate();
+        if (!_ended.Task.IsCompleted)
+            await KillTree();
+        signals.PassTo(null);
+        return _ended.Task.IsCompleted ? await _ended.Task : (InterruptSignal.Signalled + UnixProcess.Kill, isLate);
 
-    /// <summary>Whether the program was stopped. That begins while the lease is still valid, and goes on if it is extended.</summary>
-    public bool WasStopped { get; private set; }
-
-    private bool IsStopDue => BootClock.Read() >= _sent.TerminateAt;
-
-    public void Dispose()
-    {
-        _guard.Dispose();
-        _pipe.Dispose();
-        _killPipe.Dispose();
-    }
-
-    /// <summary>
-    /// Waits until the program has ended, and everything that it has started. Returns its exit code; 128 plus the number of the signal if
-    /// it was killed.
-    /// </summary>
-    /// <param name="cancel">Stops the program: SIGTERM, and SIGKILL after the grace period.</param>
-    public async Task<int> Run(CancellationToken cancel)
-    {
-        var exited = _guard.WaitForExitAsync(CancellationToken.None);
-        JobDeadlines? stop = null;
-        while (!exited.IsCompleted)
+        void SendLease()
         {
-            var deadlines = IsStopDue ? Deadlines().And(_sent) : Deadlines();
-            if (cancel.IsCancellationRequested)
-                deadlines = deadlines.And(stop ??= StopNow());
-            Send(deadlines);
-            if (BootClock.Read() >= deadlines.KillAt)
-                UnixProcess.SignalGroup(_guard.Id, UnixProcess.Kill);   // in case that the guard itself is stopped
-            await Task.WhenAny(exited, Task.Delay(CheckInterval, CancellationToken.None));
-        }
-        WasStopped = IsStopDue;
-        await EndRest();
-        return _guard.ExitCode;
-    }
-
-    /// <summary>Ends processes that the program has left behind, or the program itself if the guard was killed.</summary>
-    private async Task EndRest()
-    {
-        var stop = StopNow().And(Deadlines());
-        for (var signal = UnixProcess.Terminate; UnixProcess.SignalGroup(_guard.Id, signal); signal = 0)
-        {
-            if (BootClock.Read() >= stop.KillAt)
-                UnixProcess.SignalGroup(_guard.Id, UnixProcess.Kill);
-            await Task.Delay(CheckInterval / 10, CancellationToken.None);
+            if (held is not var (lease, client))
+                return;
+            var end = lease.MayAct ? lease.Deadline : Instant.Origin;
+            // The clocks are read in this order, so that a pause between them shortens the lease.
+            if (end != deadline)
+                _link.Send("lease", leaseEnd = JobLink.Now + (end - client.Now));
+            deadline = end;
         }
     }
 
-    private JobDeadlines StopNow()
+    /// <summary>Lets the guard end without closing the session.</summary>
+    public async ValueTask DisposeAsync()
     {
-        var now = BootClock.Read();
-        return new(now, now + _grace.Ticks * NanosecondsPerTick);
+        _link.Send("done");
+        ContinueGuard();
+        await _guardEnded.Task;
+        UnixProcess.Reap(_tree.Root, wait: true, out _);
+        _link.Dispose();
     }
 
-    private JobDeadlines Deadlines()
+    /// <summary>Continues the guard if it is stopped, because no deadline ends the wait for it that follows.</summary>
+    private void ContinueGuard()
     {
-        var (now, left) = (BootClock.Read(), _timeLeft());
-        var killAt = left == TimeSpan.MaxValue ? long.MaxValue : now + (left - KillMargin).Ticks * NanosecondsPerTick;
-        return new(killAt == long.MaxValue ? killAt : killAt - _grace.Ticks * NanosecondsPerTick, killAt);
+        if (!_guardEnded.Task.IsCompleted)
+            UnixProcess.Signal(_tree.Root, UnixProcess.Continue);
     }
 
-    private void Send(JobDeadlines deadlines)
+    /// <summary>Kills the guard and the tree, and waits until they are gone.</summary>
+    private async Task KillTree()
     {
-        if (deadlines == _sent)
-            return;
-        _sent = deadlines;
-        try
+        var supervisor = new Supervisor();
+        supervisor.Adopt();
+        Listing?.Invoke(JobAction.Withdraw);
+        do
         {
-            _deadlines.WriteLine(deadlines);
+            supervisor.Decide(JobLink.Now).ForEach(step => _tree.Apply(step.Action));
+            await Task.Delay(CheckInterval);
         }
-        catch (IOException)
-        {
-            // The guard has ended: Run notices that.
-        }
+        while (_tree.Reap() && !_tree.AreOnlySiblingsLeft);
+        await _guardEnded.Task;   // its last message may be on the way
+        _cgroup.Remove();
+    }
+
+    private void Receive(string[] message)
+    {
+        if (message is ["ready"])
+            _ready.SetResult();
+        else if (message is ["listing", var action])
+            Listing?.Invoke(Enum.Parse<JobAction>(action));
+        else if (message is ["ended", var code, var wasStopped])
+            _ended.SetResult((JobLink.Number(code), bool.Parse(wasStopped)));
+        else
+            _guardEnded.SetResult();
     }
 }

@@ -1,116 +1,216 @@
+using System.Collections.Concurrent;
 using System.CommandLine;
 using System.ComponentModel;
-using System.Diagnostics;
-using System.IO.Pipes;
-using System.Runtime.InteropServices;
-using Quorate.Hosts;
+using System.Globalization;
+using System.Text;
+using Quorate.Cli.Data;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Jobs;
 
-/// <summary>
-/// quorate guard: runs a program for <see cref="Job"/>, and stops it in time even if the process that holds the lease is stopped, killed or
-/// too slow.
-/// </summary>
+/// <summary>quorate guard: the parent of a program, which carries out the decisions of a <see cref="Supervisor"/>.</summary>
 /// <remarks>
-/// The guard leads a process group of its own, to which the program and everything that it starts belong. It learns the deadlines through a
-/// pipe. When the other end is closed, the holder of the lease has ended, and the program has to end, too.
+/// The program is born in the holder's process group, as under flock(1), so the terminal and job control work. The guard then leaves that
+/// group and has another name, so that Ctrl-Z, a signal to the group and <c>pkill -9 quorate</c> miss it.
 /// </remarks>
-internal static class JobGuard
+internal sealed class JobGuard : IDisposable
 {
     public const string Name = "guard";
 
-    /// <summary>The exit code for a program that cannot be started, as in shells.</summary>
-    private const int NotFound = 127;
+    /// <summary>The exit codes for a program that cannot be started, as in shells.</summary>
+    private const int CannotRun = 126, NotFound = 127;
 
-    private const long NanosecondsPerMillisecond = 1_000_000;
+    /// <summary>Kills the tree if the guard is killed, since the holder may be killed with it. A variable marks the tree.</summary>
+    private const string LastResort = """
+        trap '' HUP INT QUIT TERM USR1 USR2 ALRM; exec >/dev/null 2>&1
+        read -r line
+        [ -z "$CGROUP" ] || echo 1 >"$CGROUP/cgroup.kill"
+        while found=$(grep -lzxF "$MARK" /proc/[0-9]*/environ | cut -d/ -f3); [ -n "$found" ]; do kill -9 $found; sleep 0.1; done
+        [ -z "$CGROUP" ] || { sleep 1; find "$CGROUP" -depth -type d -exec rmdir {} +; }
+        """;
 
-    /// <summary>How long the program may take to end after the holder of the lease has.</summary>
-    private const long GraceWithoutHolder = 10_000 * NanosecondsPerMillisecond;
+    /// <summary>The longest wait. The timers of .NET do not count the time for which the computer is suspended.</summary>
+    private const int WaitMillisecondsMax = 50;
+
+    private readonly BlockingCollection<string[]> _inbox = [];
+    private readonly Supervisor _supervisor = new();
+    private readonly int _group = UnixProcess.GroupOf(0);
+    private readonly JobLink _holder;
+    private readonly Cgroup _cgroup;
+    private readonly Companion? _lastResort;
+    private readonly string _mark;
+    private (SessionId Id, byte[] Password)? _session;
+    private (string[] Command, string[] Variables, ulong Blocked) _start;
+    private ProcessTree? _tree;
+    private int _startFailure = JobOptions.Failed;
+    private bool _isInCgroup;
+
+    /// <summary>The signals that went to the process group before the program was part of it.</summary>
+    private ulong _missed;
+
+    private JobGuard(int socket, string job)
+    {
+        File.WriteAllText("/proc/self/comm", "job-guard");
+        _holder = new(UnixProcess.Inherit(socket), _inbox.Add);
+        (_cgroup, _mark) = (Cgroup.Of(job), $"QUORATE_JOB={job}");
+        _lastResort = Companion.Start(
+            ["/bin/sh", "-c", LastResort], ["PATH=/usr/bin:/bin", $"MARK={_mark}", $"CGROUP={UnixProcess.Raw(_cgroup.Folder)}"]);
+        _isInCgroup = _cgroup.Enter();
+        new Thread(() =>
+        {
+            for (; ; _inbox.Add(["wake"]))
+                UnixProcess.Await(UnixProcess.Child);
+        })
+        { IsBackground = true }.Start();
+        _holder.Send("ready");
+    }
 
     public static Command Command()
     {
-        var pipe = new Argument<string>("PIPE");
-        var killPipe = new Argument<int>("KILL_PIPE");
-        var program = new Argument<string[]>("COMMAND") { Arity = ArgumentArity.OneOrMore };
-        var command = new Command(Name, "Runs a program for quorate lock, elect and register.") { pipe, killPipe, program };
-        command.Hidden = true;
-        command.SetAction(parsed => Run(parsed.GetRequiredValue(pipe), parsed.GetValue(killPipe), parsed.GetRequiredValue(program)));
+        var socket = new Argument<int>("SOCKET");
+        var job = new Argument<string>("JOB");
+        var command = new Command(Name, "Runs a program for quorate lock, elect and register.") { socket, job };
+        var options = new SessionOptions(command);
+        command.SetAction(async (parsed, cancel) =>
+        {
+            var guard = new JobGuard(parsed.GetValue(socket), parsed.GetRequiredValue(job));
+            guard.Run();
+            guard.Dispose();   // not after a failure: the last resort has to act then
+            try
+            {
+                if (guard._session is var (id, password))
+                    await ZooClient.CloseSessionAsync(options.OptionsOf(parsed), id, password, options.IdentitiesOf(parsed), cancel);
+            }
+            catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
+            {
+                JobOptions.Print(e.Message);
+            }
+        });
         return command;
     }
 
-    private static int Run(string pipe, int killPipe, string[] arguments)
+    public void Dispose()
     {
-        UnixProcess.EnterNewGroup();
-        using var writingEnd = GroupKillPipe.Arm(killPipe);
-        // The signals that end the program reach the guard as well, since both belong to the group.
-        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, static context => context.Cancel = true);
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, static context => context.Cancel = true);
-        using var reader = new StreamReader(new AnonymousPipeClientStream(PipeDirection.In, pipe));
-        var deadlines = new Latest(JobDeadlines.Parse(reader.ReadLine() ?? throw new EndOfStreamException()));
-        new Thread(() => Read(reader, deadlines)) { IsBackground = true }.Start();
-        using var program = Start(arguments);
-        if (program is null)
-            return NotFound;
-        var isTerminated = false;
-        while (!program.WaitForExit(deadlines.MillisecondsLeft(isTerminated)))
-        {
-            var now = BootClock.Read();
-            if (now >= deadlines.Value.KillAt)
-                UnixProcess.SignalGroup(Environment.ProcessId, UnixProcess.Kill);   // ends the guard as well
-            else if (now >= deadlines.Value.TerminateAt && !isTerminated)
-                isTerminated = UnixProcess.SignalGroup(Environment.ProcessId, UnixProcess.Terminate);
-        }
-        return program.ExitCode;
+        _lastResort?.Dispose();
+        LeaveCgroup();
+        _cgroup.Remove();
     }
 
-    private static Process? Start(string[] arguments)
+    /// <summary>Returns when the holder and the tree have ended.</summary>
+    private void Run()
     {
+        while (true)
+        {
+            var wait = (int)Math.Clamp((_supervisor.NextAt - JobLink.Now).TotalMilliseconds + 1, 0, WaitMillisecondsMax);
+            for (; _inbox.TryTake(out var message, wait); wait = 0)
+                Receive(message);
+            Reap();
+            foreach (var (action, signal) in _supervisor.Decide(JobLink.Now))
+                if (action == JobAction.Close)
+                    return;
+                else
+                    Apply(action, signal);
+        }
+    }
+
+    private void Receive(string[] message)
+    {
+        switch (message)
+        {
+            case ["session", var id, var password]:
+                _session = (new(long.Parse(id, CultureInfo.InvariantCulture)), Convert.FromHexString(password));
+                break;
+            case ["lease", var end]:
+                _supervisor.LeaseEnds(JobLink.Time(end));
+                break;
+            case ["start", var command, var variables, var blocked, var grace, var leaseGrace, var killAfter, var drain]:
+                _start = (JobLink.List(command), JobLink.List(variables), ulong.Parse(blocked, CultureInfo.InvariantCulture));
+                _supervisor.Begin(new(JobLink.Time(grace), JobLink.Time(leaseGrace), JobLink.Time(killAfter), JobLink.Time(drain)));
+                break;
+            case ["signal", var number, var toGroup]:
+                var signal = JobLink.Number(number);
+                var isInGroup = _tree is not null && UnixProcess.GroupOf(_tree.Root) == _group;
+                _supervisor.Signalled(signal, bool.Parse(toGroup) && isInGroup && (_missed & UnixProcess.SetOf(signal)) == 0);
+                _missed &= ~UnixProcess.SetOf(signal);
+                break;
+            case ["checked", var isHealthy]:
+                _supervisor.Checked(bool.Parse(isHealthy));
+                break;
+            case ["withdrawn"]:
+                _supervisor.Withdrawn(JobLink.Now);
+                break;
+            case ["refused"]:
+                _supervisor.End();
+                break;
+            case ["done"]:
+                _session = null;
+                _supervisor.HolderEnded();
+                break;
+            case []:
+                _supervisor.HolderEnded();
+                break;
+        }
+    }
+
+    private void Apply(JobAction action, int signal)
+    {
+        switch (action)
+        {
+            case JobAction.Start:
+                Start();
+                break;
+            case JobAction.Pass when _tree is { ExitCode: null }:
+                UnixProcess.Signal(_tree.Root, signal);
+                break;
+            case JobAction.Terminate or JobAction.Kill or JobAction.Warn:
+                _tree?.Apply(action);
+                break;
+            case JobAction.List or JobAction.MarkNotReady or JobAction.Withdraw:
+                _holder.Send("listing", action);
+                break;
+            case JobAction.Report:
+                _holder.Send("ended", _tree?.ExitCode ?? _startFailure, _supervisor.WasStopped);
+                break;
+        }
+    }
+
+    private void Start()
+    {
+        string[] added = [.. _start.Variables.Where(static entry => entry is not ""), _mark];
+        var inherited = UnixProcess.Variables.Where(entry => !Array.Exists(added, own => own.Split('=')[0] == entry.Split('=')[0]));
         try
         {
-            return OwnProgram.Start(new(arguments[0], arguments[1..]));
+            _missed = UnixProcess.SignalsOf("self", "ShdPnd");
+            _tree = new(_cgroup, () => UnixProcess.Start(_start.Command, [.. inherited, .. added], _start.Blocked));
+            UnixProcess.EnterNewSession();
+            LeaveCgroup();
         }
         catch (Win32Exception e)
         {
-            Console.Error.WriteLine($"quorate: cannot run {arguments[0]}: {e.Message}");
-            return null;
+            var name = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(_start.Command[0]));
+            JobOptions.Print($"cannot run {name}: {e.Message}");
+            _startFailure = e.NativeErrorCode == UnixProcess.NoSuchFile ? NotFound : CannotRun;
+            _supervisor.TreeEnded();
         }
     }
 
-    private static void Read(StreamReader reader, Latest deadlines)
+    private void Reap()
     {
-        while (reader.ReadLine() is { } line)
-            deadlines.Value = JobDeadlines.Parse(line);
-        var now = BootClock.Read();
-        deadlines.Value = deadlines.Value.And(new(now, now + GraceWithoutHolder));
+        _tree?.Reap();
+        if (_tree?.ExitCode is null)
+            return;
+        _supervisor.End();
+        if (_tree.AreOnlySiblingsLeft)
+            _lastResort?.Dispose();
+        // /proc is no snapshot. Only a process without any child knows that nothing of the tree is left.
+        if (!_tree.Reap())
+            _supervisor.TreeEnded();
     }
 
-    /// <summary>The newest deadlines, shared by the thread that receives them and the one that keeps them.</summary>
-    private sealed class Latest(JobDeadlines first)
+    private void LeaveCgroup()
     {
-        /// <summary>The longest wait. The deadlines may come closer in the meantime.</summary>
-        private const int MillisecondsMax = 50;
-
-        private readonly Lock _gate = new();
-        private JobDeadlines _value = first;
-
-        public JobDeadlines Value
-        {
-            get
-            {
-                lock (_gate)
-                    return _value;
-            }
-            set
-            {
-                lock (_gate)
-                    _value = value;
-            }
-        }
-
-        public int MillisecondsLeft(bool isTerminated)
-        {
-            var next = isTerminated ? Value.KillAt : Value.TerminateAt;
-            return (int)Math.Clamp((next - BootClock.Read()) / NanosecondsPerMillisecond + 1, 0, MillisecondsMax);
-        }
+        if (_isInCgroup)
+            _cgroup.Leave();
+        _isInCgroup = false;
     }
 }

@@ -1,13 +1,13 @@
 using System.CommandLine;
-using Quorate.Cli.Data;
-using Quorate.Hosts.Tcp;
+using System.Threading.Channels;
 
 namespace Quorate.Cli.Jobs;
 
-/// <summary>quorate register: runs a program, and registers it as an instance of a service while it runs.</summary>
+/// <summary>quorate register: runs a program, and lists it as an instance of a service while it serves.</summary>
 internal static class Register
 {
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Drain = TimeSpan.FromSeconds(3);
 
     public static Command Command()
     {
@@ -16,45 +16,100 @@ internal static class Register
         {
             Description = "The address at which clients reach the program, as in http://10.0.0.7:8080.",
         };
-        var program = new Argument<string[]>("COMMAND")
+        var check = new Option<string?>("--check")
         {
-            Description = "The program and its arguments, after --.",
-            Arity = ArgumentArity.OneOrMore,
+            Description = "The program is ready while a GET of this URL has a status below 400. Without it, while its port accepts.",
+            HelpName = "URL",
         };
-        var command = new Command("register", """
-            Runs a program, and registers it as an instance of a service while it runs.
+        var drain = JobOptions.Seconds("--drain", "How long callers get to notice that the instance is gone. The default is 3.");
+        var weight = new Option<int?>("--weight") { Description = "Its share of calls, from 1 to 65535. The default is 1." };
+        var zone = new Option<string?>("--zone") { Description = "Its zone, such as a data center. Callers prefer their own." };
+        var command = new Command("register", $"""
+            Runs a program, and lists it as an instance of a service while it serves.
 
-            Clients find it with ServiceRegistry of the .NET client, or as the data of the znodes below /services/SERVICE. If quorate is killed,
-            the program ends as well.
+            Clients find it with ServiceRegistry of the .NET client, or as the data of the znodes below /services/SERVICE. It is listed when
+            it is first ready, and marked while it is not. After SIGTERM or SIGINT, quorate removes the instance, waits for callers to
+            notice, and then passes the signal on. If quorate is killed, the program ends as well.
 
-            The exit code is that of the program. 125: quorate failed; the message says why. 127: the program was not found.
-            """) { service, url, program };
-        var session = new SessionOptions(command);
-        command.SetAction(async (parsed, _) =>
+            {JobOptions.ExitCodes}
+            """) { service, url, check, drain, weight, zone };
+        _ = new JobOptions(command, (options, parsed, signals) =>
         {
-            using var interrupt = new InterruptSignal();
-            try
+            var instance = new ServiceInstance
             {
-                if (!Uri.TryCreate(parsed.GetRequiredValue(url), UriKind.Absolute, out var endpoint))
-                    throw new StartRefusedException(
-                        $"'{parsed.GetRequiredValue(url)}' is not an absolute URL, such as http://10.0.0.7:8080.");
-                await using var connection = new QuorateConnection(session.OptionsOf(parsed));
-                await using var registration = await new ServiceRegistry(connection)
-                    .RegisterAsync(new() { Service = parsed.GetRequiredValue(service), Endpoint = endpoint }, interrupt.Token);
-                using var job = new Job(parsed.GetRequiredValue(program), [], static () => TimeSpan.MaxValue, Grace);
-                var code = await job.Run(interrupt.Token);
-                return interrupt.ExitCode ?? code;
-            }
-            catch (OperationCanceledException) when (interrupt.ExitCode is { } code)
-            {
-                return code;
-            }
-            catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
-            {
-                await Console.Error.WriteLineAsync($"quorate: {e.Message}");
-                return JobCommands.Failed;
-            }
+                Service = parsed.GetRequiredValue(service),
+                Endpoint = UrlOf(parsed.GetRequiredValue(url), "with a port", own => own.Port > 0 || parsed.GetValue(check) is not null),
+                Weight = parsed.GetValue(weight) ?? 1,
+                Zone = parsed.GetValue(zone),
+            };
+            var health = parsed.GetValue(check) is { } page
+                ? new HealthCheck(UrlOf(page, "of HTTP", static given => given.Scheme is "http" or "https"), isHttp: true)
+                : new HealthCheck(instance.Endpoint, isHttp: false);
+            var killAfter = parsed.GetValue(options.KillAfter);
+            var times = new JobTimes(killAfter ?? Grace, TimeSpan.Zero, killAfter ?? Supervisor.Never, parsed.GetValue(drain) ?? Drain);
+            return Run(options, parsed, signals, instance, health, times);
         });
         return command;
+    }
+
+    private static Uri UrlOf(string text, string demand, Func<Uri, bool> meets) =>
+        Uri.TryCreate(text, UriKind.Absolute, out var url) && meets(url)
+            ? url
+            : throw new ArgumentException($"'{text}' is not an absolute URL {demand}, such as http://10.0.0.7:8080.");
+
+    private static async Task<int> Run(
+        JobOptions options, ParseResult parsed, SignalRelay signals, ServiceInstance instance, HealthCheck health, JobTimes times)
+    {
+        _ = options.Session.IdentitiesOf(parsed);   // a malformed one fails before the program starts
+        using var withdrawn = new CancellationTokenSource();
+        await using var job = new Job(options.Session.ArgumentsOf(parsed));
+        await using var connection = new QuorateConnection(
+            options.Session.OptionsOf(parsed) with { SessionTimeout = options.SessionTimeoutOf(parsed) }, (client, cancel) =>
+            {
+                job.Guard(client);
+                return options.Session.Authenticate(client, parsed, cancel);
+            });
+        connection.AttemptFailed += static problem => JobOptions.Print($"{problem.Message} Retrying.");
+        connection.Open();
+        var wanted = Channel.CreateBounded<ServiceInstance>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
+        job.Listing = action =>
+        {
+            if (action == JobAction.Withdraw)
+                _ = withdrawn.CancelAsync();
+            else
+                wanted.Writer.TryWrite(instance with { Status = action == JobAction.List ? ServiceStatus.Ready : ServiceStatus.NotReady });
+        };
+        _ = health.Run(job.Checked, withdrawn.Token);
+        var listing = KeepListed(new(connection), wanted.Reader, job, withdrawn.Token);
+        try
+        {
+            return (await job.Run(parsed.GetRequiredValue(options.Program), times, signals)).Code;
+        }
+        finally
+        {
+            await withdrawn.CancelAsync();
+            await listing;
+        }
+    }
+
+    /// <summary>Writes each state of the instance, and removes it at last. If the servers refuse it, the program ends.</summary>
+    private static async Task KeepListed(
+        ServiceRegistry registry, ChannelReader<ServiceInstance> wanted, Job job, CancellationToken withdrawn)
+    {
+        try
+        {
+            await using var registration = await registry.RegisterAsync(await wanted.ReadAsync(withdrawn), withdrawn);
+            await foreach (var instance in wanted.ReadAllAsync(withdrawn))
+                await registration.UpdateAsync(instance, withdrawn);
+        }
+        catch (OperationCanceledException)
+        {
+            job.Withdrawn();
+        }
+        catch
+        {
+            job.Refused();
+            throw;
+        }
     }
 }

@@ -1,31 +1,218 @@
+using System.ComponentModel;
+using System.Globalization;
 using System.Runtime.InteropServices;
-using Quorate.Hosts.Tcp;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Cli.Jobs;
 
-/// <summary>Signals and process groups, which .NET does not have.</summary>
-internal static partial class UnixProcess
+/// <summary>What .NET lacks to start, signal and reap processes. The numbers are those of Linux.</summary>
+/// <remarks>
+/// <c>Process.Start</c> searches other folders than the PATH, and changes the environment and the signals of the child. Arguments and
+/// variables are <i>raw</i> strings here, with one character for each byte, because they need not be UTF-8.
+/// </remarks>
+internal static unsafe partial class UnixProcess
 {
-    public const int Kill = 9, Terminate = 15;
+    public const int Kill = 9, Terminate = 15, Child = 17, Continue = 18;
+    public const int NoSuchFile = 2;
 
-    /// <summary>Makes this process the leader of a new process group. The processes that it starts belong to the group.</summary>
-    public static void EnterNewGroup()
+    private const int NotExecutable = 8, NoAccess = 13, NotAFolder = 20;
+    private const int SignalSetWords = 16;
+
+    /// <summary>.NET ignores SIGPIPE, posix_spawn ignores 32 and 33, and a process that ignores SIGCHLD gets no exit codes.</summary>
+    private static readonly ulong ResetSignals = SetOf(13, Child, 32, 33);
+
+    /// <summary>The variables with which this process was started, raw, and without those that it has set.</summary>
+    public static string[] Variables => ReadRaw("/proc/self/environ");
+
+    /// <summary>Returns the raw form of a text.</summary>
+    public static string Raw(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
+
+    /// <summary>Returns the raw form of the last arguments of this process, or of words that were typed into quorate shell.</summary>
+    public static string[] RawArguments(string[] words) => Environment.GetCommandLineArgs().AsSpan().EndsWith(words)
+        ? ReadRaw("/proc/self/cmdline")[^words.Length..]
+        : Array.ConvertAll(words, Raw);
+
+    /// <summary>Returns a set of signals: bit 0 is signal 1.</summary>
+    public static ulong SetOf(params int[] signals) => signals.Aggregate(0UL, static (set, signal) => set | 1UL << (signal - 1));
+
+    /// <summary>Returns a set of signals from /proc/PROCESS/status, such as SigBlk; the empty set if the process has ended.</summary>
+    public static ulong SignalsOf(string process, string field) =>
+        ReadOrEmpty($"/proc/{process}/status").Split($"\n{field}:\t") is [_, var rest]
+            ? ulong.Parse(rest.AsSpan(0, rest.IndexOf('\n')), NumberStyles.HexNumber, CultureInfo.InvariantCulture)
+            : 0;
+
+    /// <summary>Reads a file of /proc or /sys; empty if it is gone or hidden.</summary>
+    public static string ReadOrEmpty(string path)
     {
-        if (SetGroup(0, 0) != 0)
-            throw new StartRefusedException($"Cannot create a process group: {Marshal.GetLastPInvokeErrorMessage()}.");
+        try
+        {
+            return Encoding.Latin1.GetString(File.ReadAllBytes(path));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return "";
+        }
     }
 
-    /// <summary>Sends a signal to a process. Returns false if it does not exist.</summary>
-    public static bool Signal(int process, int signal) => Send(process, signal) == 0;
+    /// <summary>Starts a program as execvp(3) does: from the PATH, and as a script of /bin/sh if it has no known format.</summary>
+    /// <param name="command">The program and its arguments, raw.</param>
+    /// <param name="variables">Its whole environment, raw.</param>
+    /// <param name="blocked">The signals that are blocked in it.</param>
+    /// <param name="inherited">Descriptors of this process, and their numbers in the program.</param>
+    /// <returns>The process id.</returns>
+    /// <exception cref="Win32Exception">The program cannot be started.</exception>
+    public static int Start(string[] command, string[] variables, ulong blocked, params (int Own, int Number)[] inherited)
+    {
+        var path = Array.Find(Variables, static entry => entry.StartsWith("PATH=", StringComparison.Ordinal))?[5..] ?? "/bin:/usr/bin";
+        var files = command[0] is "" || command[0].Contains('/')
+            ? [command[0]]
+            : path.Split(':').Select(folder => $"{(folder is "" ? "." : folder)}/{command[0]}").ToArray();
+        var failure = NoSuchFile;
+        foreach (var file in files)
+        {
+            var error = Spawn(out var process, file, command, variables, blocked, inherited);
+            if (error == NotExecutable)
+                error = Spawn(out process, "/bin/sh", ["/bin/sh", file, .. command[1..]], variables, blocked, inherited);
+            if (error == 0)
+                return process;
+            if (error is not (NoSuchFile or NotAFolder or NoAccess) || files.Length == 1)
+                throw new Win32Exception(error);
+            failure = error == NoAccess ? error : failure;
+        }
+        throw new Win32Exception(failure);
+    }
 
-    /// <summary>Sends a signal to all processes of a group. Returns false if there are none.</summary>
-    /// <param name="leader">The process id of the leader, which may have ended.</param>
-    /// <param name="signal">The signal; 0 only checks whether there are processes.</param>
-    public static bool SignalGroup(int leader, int signal) => Send(-leader, signal) == 0;
+    /// <summary>Returns two connected sockets, which children do not inherit.</summary>
+    public static (SafeFileHandle Own, SafeFileHandle Other) SocketPair()
+    {
+        const int unix = 1, stream = 1, closeOnExec = 0x80000;
+        var ends = stackalloc int[2];
+        return CreatePair(unix, stream | closeOnExec, 0, ends) == 0
+            ? (new(ends[0], ownsHandle: true), new(ends[1], ownsHandle: true))
+            : throw new Win32Exception(Marshal.GetLastPInvokeError());
+    }
+
+    /// <summary>Takes an inherited descriptor, and keeps children from inheriting it in turn (F_SETFD, FD_CLOEXEC).</summary>
+    public static SafeFileHandle Inherit(int descriptor) =>
+        Control(descriptor, 2, 1) == 0 ? new(descriptor, ownsHandle: true) : throw new Win32Exception(Marshal.GetLastPInvokeError());
+
+    /// <summary>Makes this process the parent of all orphans among its descendants (PR_SET_CHILD_SUBREAPER).</summary>
+    public static void BecomeSubreaper()
+    {
+        if (ControlProcess(36, 1, 0, 0, 0) != 0)
+            throw new Win32Exception(Marshal.GetLastPInvokeError());
+    }
+
+    /// <summary>Reaps a child; -1 for any. Returns its id, 0 if none has ended yet, or -1 if there is none.</summary>
+    /// <param name="process">The child.</param>
+    /// <param name="wait">Whether to wait for its end.</param>
+    /// <param name="code">Its exit code, or 128 plus the number of the signal that killed it.</param>
+    public static int Reap(int process, bool wait, out int code)
+    {
+        var child = WaitFor(process, out var status, wait ? 0 : 1);
+        code = (status & 0x7f) == 0 ? status >> 8 & 0xff : InterruptSignal.Signalled + (status & 0x7f);
+        return child;
+    }
+
+    /// <summary>Waits for a signal that all threads block.</summary>
+    public static void Await(int signal)
+    {
+        var set = stackalloc ulong[SignalSetWords];
+        *set = SetOf(signal);
+        _ = AwaitSignal(set, out _);
+    }
+
+    /// <summary>Ends this process by the default action of a signal. Returns in the first process of a container.</summary>
+    public static void DieOf(int signal)
+    {
+        _ = SetAction(signal, 0);
+        Signal(Environment.ProcessId, signal);
+    }
+
+    /// <summary>Sends a signal to a process, if it exists and this process may.</summary>
+    public static void Signal(int process, int signal) => _ = Send(process, signal);
+
+    /// <summary>Returns the process group of a process; 0 is this process.</summary>
+    [LibraryImport("libc", EntryPoint = "getpgid")]
+    public static partial int GroupOf(int process);
+
+    /// <summary>Leaves the process group and the terminal. It cannot fail in a process that leads no group.</summary>
+    [LibraryImport("libc", EntryPoint = "setsid")]
+    public static partial void EnterNewSession();
+
+    private static string[] ReadRaw(string path) => Encoding.Latin1.GetString(File.ReadAllBytes(path)).Split('\0')[..^1];
+
+    private static int Spawn(out int process, string file, string[] command, string[] variables, ulong blocked, (int, int)[] inherited)
+    {
+        const int opaqueWords = 64, setDefaultsAndMask = 0x04 | 0x08;
+        var attributes = stackalloc long[opaqueWords];
+        var actions = stackalloc long[opaqueWords];
+        var set = stackalloc ulong[SignalSetWords];
+        InitAttributes(attributes);
+        SetFlags(attributes, setDefaultsAndMask);
+        *set = ResetSignals;
+        SetDefaults(attributes, set);
+        *set = blocked;
+        SetMask(attributes, set);
+        InitActions(actions);
+        foreach (var (own, number) in inherited)
+            AddDuplicate(actions, own, number);
+        string[] all = [file, .. command, .. variables];
+        fixed (byte* text = Encoding.Latin1.GetBytes(string.Join('\0', all) + '\0'))
+        {
+            var (starts, next) = (new nint[all.Length], (nint)text);
+            for (var i = 0; i < all.Length; next += all[i++].Length + 1)
+                starts[i] = next;
+            var error = Spawn(
+                out process, text, actions, attributes, [.. starts[1..^variables.Length], 0], [.. starts[^variables.Length..], 0]);
+            DestroyActions(actions);
+            return error;
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "posix_spawn")]
+    private static partial int Spawn(out int process, byte* file, void* actions, void* attributes, nint[] arguments, nint[] variables);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawnattr_init")]
+    private static partial void InitAttributes(void* attributes);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawnattr_setflags")]
+    private static partial void SetFlags(void* attributes, short flags);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawnattr_setsigdefault")]
+    private static partial void SetDefaults(void* attributes, ulong* signals);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawnattr_setsigmask")]
+    private static partial void SetMask(void* attributes, ulong* signals);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_init")]
+    private static partial void InitActions(void* actions);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_adddup2")]
+    private static partial void AddDuplicate(void* actions, int descriptor, int number);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_destroy")]
+    private static partial void DestroyActions(void* actions);
+
+    [LibraryImport("libc", EntryPoint = "socketpair", SetLastError = true)]
+    private static partial int CreatePair(int domain, int type, int protocol, int* ends);
+
+    [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
+    private static partial int Control(int descriptor, int command, nint value);
+
+    [LibraryImport("libc", EntryPoint = "prctl", SetLastError = true)]
+    private static partial int ControlProcess(int option, nint second, nint third, nint fourth, nint fifth);
+
+    [LibraryImport("libc", EntryPoint = "waitpid")]
+    private static partial int WaitFor(int process, out int status, int options);
+
+    [LibraryImport("libc", EntryPoint = "sigwait")]
+    private static partial int AwaitSignal(ulong* signals, out int signal);
+
+    [LibraryImport("libc", EntryPoint = "signal")]
+    private static partial nint SetAction(int signal, nint action);
 
     [LibraryImport("libc", EntryPoint = "kill")]
     private static partial int Send(int process, int signal);
-
-    [LibraryImport("libc", EntryPoint = "setpgid", SetLastError = true)]
-    private static partial int SetGroup(int process, int group);
 }

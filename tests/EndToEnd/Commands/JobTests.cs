@@ -37,7 +37,7 @@ public sealed class JobTests : IAsyncLifetime
         Assert.Equal(127, (await Run(cancel, "lock", "/job", "--", "no-such-program")).Code);
         using var first = Start("lock");
         await Writes(cancel);
-        Assert.Equal(124, (await Run(cancel, "lock", "/job", "--timeout", "0", "--", "true")).Code);
+        Assert.Equal((124, "", ""), await Run(cancel, "lock", "/job", "--timeout", "0", "--", "true"));
         first.Signal(Signals.Terminate);
         Assert.Equal(128 + Signals.Terminate, await first.Exit(cancel));
         Assert.Equal(0, (await Run(cancel, "lock", "/job", "--", "true")).Code);
@@ -68,17 +68,19 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_registered_program_is_found_and_ends_if_quorate_is_killed()
+    public async Task With_once_a_program_that_has_lost_its_turn_ends_with_all_its_process_groups_and_does_not_run_again()
     {
         var cancel = TestContext.Current.CancellationToken;
-        using var command = new CommandProcess(
-            "register", "orders", "http://host:80", "--server", _server.Endpoint, "--", "sh", "-c", Sleeper, _ledger);
-        var program = await Writes(cancel);
-        await using var connection = new QuorateConnection(_server.Endpoint);
-        await using var orders = await new ServiceRegistry(connection).DiscoverAsync("orders", cancel);
-        Assert.Equal(new Uri("http://host:80"), orders.Pick()?.Endpoint);
-        command.Signal(Signals.Kill);
-        await Ends(program, cancel);
+        using var network = new CuttableConnection(_server.Port);
+        using var first = new CommandProcess(
+            "lock", "/job", "--once", "--session-timeout", "4", "--server", $"127.0.0.1:{network.Port}",
+            "--", "timeout", "600", "setsid", "--wait", "sh", "-c", $"trap '' TERM; {Program}", _ledger);
+        var token = await Writes(cancel);
+        using var second = Start("lock");
+        network.Cut();
+        await NextWrites(token, cancel);
+        Assert.Equal(125, await first.Exit(cancel));
+        Assert.Contains("does not run again", first.Output, StringComparison.Ordinal);
     }
 
     [Theory(Timeout = 300_000)]
@@ -110,12 +112,12 @@ public sealed class JobTests : IAsyncLifetime
         using var first = Start("lock");
         var token = await Writes(cancel);
         using var second = Start("lock");
-        Signals.Send(first.Child, Signals.Kill);
+        Signals.Send(first.Guard, Signals.Kill);
         Assert.Equal(128 + Signals.Kill, await first.Exit(cancel));
         await NextWrites(token, cancel);
     }
 
-    /// <summary>As with pkill -9 quorate. The process that writes is a child of the program.</summary>
+    /// <summary>As with pkill -9 -f quorate. The process that writes is a child of the program.</summary>
     [Fact(Timeout = 120_000)]
     public async Task The_program_and_its_children_end_if_quorate_and_its_guard_are_killed_together()
     {
@@ -123,7 +125,7 @@ public sealed class JobTests : IAsyncLifetime
         using var command = Start("lock", program: "sleep 600 & echo $! >> \"$0\"; wait");
         var child = await Writes(cancel);
         command.Signal(Signals.Stop);   // so that it cannot react to the end of the guard
-        Signals.Send(command.Child, Signals.Kill);
+        Signals.Send(command.Guard, Signals.Kill);
         command.Signal(Signals.Kill);
         await Ends(child, cancel);
     }
@@ -140,7 +142,7 @@ public sealed class JobTests : IAsyncLifetime
         var token = await Writes(cancel);
         using var second = Start("elect");
         if (isGuardStopped)
-            Signals.Send(first.Child, Signals.Stop);
+            Signals.Send(first.Guard, Signals.Stop);
         network.Cut();
         await NextWrites(token, cancel);
         token = Tokens()[^1];

@@ -1,0 +1,58 @@
+namespace Quorate.Cli.Jobs;
+
+/// <summary>The cgroup of a job, below that of quorate. Linux kills all its processes at once, also those of other users.</summary>
+/// <param name="Folder">Its folder in the hierarchy of cgroup v2; empty if there is none. The folder need not exist.</param>
+internal sealed record Cgroup(string Folder)
+{
+    private const string Prefix = "quorate-job-";
+
+    private static readonly string[] Mounts = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
+
+    /// <summary>Returns the cgroup for a job of this process.</summary>
+    public static Cgroup Of(string job)
+    {
+        var own = Array.Find(UnixProcess.ReadOrEmpty("/proc/self/cgroup").Split('\n'), static line => line is ['0', ':', ':', ..])?[3..];
+        // In a container, the mount may show another part of the hierarchy than the path assumes.
+        var parent = Mounts.Select(mount => mount + own).FirstOrDefault(
+            static folder => UnixProcess.ReadOrEmpty($"{folder}/cgroup.procs").Split('\n').Contains($"{Environment.ProcessId}"));
+        return new(parent is null ? "" : Path.Combine(parent, Prefix + job));
+    }
+
+    /// <summary>Creates the cgroup and moves this process into it, so that a child is born there. Returns false if it may not.</summary>
+    public bool Enter() => Try(() =>
+    {
+        // A job whose processes were all killed at once leaves its cgroup behind. Linux refuses to remove one that is in use.
+        foreach (var other in Directory.GetParent(Folder)!.GetDirectories($"{Prefix}*"))
+            if (other.LastWriteTimeUtc < DateTime.UtcNow.AddMinutes(-1))
+                Try(other.Delete);
+        Directory.CreateDirectory(Folder);
+        File.WriteAllText($"{Folder}/cgroup.procs", "0");
+    });
+
+    /// <summary>Moves this process back.</summary>
+    public void Leave() => File.WriteAllText($"{Folder}/../cgroup.procs", "0");
+
+    /// <summary>Kills its processes. Linux can do that since 5.14.</summary>
+    public void Kill() => Try(() => File.WriteAllText($"{Folder}/cgroup.kill", "1"));
+
+    /// <summary>Removes the empty cgroup, with those that the job has made below it.</summary>
+    public void Remove() => Try(() =>
+    {
+        foreach (var folder in Directory.GetDirectories(Folder, "*", SearchOption.AllDirectories).OrderDescending().Append(Folder))
+            Directory.Delete(folder);
+    });
+
+    private bool Try(Action change)
+    {
+        try
+        {
+            if (Folder is not "")
+                change();
+            return Folder is not "";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;   // the search for descendants does the work alone
+        }
+    }
+}

@@ -1,0 +1,59 @@
+using System.Net.Sockets;
+
+namespace Quorate.Cli.Jobs;
+
+/// <summary>The check whether a program serves: a GET for an HTTP URL that the user names, or else a connection to its port.</summary>
+/// <param name="url">The URL.</param>
+/// <param name="isHttp">Whether to send a GET, which passes with a status below 400.</param>
+internal sealed class HealthCheck(Uri url, bool isHttp)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StartInterval = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>How long a program that starts may fail the check without a message.</summary>
+    private static readonly TimeSpan SilentStart = TimeSpan.FromSeconds(30);
+
+    /// <summary>Checks until it is cancelled, and reports each change. At first the check counts as failed.</summary>
+    public async Task Run(Action<bool> changed, CancellationToken cancel)
+    {
+        using var http = isHttp ? new HttpClient(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false }) : null;
+        var silentUntil = JobLink.Now + SilentStart;
+        for (bool? wasHealthy = null; ; await Task.Delay(wasHealthy is null ? StartInterval : Interval, cancel))
+        {
+            var fault = await FaultOf(http, cancel);
+            if (wasHealthy == (fault is null) || (wasHealthy is null && fault is not null && JobLink.Now < silentUntil))
+                continue;
+            changed(fault is null);
+            if (fault is not null || wasHealthy is not null)
+                JobOptions.Print(fault is null
+                    ? $"{url} passes the check: the instance is ready."
+                    : $"{url} fails the check: {fault.TrimEnd('.')}. The instance is not ready until it passes.");
+            wasHealthy = fault is null;
+        }
+    }
+
+    private async Task<string?> FaultOf(HttpClient? http, CancellationToken cancel)
+    {
+        using var late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        late.CancelAfter(Timeout);
+        try
+        {
+            if (http is null)
+            {
+                using var connection = new TcpClient();
+                await connection.ConnectAsync(url.IdnHost, url.Port, late.Token);
+                return null;
+            }
+            // A connection that is kept would still pass after the program has closed its port.
+            using var request = new HttpRequestMessage(HttpMethod.Get, url) { Headers = { ConnectionClose = true } };
+            using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, late.Token);
+            return (int)response.StatusCode < 400 ? null : $"status {(int)response.StatusCode}";
+        }
+        catch (Exception e) when (e is SocketException or HttpRequestException or OperationCanceledException)
+        {
+            cancel.ThrowIfCancellationRequested();
+            return late.IsCancellationRequested ? $"no answer within {Timeout.TotalSeconds} s" : e.GetBaseException().Message;
+        }
+    }
+}

@@ -1,0 +1,72 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+using Quorate.Hosts;
+
+namespace Quorate.Cli.Jobs;
+
+/// <summary>The socket between the holder and its guard. A message is a line of words. Neither side ever waits for the other.</summary>
+internal sealed class JobLink : IDisposable
+{
+    private readonly BlockingCollection<string> _unsent = [];
+    private readonly FileStream _socket;
+
+    /// <summary>Takes over a socket.</summary>
+    /// <param name="socket">The socket.</param>
+    /// <param name="receive">Gets each message, and at last an empty one when the other process has ended.</param>
+    public JobLink(SafeFileHandle socket, Action<string[]> receive)
+    {
+        _socket = new(socket, FileAccess.ReadWrite, bufferSize: 0);
+        Run(() =>
+        {
+            using var reader = new StreamReader(_socket, leaveOpen: true);
+            // A message ends with a full stop. One without it was cut off by the end of its sender.
+            while (reader.ReadLine() is [.. var line, '.'])
+                receive(line.Split(' '));
+        }, then: () => receive([]));
+        Run(() =>
+        {
+            foreach (var line in _unsent.GetConsumingEnumerable().TakeWhile(static line => line is not ""))
+                _socket.Write(Encoding.ASCII.GetBytes(line));
+        });
+    }
+
+    /// <summary>The time of the clock that all processes of a computer share.</summary>
+    public static TimeSpan Now => new(BootClock.Read() / TimeSpan.NanosecondsPerTick);
+
+    /// <summary>Sends a message. Times are sent as ticks, and lists of raw strings as one word.</summary>
+    public void Send(params object[] words) => _unsent.Add(string.Join(' ', words.Select(static word => word switch
+    {
+        TimeSpan time => $"{time.Ticks}",
+        string[] list => Convert.ToBase64String(Encoding.Latin1.GetBytes(string.Join('\0', list))),
+        _ => $"{word}",
+    })) + ".\n");
+
+    public static int Number(string word) => int.Parse(word, CultureInfo.InvariantCulture);
+
+    public static TimeSpan Time(string word) => new(long.Parse(word, CultureInfo.InvariantCulture));
+
+    public static string[] List(string word) => Encoding.Latin1.GetString(Convert.FromBase64String(word)).Split('\0');
+
+    /// <summary>Closes the socket, after the other process has ended.</summary>
+    public void Dispose()
+    {
+        _unsent.Add("");
+        _socket.Dispose();
+    }
+
+    private static void Run(Action transfer, Action? then = null) => new Thread(() =>
+    {
+        try
+        {
+            transfer();
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException or NotSupportedException)
+        {
+            // The other process has ended.
+        }
+        then?.Invoke();
+    })
+    { IsBackground = true }.Start();
+}

@@ -1,0 +1,96 @@
+using System.CommandLine;
+using System.ComponentModel;
+using System.Globalization;
+using Quorate.Cli.Data;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Cli.Jobs;
+
+/// <summary>What quorate lock, elect and register share: the program, the options of the session, and the exit codes.</summary>
+internal sealed class JobOptions
+{
+    /// <summary>The exit codes of quorate itself, as those of timeout(1), so that they differ from the program's own.</summary>
+    public const int TimedOut = 124, Failed = 125;
+
+    public const string ExitCodes =
+        "The exit code is that of the program. 126: it cannot run. 127: it was not found. 125: quorate failed; the message says why.";
+
+    /// <summary>Adds the program and the options to a command, and sets its action.</summary>
+    public JobOptions(Command command, Func<JobOptions, ParseResult, SignalRelay, Task<int>> run)
+    {
+        command.Add(Program);
+        command.Add(KillAfter);
+        command.Add(SessionTimeout);
+        Session = new(command);
+        command.SetAction(async (parsed, _) =>
+        {
+            if (!OperatingSystem.IsLinux())
+                return Fail($"{command.Name} needs Linux, which can follow all processes of a program. Run it there, or in a container.");
+            using var signals = new SignalRelay();
+            var code = await Run(() => run(this, parsed, signals), signals);
+            // A shell ends its script after Ctrl-C only if the command has died of the signal.
+            if (signals.Signal == Supervisor.Interrupt && code == InterruptSignal.Signalled + Supervisor.Interrupt
+                && SessionOptions.Shared is null)
+                UnixProcess.DieOf(Supervisor.Interrupt);
+            return code;
+        });
+    }
+
+    public Argument<string[]> Program { get; } = new("COMMAND")
+    {
+        Description = "The program and its arguments, after --.",
+        Arity = ArgumentArity.OneOrMore,
+    };
+
+    public Option<TimeSpan?> KillAfter { get; } = Seconds(
+        "--kill-after", "The time from SIGTERM to SIGKILL. Without it, no SIGKILL follows a SIGTERM that you send to quorate.");
+
+    public Option<TimeSpan?> SessionTimeout { get; } = Seconds(
+        "--session-timeout", "How long the servers wait after this computer has failed. The default is 10.");
+
+    public SessionOptions Session { get; }
+
+    /// <summary>Creates an option for a time.</summary>
+    public static Option<TimeSpan?> Seconds(string name, string description) => new(name)
+    {
+        Description = description,
+        HelpName = "SECONDS",
+        CustomParser = result =>
+        {
+            var text = result.Tokens[0].Value;
+            if (decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var count) && count <= 2_000_000)
+                return TimeSpan.FromSeconds((double)count);
+            result.AddError($"{name} {text} is not allowed: 0 to 2000000 seconds.");
+            return null;
+        },
+    };
+
+    /// <summary>Prints a message of quorate itself. It escapes the text, because a job leaves the console as it is.</summary>
+    public static void Print(string message) => Console.Error.WriteLine($"quorate: {PrintableText.Escape(message, keepsLines: true)}");
+
+    /// <summary>Prints why quorate failed, and returns the exit code for that.</summary>
+    public static int Fail(string message)
+    {
+        Print(message);
+        return Failed;
+    }
+
+    /// <summary>Returns the session timeout to request.</summary>
+    public TimeSpan SessionTimeoutOf(ParseResult parsed) => parsed.GetValue(SessionTimeout) ?? TimeSpan.FromSeconds(10);
+
+    private static async Task<int> Run(Func<Task<int>> run, SignalRelay signals)
+    {
+        try
+        {
+            return await run();
+        }
+        catch (OperationCanceledException) when (signals.Signal != 0)
+        {
+            return InterruptSignal.Signalled + signals.Signal;
+        }
+        catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException or Win32Exception)
+        {
+            return Fail(e.Message);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+namespace Quorate.Cli.Jobs;
+
+/// <summary>A child of this process, and all its descendants.</summary>
+/// <remarks>
+/// This process is a subreaper. So an orphan stays its descendant, whatever process group or session it enters. Older children are not part
+/// of the tree: a shell leaves them to the command that it executes, as for <c>&gt;(tee log)</c>.
+/// </remarks>
+internal sealed class ProcessTree
+{
+    private readonly List<int> _siblings = ChildrenOf(Environment.ProcessId);
+    private readonly Cgroup _cgroup;
+
+    /// <summary>Starts a tree.</summary>
+    /// <param name="cgroup">The cgroup of the job.</param>
+    /// <param name="start">Starts the child, and returns its id.</param>
+    public ProcessTree(Cgroup cgroup, Func<int> start)
+    {
+        UnixProcess.BecomeSubreaper();
+        (_cgroup, Root) = (cgroup, start());
+    }
+
+    /// <summary>Whether /proc shows the processes by the ids that this process uses, and with their children.</summary>
+    public static bool CanBeSeen =>
+        new DirectoryInfo("/proc/self").LinkTarget == $"{Environment.ProcessId}" && File.Exists("/proc/thread-self/children");
+
+    /// <summary>The id of the child.</summary>
+    public int Root { get; }
+
+    /// <summary>The exit code of the child, once <see cref="Reap"/> has seen its end.</summary>
+    public int? ExitCode { get; private set; }
+
+    /// <summary>Whether this process has children, but none of the tree.</summary>
+    public bool AreOnlySiblingsLeft => ChildrenOf(Environment.ProcessId) is [_, ..] children && children.TrueForAll(_siblings.Contains);
+
+    /// <summary>Reaps the children that have ended. Returns whether this process has any others.</summary>
+    public bool Reap()
+    {
+        int child;
+        for (; (child = UnixProcess.Reap(-1, wait: false, out var code)) > 0; _siblings.Remove(child))
+            ExitCode ??= child == Root ? code : null;
+        return child == 0;
+    }
+
+    /// <summary>Carries out <see cref="JobAction.Terminate"/>, <see cref="JobAction.Kill"/> or <see cref="JobAction.Warn"/>.</summary>
+    public void Apply(JobAction action)
+    {
+        if (action == JobAction.Kill)
+            _cgroup.Kill();
+        var members = Members();
+        if (action == JobAction.Warn)
+            // In the background, because a terminal that is gone or a full pipe must not end the wait for the tree.
+            _ = Task.Run(() => JobOptions.Print(
+                $"THE PROGRAM STILL RUNS: SIGKILL has not ended its processes ({string.Join(", ", members)}). They belong to " +
+                "another user, or wait for a device. quorate does not close the session before they end. If the session expires, another " +
+                "copy can run beside them. End them as root."));
+        else
+            foreach (var signal in action == JobAction.Kill ? [UnixProcess.Kill] : (int[])[UnixProcess.Terminate, UnixProcess.Continue])
+                members.ForEach(member => UnixProcess.Signal(member, signal));
+    }
+
+    /// <summary>Returns the processes, parents first, so that no parent acts on the end of its child.</summary>
+    private List<int> Members()
+    {
+        List<int> members = [.. ChildrenOf(Environment.ProcessId).Except(_siblings)];
+        for (var i = 0; i < members.Count; i++)
+            members.AddRange(ChildrenOf(members[i]));
+        return members;
+    }
+
+    private static List<int> ChildrenOf(int process)
+    {
+        try
+        {
+            return [.. Directory.GetDirectories($"/proc/{process}/task")
+                .SelectMany(static thread => UnixProcess.ReadOrEmpty($"{thread}/children").Split(' ')[..^1]).Select(JobLink.Number)];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return [];   // it has ended, or is hidden
+        }
+    }
+}

@@ -1,0 +1,202 @@
+namespace Quorate.Cli.Jobs;
+
+/// <summary>What a <see cref="Supervisor"/> tells its host to do.</summary>
+internal enum JobAction
+{
+    /// <summary>Start the program.</summary>
+    Start,
+
+    /// <summary>Send a signal to the program alone.</summary>
+    Pass,
+
+    /// <summary>Send SIGTERM to the tree: the program and all its descendants.</summary>
+    Terminate,
+
+    /// <summary>Send SIGKILL to the tree.</summary>
+    Kill,
+
+    /// <summary>Tell the operator that the tree has survived SIGKILL.</summary>
+    Warn,
+
+    /// <summary>List the instance as ready.</summary>
+    List,
+
+    /// <summary>Mark the listed instance as not ready.</summary>
+    MarkNotReady,
+
+    /// <summary>Remove the instance for good.</summary>
+    Withdraw,
+
+    /// <summary>Tell the holder that the tree is gone, so that it may end its session.</summary>
+    Report,
+
+    /// <summary>Close the session of the holder, which has ended.</summary>
+    Close,
+}
+
+/// <summary>The times that the user chooses for the end of a program.</summary>
+/// <param name="Grace">From SIGTERM to SIGKILL, when the supervisor ends the tree.</param>
+/// <param name="LeaseGrace">The same when the lease is about to end.</param>
+/// <param name="KillAfter">From a SIGTERM that was passed on to SIGKILL; <see cref="Supervisor.Never"/> for no limit.</param>
+/// <param name="Drain">From the removal of an instance until its program gets the signal to stop.</param>
+internal readonly record struct JobTimes(TimeSpan Grace, TimeSpan LeaseGrace, TimeSpan KillAfter, TimeSpan Drain)
+{
+    /// <summary>Returns the times for a program that runs under a lease.</summary>
+    /// <remarks>Two thirds of a lease are left at each ping. With a grace above one third, a late pong would stop the program.</remarks>
+    public static JobTimes UnderLease(TimeSpan sessionTimeout, TimeSpan? killAfter)
+    {
+        var grace = killAfter ?? sessionTimeout / 4;
+        return new(grace, grace < sessionTimeout / 3 ? grace : sessionTimeout / 3, killAfter ?? Supervisor.Never, TimeSpan.Zero);
+    }
+}
+
+/// <summary>
+/// The decisions about one run of a program: when to start, signal and kill it, when to list and withdraw its instance, and when its
+/// session may end. It has no clock and does no I/O. All instants are times since the boot of the computer.
+/// </summary>
+/// <remarks>The host reports what it has observed, and then carries out what <see cref="Decide"/> returns.</remarks>
+internal sealed class Supervisor
+{
+    public const int Interrupt = 2, Terminate = 15;
+
+    /// <summary>An instant that never comes, and to which a time can still be added.</summary>
+    public static readonly TimeSpan Never = TimeSpan.MaxValue / 4;
+
+    /// <summary>The time between SIGKILL and the end of the lease. The system needs some of it to end all processes.</summary>
+    public static readonly TimeSpan KillMargin = TimeSpan.FromMilliseconds(300);
+
+    /// <summary>How long a tree may outlast SIGKILL before the operator is told.</summary>
+    public static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(1);
+
+    /// <summary>The longest wait for the removal of an instance. A stop must not depend on the servers.</summary>
+    public static readonly TimeSpan WithdrawalMax = TimeSpan.FromSeconds(5);
+
+    /// <summary>SIGKILL is repeated, because a process can fork while the host looks for processes.</summary>
+    private static readonly TimeSpan KillInterval = TimeSpan.FromMilliseconds(20);
+
+    private readonly List<(int Signal, bool HasArrived)> _signals = [];
+    private JobTimes? _times;
+    private JobAction? _listing;
+    private TimeSpan _leaseEnd = Never, _killAt = Never, _warnAt = Never, _drainedAt;
+    private bool _isStarted, _isHealthy, _isStopAsked, _mustEnd, _isTerminated, _isKilled, _isWarned, _isGone, _isReported;
+    private bool _hasHolderEnded, _isClosed;
+
+    /// <summary>Whether the end of the lease stopped the program, or kept it from starting.</summary>
+    public bool WasStopped { get; private set; }
+
+    /// <summary>When to call <see cref="Decide"/> again if nothing is observed before.</summary>
+    public TimeSpan NextAt { get; private set; } = Never;
+
+    private TimeSpan TerminateAt => _isTerminated ? Never : _leaseEnd - KillMargin - _times.GetValueOrDefault().LeaseGrace;
+
+    private TimeSpan KillAt => _isKilled ? _killAt : Min(_killAt, _leaseEnd - KillMargin);
+
+    /// <summary>Notes that it is the program's turn.</summary>
+    public void Begin(JobTimes times) => _times = times;
+
+    /// <summary>Notes when the lease ends, unless it is extended.</summary>
+    public void LeaseEnds(TimeSpan at) => _leaseEnd = at;
+
+    /// <summary>Notes a signal to the holder. It has arrived at the program as well if it went to their process group.</summary>
+    public void Signalled(int signal, bool hasArrived)
+    {
+        _signals.Add((signal, hasArrived));
+        _isStopAsked |= IsStop(signal);
+    }
+
+    /// <summary>Notes the result of a health check of the instance.</summary>
+    public void Checked(bool isHealthy) => _isHealthy = isHealthy;
+
+    /// <summary>Notes that the instance is removed. Callers get their time to notice from now on.</summary>
+    public void Withdrawn(TimeSpan now) => _drainedAt = Min(_drainedAt, now + _times.GetValueOrDefault().Drain);
+
+    /// <summary>Notes that the tree has to end: the program has ended, or the servers have refused its instance.</summary>
+    public void End() => _mustEnd = true;
+
+    /// <summary>Notes that the program and all its descendants have ended.</summary>
+    public void TreeEnded() => _mustEnd = _isGone = true;
+
+    /// <summary>Notes that the process with the session has ended.</summary>
+    public void HolderEnded() => _mustEnd = _hasHolderEnded = true;
+
+    /// <summary>Takes over the tree of a guard that has ended, to kill it at once.</summary>
+    public void Adopt() => (_isStarted, _mustEnd, _isTerminated, _killAt) = (true, true, true, TimeSpan.Zero);
+
+    /// <summary>Returns whether a signal asks a program to stop. Others, such as SIGHUP, often mean something else.</summary>
+    public static bool IsStop(int signal) => signal is Interrupt or Terminate;
+
+    /// <summary>Returns what to do now, in order. The signal belongs to <see cref="JobAction.Pass"/>.</summary>
+    public List<(JobAction Action, int Signal)> Decide(TimeSpan now)
+    {
+        List<(JobAction, int)> actions = [];
+        NextAt = Never;
+        if (!_isStarted && _times is null && !_mustEnd)
+            return actions;
+        if (!_mustEnd && now >= TerminateAt)
+            WasStopped = _mustEnd = true;
+        if (!_isStarted && _mustEnd)
+            _isGone = true;
+        else if (!_isStarted)
+            actions.Add((JobAction.Start, 0));
+        _isStarted = true;
+        DecideListing(now, actions);
+        if (!_isGone)
+        {
+            PassSignals(now, actions);
+            EndTree(now, actions);
+        }
+        else if (_hasHolderEnded ? First(ref _isClosed) : First(ref _isReported))
+            actions.Add((_hasHolderEnded ? JobAction.Close : JobAction.Report, 0));
+        return actions;
+    }
+
+    private void DecideListing(TimeSpan now, List<(JobAction, int)> actions)
+    {
+        var wanted = _mustEnd || _isStopAsked ? JobAction.Withdraw : _isHealthy ? JobAction.List : JobAction.MarkNotReady;
+        if (wanted == _listing || (_listing is null && wanted != JobAction.List))
+            return;
+        _listing = wanted;
+        actions.Add((wanted, 0));
+        if (wanted == JobAction.Withdraw)
+            _drainedAt = now + WithdrawalMax + _times.GetValueOrDefault().Drain;
+    }
+
+    private void PassSignals(TimeSpan now, List<(JobAction, int)> actions)
+    {
+        bool IsDue((int Signal, bool HasArrived) sent) => sent.HasArrived || !IsStop(sent.Signal) || now >= _drainedAt;
+        foreach (var (signal, hasArrived) in _signals.Where(IsDue))
+        {
+            if (!hasArrived)
+                actions.Add((JobAction.Pass, signal));
+            if (signal == Terminate)
+                _killAt = Min(_killAt, now + _times.GetValueOrDefault().KillAfter);
+        }
+        _signals.RemoveAll(IsDue);
+        if (_signals.Count > 0)
+            NextAt = _drainedAt;
+    }
+
+    private void EndTree(TimeSpan now, List<(JobAction, int)> actions)
+    {
+        if (_mustEnd && First(ref _isTerminated))
+        {
+            actions.Add((JobAction.Terminate, 0));
+            _killAt = Min(_killAt, now + _times.GetValueOrDefault().Grace);
+        }
+        if (now >= KillAt)
+        {
+            actions.Add((JobAction.Kill, 0));
+            if (First(ref _isKilled))
+                _warnAt = now + WarnAfter;
+            if (now >= _warnAt && First(ref _isWarned))
+                actions.Add((JobAction.Warn, 0));
+            _killAt = now + (_isWarned ? WarnAfter : KillInterval);
+        }
+        NextAt = Min(NextAt, Min(TerminateAt, KillAt));
+    }
+
+    /// <summary>Sets a flag, and returns whether it was clear.</summary>
+    private static bool First(ref bool flag) => !flag && (flag = true);
+
+    private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
+}

@@ -1,0 +1,121 @@
+namespace Quorate.Tests.Processes;
+
+/// <summary>quorate lock ends all descendants of its program, and the session after them.</summary>
+/// <remarks>The sessions last 60 s, so a lock that is free earlier has not expired.</remarks>
+[Slow]
+public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
+{
+    /// <summary>Descendants that ignore SIGTERM, each in another process group than quorate. One is an orphan.</summary>
+    private const string Tree = """
+        program leaf 'trap "" TERM; echo $$ >>pids; exec sleep 600'; touch pids
+        program tree 'timeout 600 ./leaf & (setsid ./leaf &); bash -c "set -m; ./leaf & wait" & wait'
+        set -m; $LOCK ./tree 2>/dev/null & set +m; holder=$!; disown
+        until [ $(wc -l <pids) = 3 ]; do sleep 0.05; done
+
+        """;
+
+    /// <summary>Prints the states of the descendants as the next holder sees them. It gives up before the session can expire.</summary>
+    private const string Next = """
+
+        export -f state; $QUORATE lock $JOB --timeout 35 --session-timeout 60 -- bash -c 'echo $(for p in $(<pids); do state $p; done)'
+        """;
+
+    [Theory]
+    [InlineData("kill -TERM $holder", true)]
+    [InlineData("kill -KILL -- -$holder", true)]
+    [InlineData("pkill -KILL -P $holder -x 'quorate|dotnet'; kill -KILL $holder", false)]
+    [InlineData("kill -KILL $(guard_of $holder)", false)]
+    public async Task The_session_is_closed_after_the_whole_tree_has_ended(string end, bool mayUseCgroup)
+    {
+        if (!mayUseCgroup && Environment.IsPrivilegedProcess)
+            await JobShell.NeedNamespaces();
+        var script = (mayUseCgroup ? "" : JobShell.WithoutCgroup) + Tree + end + Next;
+        Assert.Equal("ended ended ended", await shell.Run(script, options: "--kill-after 0.2"));
+    }
+
+    [Fact]
+    public async Task Without_a_cgroup_the_tree_ends_if_quorate_and_its_guard_are_killed_together()
+    {
+        if (Environment.IsPrivilegedProcess)
+            await JobShell.NeedNamespaces();
+        Assert.Equal("ended", await shell.Run(JobShell.WithoutCgroup + Tree + """
+            kill -STOP $holder; kill -KILL $(guard_of $holder) $holder
+            for p in $(<pids); do until_ended $p; done; echo ended
+            """));
+    }
+
+    [Fact]
+    public async Task Without_a_cgroup_a_process_that_keeps_changing_its_id_is_killed()
+    {
+        if (Environment.IsPrivilegedProcess)
+            await JobShell.NeedNamespaces();
+        Assert.Equal("0", await shell.Run(JobShell.WithoutCgroup + """
+            program hop 'trap "" TERM; [ $1 -lt 20000 ] || { echo survived; exit; }; sh hop $(($1 + 1)) &'
+            $LOCK sh hop 0; echo $?
+            """, options: "--kill-after 0.1"));
+    }
+
+    [Fact]
+    public async Task The_place_of_a_killed_contender_is_given_up() => Assert.Equal("1", await shell.Run("""
+        $LOCK sh -c 'echo >up; read x <go' & read <up
+        $LOCK true & waiter=$!; disown
+        until [ $($QUORATE ls $JOB | wc -l) = 2 ] && guard=$(guard_of $waiter 2>/dev/null) && [ "$guard" ]; do sleep 0.1; done
+        kill -KILL $waiter; until_ended $guard; $QUORATE ls $JOB | wc -l; echo >go; wait
+        """));
+
+    /// <summary>Root without CAP_KILL cannot signal a process of another user, as a user cannot signal what sudo has started.</summary>
+    [Fact]
+    public async Task A_tree_that_survives_is_reported_and_keeps_the_session_open()
+    {
+        await JobShell.NeedNamespaces();
+        Assert.Equal("124\n0", await shell.Run(JobShell.WithoutCgroup + """
+            setpriv --bounding-set -kill $LOCK setpriv --reuid 65534 sh -c 'echo $$; exec sleep 600' >up 2>errors & holder=$!; disown
+            read survivor <up; guard=$(guard_of $holder); kill -KILL $holder
+            until grep -q "STILL RUNS.*($survivor)" errors; do sleep 0.05; done
+            $QUORATE lock $JOB --timeout 0 -- true; echo $?
+            kill -KILL $survivor; until_ended $guard; $QUORATE lock $JOB --timeout 0 -- true; echo $?
+            """, options: "--kill-after 0"));
+    }
+
+    [Fact]
+    public async Task A_cgroup_ends_the_processes_of_other_users_and_is_removed()
+    {
+        await JobShell.NeedNamespaces();
+        var output = await shell.Run("""
+            own=$(findmnt -nt cgroup2 -o TARGET | head -1)$(sed -n 's/^0:://p' /proc/self/cgroup)
+            mkdir $own/test$$ 2>/dev/null && ls $own/test$$ >files && rmdir $own/test$$ && grep -q cgroup.kill files || { echo none; exit; }
+            setpriv --bounding-set -kill $LOCK setpriv --reuid 65534 sh -c 'echo $$ $QUORATE_JOB; exec sleep 600' >up & read p job <up
+            grep -cx $p $own/quorate-job-$job/cgroup.procs; kill $!; wait $!; echo $?; [ -e $own/quorate-job-$job ] || echo removed
+            """, options: "--kill-after 0");
+        Assert.SkipWhen(output == "none", "requires a cgroup v2 that can be changed");
+        Assert.Equal("1\n137\nremoved", output);
+    }
+
+    [Theory]
+    [InlineData("($LOCK sh -c 'sleep 600 & exit 3'; echo $? >up) & exec sleep 600")]
+    [InlineData("exec $LOCK sh -c 'sleep 600 & echo 3 >up'")]
+    public async Task Orphans_do_not_keep_the_lock_whatever_the_first_process_of_a_container_is(string first)
+    {
+        await JobShell.NeedNamespaces();
+        Assert.Equal("3\nfree", await shell.Run($"""
+            cat >first <<'END'
+            {first}
+            END
+            unshare --pid --fork --mount-proc --kill-child sh first & disown; cat up
+            $QUORATE lock $JOB --timeout 35 -- echo free; kill -KILL $! 2>/dev/null
+            """));
+    }
+
+    /// <summary>The program notes each signal. Those to the group reach it by themselves, unless it has left the group.</summary>
+    [Theory]
+    [InlineData("")]
+    [InlineData("setsid")]
+    public async Task Each_signal_reaches_the_program_once(string wrapper) => Assert.Equal(
+        "INT HUP INT QUIT USR2 TERM 0", await shell.Run($$"""
+        program job 'for s in HUP INT QUIT USR2 TERM; do trap "echo $s >>got" $s; done; echo >up; until [ -e end ]; do sleep 0.02; done'
+        touch got; set -m; $LOCK {{wrapper}} ./job 2>/dev/null & set +m; holder=$!; read <up
+        send() { kill -$1 -- $2; until [ $(wc -l <got) -ge $3 ]; do sleep 0.02; done; }
+        send INT -$holder 1; send HUP $holder 2; send INT $holder 3; send QUIT $holder 4; send USR2 -$holder 5; send TERM $holder 6
+        touch end; wait $holder; code=$?; echo $(<got) $code
+        """));
+}

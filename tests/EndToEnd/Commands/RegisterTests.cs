@@ -1,0 +1,133 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Quorate.Tests.Processes;
+
+/// <summary>quorate register lists a program while it serves. The test listens in the program's place.</summary>
+[Slow]
+public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAsyncLifetime
+{
+    private readonly string _service = $"s{Guid.NewGuid():N}";
+    private readonly int _port = ServerProcess.FreePort();
+    private readonly TempFolder _folder = new();
+    private ZooClient _client = null!;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "requires signals and /proc");
+        _client = await ZooClient.ConnectAsync(
+            new ZooClientOptions { ConnectionString = shell.Endpoint, SessionTimeout = TimeSpan.FromSeconds(60) }, Cancel);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _folder.Dispose();
+        await _client.DisposeAsync();
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task An_instance_is_listed_while_its_port_accepts_and_removed_before_its_program_gets_SIGTERM()
+    {
+        using var command = Start(
+            "trap 'echo stopping' TERM; echo started; until [ -e \"$0\" ]; do sleep 0.05; done; exit 4",
+            "--drain", "0.1", "--weight", "3", "--zone", "west");
+        await Until(() => command.Output.Contains("started", StringComparison.Ordinal));
+        Assert.Null(await Entry());
+        using var listener = Listen();
+        await Listed($$"""{"endpoint":"http://127.0.0.1:{{_port}}","weight":3,"zone":"west"}""");
+        listener.Stop();
+        await Listed("notReady");
+        command.Signal(Signals.Terminate);
+        await Until(() => command.Output.Contains("stopping", StringComparison.Ordinal));
+        Assert.Null(await Entry());
+        _folder.Write("end", "");
+        Assert.Equal(4, await command.Exit(TestContext.Current.CancellationToken));
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_check_decides_whether_the_instance_is_ready_and_a_crash_removes_it()
+    {
+        using var page = new HttpListener { Prefixes = { $"http://127.0.0.1:{_port}/" } };
+        page.Start();
+        using var command = Start("until [ -e \"$0\" ]; do sleep 0.05; done; kill -9 $$", "--check", $"http://127.0.0.1:{_port}/health");
+        await Answer(503);
+        await Answer(503);
+        Assert.Null(await Entry());
+        foreach (var (status, isReady) in ((int, bool)[])[(200, true), (500, false), (204, true)])
+            while (await Entry() is not { } entry || entry.Contains("notReady", StringComparison.Ordinal) == isReady)
+                await Answer(status);
+        _folder.Write("end", "");
+        Assert.Equal(128 + Signals.Kill, await command.Exit(TestContext.Current.CancellationToken));
+        Assert.Null(await Entry());
+
+        async Task Answer(int status)
+        {
+            var context = await page.GetContextAsync().WaitAsync(Cancel);
+            Assert.Equal("/health", context.Request.RawUrl);
+            context.Response.StatusCode = status;
+            context.Response.Close();
+        }
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_identity_is_used_and_a_killed_quorate_takes_its_program_and_its_instance_along()
+    {
+        await _client.AddAuthAsync("digest", "app:secret"u8.ToArray(), Cancel);
+        if (await _client.ExistsAsync("/services", Cancel) is null)
+            await _client.CreateAsync("/services", default, cancellationToken: Cancel);
+        await _client.CreateAsync($"/services/{_service}", default, acl: AclRule.Creator, cancellationToken: Cancel);
+        using var listener = Listen();
+        using var stranger = Start("exec sleep 600");
+        Assert.Equal(125, await stranger.Exit(TestContext.Current.CancellationToken));
+        using var command = Start("trap 'echo stopping; exit' TERM; echo started; sleep 600 & wait", "--auth", "digest:app:secret");
+        await Listed("endpoint");
+        await Until(() => command.Output.Contains("started", StringComparison.Ordinal));
+        command.Signal(Signals.Kill);
+        await command.Exit(TestContext.Current.CancellationToken);   // also until the guard and the program have closed the output
+        Assert.Contains("stopping", command.Output, StringComparison.Ordinal);
+        await _client.SyncAsync(Cancel);
+        Assert.Null(await Entry());
+    }
+
+    private static async Task Until(Func<bool> holds)
+    {
+        while (!holds())
+            await Task.Delay(20, Cancel);
+    }
+
+    private CommandProcess Start(string program, params string[] options) => new(
+    [
+        "register", _service, $"http://127.0.0.1:{_port}", "--server", shell.Endpoint, "--session-timeout", "60", .. options,
+        "--", "sh", "-c", program, _folder["end"],
+    ]);
+
+    private TcpListener Listen()
+    {
+        var listener = new TcpListener(IPAddress.Loopback, _port);
+        listener.Start();
+        return listener;
+    }
+
+    private async Task Listed(string part)
+    {
+        while (await Entry() is not { } entry || !entry.Contains(part, StringComparison.Ordinal))
+            await Task.Delay(20, Cancel);
+    }
+
+    /// <summary>Returns the data of the instance; null if it is not listed.</summary>
+    private async Task<string?> Entry()
+    {
+        try
+        {
+            return (await _client.GetChildrenAsync($"/services/{_service}", Cancel)).Names is [var id]
+                ? System.Text.Encoding.UTF8.GetString((await _client.GetDataAsync($"/services/{_service}/{id}", Cancel)).Data!)
+                : null;
+        }
+        catch (NoNodeException)
+        {
+            return null;
+        }
+    }
+}
