@@ -5,6 +5,7 @@ using System.Globalization;
 using Quorate.Cli;
 using Quorate.Cli.Data;
 using Quorate.Cli.Jobs;
+using Quorate.Cli.NameServer;
 using Quorate.Cli.Operator;
 using Quorate.Cli.Shell;
 
@@ -53,6 +54,7 @@ root = new("Quorate: coordination for distributed applications. Speaks ZooKeeper
     JobCommands.Lock(),
     JobCommands.Elect(),
     Register.Command(),
+    DnsCommand.Command(),
 };
 // These are paths of znodes here.
 foreach (var alias in (string[])["/h", "/?"])

@@ -47,6 +47,10 @@ internal static class Tools
 
     public static string? Prometheus { get; } = Candidates("prometheus").FirstOrDefault();
 
+    public static string? Dig { get; } = Candidates("dig").FirstOrDefault();
+
+    public static string? HAProxy { get; } = Candidates("haproxy", "/usr/sbin/haproxy").FirstOrDefault();
+
     public static string? PromTool { get; } = Candidates("promtool").FirstOrDefault();
 
     /// <summary>The programs of a PostgreSQL server. Debian keeps them out of the PATH.</summary>
@@ -90,6 +94,10 @@ internal static class Tools
         Need(Java is not null && Directory.Exists(ZooKeeper39Folder), "a JRE and ZooKeeper 3.9.4 (run bench/compare/zookeeper-classpath)");
 
     public static void NeedPrometheus() => Need(Prometheus is not null && PromTool is not null, "prometheus");
+
+    public static void NeedDig() => Need(Dig is not null, "bind9-dnsutils (dig)");
+
+    public static void NeedHAProxy() => Need(HAProxy is not null, "haproxy");
 
     public static void NeedPostgreSql() => Need(PostgreSqlFolder is not null, "postgresql");
 

@@ -22,20 +22,31 @@ internal static class JobCommands
         124, without a message: it was not the program's turn within --timeout.
         """;
 
-    /// <summary>The data tell operators where the program runs: the page and quorate history show them.</summary>
-    private static QueueOptions Contender =>
-        new() { Data = Encoding.UTF8.GetBytes($"{Environment.MachineName}, process {Environment.ProcessId}") };
+    private delegate ValueTask<Lease?> Acquire(ZooClient client, string path, TimeSpan timeout, CancellationToken cancel);
 
     public static Command Lock() => Command(
         "lock", "Runs a program while holding a lock, in request order.",
-        static async (client, path, timeout, cancel) => await client.Lock(path, Contender).TryAcquireAsync(timeout, cancel));
+        static _ => async (client, path, timeout, cancel) => await client.Lock(path, Contender(null)).TryAcquireAsync(timeout, cancel));
 
-    public static Command Elect() => Command(
-        "elect", "Runs a program on the elected leader only.",
-        static async (client, path, timeout, cancel) => await client.Election(path, Contender).TryAcquireLeadershipAsync(timeout, cancel));
+    public static Command Elect()
+    {
+        var url = new Option<string?>("--url") { Description = "The address of the program, for quorate dns.", HelpName = "URL" };
+        url.Validators.Add(static result =>
+        {
+            if (result.Tokens is [{ Value: var text }] && !(Uri.TryCreate(text, UriKind.Absolute, out var uri) && uri.Host.Length > 0))
+                result.AddError($"--url {text} is not a URL with a host, such as http://10.0.0.7:8080.");
+        });
+        var command = Command("elect", "Runs a program on the elected leader only.", parsed => async (client, path, timeout, cancel) =>
+            await client.Election(path, Contender(parsed.GetValue(url))).TryAcquireLeadershipAsync(timeout, cancel));
+        command.Add(url);
+        return command;
+    }
 
-    private static Command Command(
-        string name, string description, Func<ZooClient, string, TimeSpan, CancellationToken, ValueTask<Lease?>> acquire)
+    /// <summary>The data tell operators where the program runs: the page and quorate history show them.</summary>
+    private static QueueOptions Contender(string? url) =>
+        new() { Data = Encoding.UTF8.GetBytes(url ?? $"{Environment.MachineName}, process {Environment.ProcessId}") };
+
+    private static Command Command(string name, string description, Func<ParseResult, Acquire> acquire)
     {
         var path = new Argument<string>("PATH") { Description = "The znode below which the programs queue." };
         var timeout = JobOptions.Seconds("--timeout", "Give up if it is not this program's turn within this time; 0 does not wait.");
@@ -44,15 +55,13 @@ internal static class JobCommands
         var once = new Option<bool>("--once") { Description = "If the program is stopped because its turn is lost, end with 125." };
         var command = new Command(name, description + About) { path, timeout, hold, once };
         _ = new JobOptions(command, (options, parsed, signals) =>
-            new Holder(options, parsed, signals, parsed.GetRequiredValue(path), acquire).Run(
+            new Holder(options, parsed, signals, parsed.GetRequiredValue(path), acquire(parsed)).Run(
                 parsed.GetValue(timeout) ?? Timeout.InfiniteTimeSpan, parsed.GetValue(hold) ?? TimeSpan.Zero, parsed.GetValue(once)));
         return command;
     }
 
     /// <summary>Acquires a lease and runs the program under it, again and again until the program ends by itself.</summary>
-    private sealed class Holder(
-        JobOptions options, ParseResult parsed, SignalRelay signals, string path,
-        Func<ZooClient, string, TimeSpan, CancellationToken, ValueTask<Lease?>> acquire)
+    private sealed class Holder(JobOptions options, ParseResult parsed, SignalRelay signals, string path, Acquire acquire)
     {
         private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 

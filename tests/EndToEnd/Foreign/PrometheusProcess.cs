@@ -17,14 +17,20 @@ internal sealed class PrometheusProcess : IDisposable
     /// <param name="targets">The addresses of the servers, as host:port.</param>
     /// <param name="rules">The alert rules.</param>
     public PrometheusProcess(string job, IEnumerable<string> targets, string rules)
+        : this($"{{ job_name: {job}, static_configs: [{{ targets: ['{string.Join("', '", targets)}'] }}] }}", rules)
+    {
+    }
+
+    /// <summary>Starts Prometheus.</summary>
+    /// <param name="job">An item of scrape_configs, as YAML in one line.</param>
+    /// <param name="rules">The alert rules.</param>
+    public PrometheusProcess(string job, string rules)
     {
         File.WriteAllText(Path.Combine(_folder, "rules.yml"), rules);
         File.WriteAllText(Path.Combine(_folder, "prometheus.yml"), $$"""
             global: { scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s }
             rule_files: [rules.yml]
-            scrape_configs:
-              - job_name: {{job}}
-                static_configs: [{ targets: [{{string.Join(", ", targets.Select(static target => $"'{target}'"))}}] }]
+            scrape_configs: [{{job}}]
             """);
         var start = new ProcessStartInfo(Tools.Prometheus!)
         {

@@ -1,0 +1,128 @@
+using System.CommandLine;
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
+using Quorate.Cli.Data;
+using Quorate.Hosts.Http;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Cli.NameServer;
+
+/// <summary>quorate dns: tells any program where services and leaders are, by DNS and by Prometheus' http_sd.</summary>
+internal sealed class DnsCommand
+{
+    private const int Refused = 1;
+
+    private readonly Option<IPEndPoint> _listen = Address("--listen", "The address for DNS over UDP and TCP.");
+    private readonly Option<IPEndPoint> _http = Address("--http", "The address for Prometheus' http_sd, at the path /http_sd.");
+
+    private readonly Option<string[]> _leaders = new("--leader")
+    {
+        Description = "Answer NAME.leader.quorate with the leader of the election at PATH. Can be repeated.",
+        HelpName = "NAME=PATH",
+    };
+
+    private readonly Option<ServiceLayout> _layout = new("--layout") { Description = "How the instances are stored." };
+
+    private readonly Option<string?> _root = new("--root")
+    {
+        Description = $"The znode above the services. Without it: {ServiceRegistry.DefaultRoot}, or /dubbo for the layout Dubbo.",
+        HelpName = "PATH",
+    };
+
+    private readonly Option<bool> _suspects = new("--keep-suspects")
+    {
+        Description = "Keep answering with instances that have vanished together. Another program can have their address by then.",
+    };
+
+    private readonly Option<string?> _cache = new("--cache")
+    {
+        Description = "A folder for the last lists of instances, so that this command can start while no server answers.",
+        HelpName = "DIR",
+    };
+
+    private readonly Command _command;
+    private readonly SessionOptions _session;
+
+    private DnsCommand()
+    {
+        _listen.DefaultValueFactory = static _ => new(IPAddress.Loopback, 8600);
+        _command = new("dns", """
+            Answers DNS queries for services and leaders. Runs until you press Ctrl-C.
+
+            SERVICE.service.quorate has the records A, AAAA and SRV of the instances. While no server answers, these are the last known
+            ones. NAME.leader.quorate is answered only after a majority of the servers has confirmed the leader. Names outside of
+            .quorate are refused. Every program that can reach the ports learns the addresses.
+            """) { _listen, _http, _leaders, _layout, _root, _suspects, _cache };
+        _session = new(_command);
+        _command.SetAction((parsed, _) => Run(parsed));
+    }
+
+    public static Command Command() => new DnsCommand()._command;
+
+    private static Option<IPEndPoint> Address(string name, string description) => new(name)
+    {
+        Description = description,
+        HelpName = "ADDRESS:PORT",
+        CustomParser = result =>
+        {
+            // Without this check, "53" would be the address 0.0.0.53, and a missing port would be a random one.
+            var text = result.Tokens[0].Value;
+            if (IPEndPoint.TryParse(text, out var address) && text.EndsWith($":{address.Port}", StringComparison.Ordinal))
+                return address;
+            result.AddError($"{name} {text} is not an IP address with a port, such as 127.0.0.1:8600 or [::1]:8600.");
+            return null;
+        },
+    };
+
+    private async Task<int> Run(ParseResult parsed)
+    {
+        using var interrupt = new InterruptSignal();
+        var opening = _listen;
+        try
+        {
+            _ = _session.IdentitiesOf(parsed);   // a malformed one fails at once
+            await using var connection = new QuorateConnection(
+                _session.OptionsOf(parsed), (client, cancel) => _session.Authenticate(client, parsed, cancel));
+            connection.AttemptFailed += static problem => Console.Error.WriteLine($"quorate: {problem.Message} Retrying.");
+            var layout = parsed.GetValue(_layout);
+            var root = parsed.GetValue(_root) ?? (layout == ServiceLayout.Dubbo ? "/dubbo" : ServiceRegistry.DefaultRoot);
+            var registry = new ServiceRegistry(connection, root) { Layout = layout, CacheDirectory = parsed.GetValue(_cache) };
+            var directory = new ServiceDirectory(registry, ElectionsOf(parsed, connection), parsed.GetValue(_suspects));
+            using var dns = new DnsPorts(parsed.GetRequiredValue(_listen), new(new DnsZone(directory).Find));
+            opening = _http;
+            using var http = parsed.GetValue(_http) is not { } address ? null : await HttpPort.Open(
+                new(address.Address.ToString(), address.Port, "http"), TimeSpan.FromMinutes(1), new(),
+                new PrometheusTargets(directory).Find, NullLogger.Instance, interrupt.Token);
+            Console.WriteLine($"Answering DNS on {dns.Endpoint}{(http is null ? "" : $", and http://{http.Endpoint}/http_sd")}.");
+            await await Task.WhenAny(directory.Follow(interrupt.Token), dns.Serve(interrupt.Token));
+            return 0;
+        }
+        catch (OperationCanceledException) when (interrupt.ExitCode is not null)
+        {
+            return 0;
+        }
+        catch (Exception e) when ((e as SocketException ?? e.InnerException) is SocketException cause && e is not ZooException)
+        {
+            await Console.Error.WriteLineAsync(
+                $"quorate: Cannot listen on {parsed.GetValue(opening)}: {cause.Message}. Choose another address with {opening.Name}.");
+            return Refused;
+        }
+        catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
+        {
+            await Console.Error.WriteLineAsync($"quorate: {e.Message}");
+            return Refused;
+        }
+    }
+
+    private Dictionary<string, LeaderElection> ElectionsOf(ParseResult parsed, QuorateConnection connection)
+    {
+        var elections = new Dictionary<string, LeaderElection>(StringComparer.OrdinalIgnoreCase);
+        foreach (var leader in parsed.GetValue(_leaders) ?? [])
+            if (leader.Split('=', 2) is not [var name, var path] || !DnsZone.IsName(name))
+                throw new ArgumentException($"--leader {leader} is not a DNS name with a path, such as billing=/billing/leader.");
+            else if (!elections.TryAdd(name, connection.Election(path)))
+                throw new ArgumentException($"--leader names {name} twice. Give each election a name of its own.");
+        return elections;
+    }
+}

@@ -1,0 +1,138 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+using ARSoft.Tools.Net;
+using ARSoft.Tools.Net.Dns;
+
+namespace Quorate.Cli.NameServer;
+
+/// <summary>An authoritative name server without sockets: it turns a query into its response. It never asks another name server.</summary>
+/// <param name="find">Looks up the labels before .quorate.</param>
+internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumerable<DnsTarget> Targets)>> find)
+{
+    /// <summary>The largest datagram, if the client accepts it. HAProxy accepts up to this size, and never asks again over TCP.</summary>
+    public const int DatagramMax = 8192;
+
+    private const int DatagramMin = 512, HeaderLength = 12, RecordLengthMin = 16;
+
+    /// <summary>The last offset to which a compressed name can point.</summary>
+    private const int PointerMax = 0x3fff;
+
+    /// <summary>Nobody may keep an answer, not even a negative one: an instance drains for only a few seconds.</summary>
+    private const int Ttl = 0;
+
+    /// <summary>Returns the response; null if the bytes deserve none.</summary>
+    public async Task<DnsRawPackage?> Respond(byte[] bytes, bool isDatagram)
+    {
+        // Two servers that answered responses would keep each other busy for ever.
+        if (bytes.Length < HeaderLength || (bytes[2] & 0x80) != 0)
+            return null;
+        var query = Parse(bytes);
+        var response = new DnsMessage
+        {
+            TransactionID = (ushort)((bytes[0] << 8) | bytes[1]),
+            IsQuery = false,
+            OperationCode = (OperationCode)(bytes[2] >> 3),
+            IsRecursionDesired = (bytes[2] & 1) != 0,
+            Questions = query?.Questions ?? [],
+            EDnsOptions = query?.EDnsOptions is null ? null : new(DatagramMax),
+        };
+        response.ReturnCode = query switch
+        {
+            _ when response.OperationCode != OperationCode.Query => ReturnCode.NotImplemented,
+            null => ReturnCode.FormatError,
+            { EDnsOptions.Version: > 0 } => ReturnCode.BadVersion,
+            _ => await Answer(query.Questions[0], response),
+        };
+        int accepted = query?.EDnsOptions?.UdpPayloadSize ?? 0;
+        return Fit(response, isDatagram ? Math.Clamp(accepted, DatagramMin, DatagramMax) : ushort.MaxValue);
+    }
+
+    /// <summary>Returns a query with one question; null for all other bytes.</summary>
+    private static DnsMessage? Parse(byte[] bytes)
+    {
+        // The library reserves memory for as many records as the header announces.
+        if (bytes is not [_, _, _, _, 0, 1, 0, 0, 0, <= 1, 0, <= 2, ..])
+            return null;
+        try
+        {
+            // The name is sent back, and the library reads longer labels than it can write.
+            var query = DnsMessage.Parse(bytes);
+            return query.Questions[0].Name.Labels is var labels && labels.Sum(static label => label.Length + 1) < 255
+                && labels.All(static label => label.Length < 64) ? query : null;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null;   // The library has no exception of its own for malformed messages.
+        }
+    }
+
+    private async Task<ReturnCode> Answer(DnsQuestion question, DnsMessage response)
+    {
+        var (name, type) = (question.Name, question.RecordType);
+        if (!name.IsEqualOrSubDomainOf(DnsZone.Origin) || question.RecordClass != RecordClass.INet
+            || type is RecordType.Axfr or RecordType.Ixfr)
+            return ReturnCode.Refused;
+        var (code, found) = await find([.. name.Labels[..^1].Select(static label => label.ToLowerInvariant())]);
+        if (code == ReturnCode.ServerFailure)
+            return code;
+
+        // Most programs use the first record, and a truncated response has only the first ones.
+        var targets = found.Shuffle()
+            .Select(static target => (target.Port, target.Weight, target.Host, Address: AddressOf(target.Host)))
+            .Where(static target => target.Address is not null || DnsZone.IsName(target.Host.TrimEnd('.')))
+            .ToList();
+        var addresses = targets.Select(static target => target.Address).OfType<IPAddress>().Distinct();
+        var soa = new SoaRecord(DnsZone.Origin, Ttl, DnsZone.Origin, DnsZone.Origin, serialNumber: 1, 3600, 600, 86400, Ttl);
+        if (type == RecordType.Srv)
+        {
+            response.AnswerRecords.AddRange(targets.Where(static target => target.Port >= 0)
+                .GroupBy(static target => (Name: target.Address is { } ip ? DnsZone.NameOf(ip) : NameOf(target.Host), target.Port))
+                .Select(same => new SrvRecord(name, Ttl, priority: 1, (ushort)same.First().Weight, (ushort)same.Key.Port, same.Key.Name)));
+            response.AdditionalRecords.AddRange(addresses.Select(static address => RecordOf(DnsZone.NameOf(address), address)));
+        }
+        else if (type is RecordType.A or RecordType.Aaaa && targets.Count > 0 && !addresses.Any())
+            response.AnswerRecords.Add(new CNameRecord(name, Ttl, NameOf(targets[0].Host)));
+        else if (type == RecordType.Soa && name.LabelCount == 1)
+            response.AnswerRecords.Add(soa);
+        else
+            response.AnswerRecords.AddRange(addresses.Select(address => RecordOf(name, address))
+                .Where(record => record.RecordType == type || type == RecordType.Any));
+        if (response.AnswerRecords.Count == 0)
+            response.AuthorityRecords.Add(soa);
+        response.IsAuthoritiveAnswer = true;
+        return code;
+    }
+
+    private static IPAddress? AddressOf(string host) =>
+        !IPAddress.TryParse(host, out var address) ? null : address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+
+    private static DomainName NameOf(string host) => new(host.TrimEnd('.').Split('.'));
+
+    private static DnsRecordBase RecordOf(DomainName name, IPAddress address) =>
+        address.AddressFamily == AddressFamily.InterNetwork ? new ARecord(name, Ttl, address) : new AaaaRecord(name, Ttl, address);
+
+    /// <summary>Encodes a response in at most so many bytes. It gives up the additional addresses first, and then answers.</summary>
+    private static DnsRawPackage Fit(DnsMessage response, int lengthMax)
+    {
+        KeepAnswers(lengthMax / RecordLengthMin);
+        var encoded = Encode(response);
+        if (encoded.Length <= Math.Min(lengthMax, PointerMax))
+            return encoded;
+        response.AdditionalRecords.RemoveAll(static record => record is not OptRecord);
+        while ((encoded = Encode(response)).Length > lengthMax && response.AnswerRecords.Count > 0)
+            KeepAnswers((int)((long)response.AnswerRecords.Count * lengthMax / encoded.Length));
+        return encoded;
+
+        void KeepAnswers(int count)
+        {
+            // Over TCP the flag would only make the client give up.
+            response.IsTruncated |= response.AnswerRecords.Count > count && lengthMax <= DatagramMax;
+            response.AnswerRecords = [.. response.AnswerRecords.Take(count)];
+        }
+    }
+
+    // The library offers its encoder only inside its own server, which has no limit on connections and answers responses.
+    [UnsafeAccessor(UnsafeAccessorKind.Method)]
+    private static extern DnsRawPackage Encode(DnsMessageBase message);
+}

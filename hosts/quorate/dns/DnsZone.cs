@@ -1,0 +1,74 @@
+using System.Buffers;
+using System.Net;
+using System.Text.RegularExpressions;
+using ARSoft.Tools.Net;
+using ARSoft.Tools.Net.Dns;
+
+namespace Quorate.Cli.NameServer;
+
+/// <summary>A host and a port behind a name.</summary>
+/// <param name="Host">An IP address or a host name.</param>
+/// <param name="Port">The port; negative if there is none.</param>
+/// <param name="Weight">The share of the calls.</param>
+internal readonly record struct DnsTarget(string Host, int Port = -1, int Weight = 1);
+
+/// <summary>The meaning of the names below .quorate.</summary>
+internal sealed partial class DnsZone(ServiceDirectory directory)
+{
+    private const string Addresses = "addr", Tcp = "_tcp";
+
+    public static DomainName Origin { get; } = new(["quorate"]);
+
+    /// <summary>Whether a text can be sent as a name. DNS allows more, but resolvers do not.</summary>
+    public static bool IsName(string text) => text.Length <= 253 && Name().IsMatch(text);
+
+    /// <summary>Returns the name that stands for an IP address. The target of an SRV record must be a name.</summary>
+    public static DomainName NameOf(IPAddress address) =>
+        new([Convert.ToHexStringLower(address.GetAddressBytes()), Addresses, .. Origin.Labels]);
+
+    /// <summary>Looks a name up.</summary>
+    /// <param name="labels">The labels before .quorate, in lower case.</param>
+    public async Task<(ReturnCode Code, IEnumerable<DnsTarget> Targets)> Find(string[] labels) => labels switch
+    {
+        [] or [Addresses or "service" or "leader"] => (ReturnCode.NoError, []),
+        [{ Length: 8 or 32 } hex, Addresses] when AddressOf(hex) is { } address => (ReturnCode.NoError, [new(address.ToString())]),
+        [.. var name, "service"] => await Find(name, directory.Services, directory.Usable),
+        [.. var name, "leader"] => await Find(name, directory.Elections, directory.Leader),
+        _ => (ReturnCode.NxDomain, []),
+    };
+
+    private static async Task<(ReturnCode, IEnumerable<DnsTarget>)> Find(
+        string[] labels, IEnumerable<string>? names, Func<string, Task<IReadOnlyList<ServiceInstance>?>> read)
+    {
+        if (names is null)
+            return (ReturnCode.ServerFailure, []);
+        var (wanted, endpoint) = labels switch
+        {
+            [['_', .. var service], Tcp] => (service, null),                                // as in Consul
+            [['_', .. var port], Tcp, .. var service] => (string.Join('.', service), port), // as in Kubernetes
+            _ => (string.Join('.', labels), (string?)null),
+        };
+        // Of names that differ only in case, the last in ordinal order is the one in lower case.
+        if (names.LastOrDefault(name => name.Equals(wanted, StringComparison.OrdinalIgnoreCase)) is { } found)
+            return await read(found) is { } instances
+                ? (ReturnCode.NoError, instances.SelectMany(instance => TargetsOf(instance, endpoint)))
+                : (ReturnCode.ServerFailure, []);
+        // NXDOMAIN denies all names below (RFC 8020), and some resolvers ask for one label after the other.
+        var isParent = labels[0] == Tcp || names.Any(name => name.EndsWith($".{wanted}", StringComparison.OrdinalIgnoreCase));
+        return (isParent ? ReturnCode.NoError : ReturnCode.NxDomain, []);
+    }
+
+    private static IEnumerable<DnsTarget> TargetsOf(ServiceInstance instance, string? endpoint) => instance.AllEndpoints
+        .Where(some => endpoint?.Equals(some.Name.Length > 0 ? some.Name : some.Uri.Scheme, StringComparison.OrdinalIgnoreCase) ?? true)
+        .Take(1)
+        .Select(some => new DnsTarget(some.Uri.Host == "localhost" ? "127.0.0.1" : some.Uri.DnsSafeHost, some.Uri.Port, instance.Weight));
+
+    private static IPAddress? AddressOf(string hex)
+    {
+        var bytes = new byte[hex.Length / 2];
+        return Convert.FromHexString(hex, bytes, out _, out _) == OperationStatus.Done ? new(bytes) : null;
+    }
+
+    [GeneratedRegex(@"\A[A-Za-z0-9_-]{1,63}(\.[A-Za-z0-9_-]{1,63})*\z")]
+    private static partial Regex Name();
+}

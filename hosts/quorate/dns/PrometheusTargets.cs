@@ -1,0 +1,54 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+using Quorate.Hosts.Http;
+
+namespace Quorate.Cli.NameServer;
+
+/// <summary>The instances as targets for Prometheus: https://prometheus.io/docs/prometheus/latest/http_sd/.</summary>
+internal sealed class PrometheusTargets(ServiceDirectory directory)
+{
+    private const string Prefix = "__meta_quorate_";
+
+    public async Task<Page> Find(HttpRequest request)
+    {
+        if (request.Path != "/http_sd")
+            return Page.Text(StatusCodes.Status404NotFound, "There is no such page. The targets are at /http_sd?service=NAME.");
+        // Prometheus keeps its targets after an error, and would drop them after an incomplete list.
+        if (directory.Services is not { } services)
+            return Unknown("the services");
+        var wanted = request.Query["service"];
+        var groups = new JsonArray();
+        foreach (var service in services.Where(name => wanted.Count == 0 || wanted.Contains(name, StringComparer.OrdinalIgnoreCase)))
+        {
+            if (await directory.Registered(service) is not { } instances)
+                return Unknown($"the instances of {service}");
+            foreach (var instance in instances.Where(static instance => instance.Endpoint.Port >= 0))
+                groups.Add((JsonNode)GroupOf(instance));
+        }
+        return new(StatusCodes.Status200OK, "application/json", Encoding.UTF8.GetBytes(groups.ToJsonString()));
+    }
+
+    private static Page Unknown(string what) => Page.Text(
+        StatusCodes.Status503ServiceUnavailable, $"No server has listed {what} yet. Check the options --server and --auth of quorate dns.");
+
+    private static JsonObject GroupOf(ServiceInstance instance)
+    {
+        var labels = new JsonObject
+        {
+            [$"{Prefix}service"] = instance.Service,
+            [$"{Prefix}id"] = instance.Id,
+            [$"{Prefix}scheme"] = instance.Endpoint.Scheme,
+            [$"{Prefix}ready"] = instance.Status == ServiceStatus.Ready ? "true" : "false",
+            [$"{Prefix}zone"] = instance.Zone ?? "",
+        };
+        foreach (var (name, endpoint) in instance.OtherEndpoints.Where(static other => other.Name.Length > 0))
+            labels[$"{Prefix}endpoint_{LabelOf(name)}"] = $"{endpoint.Host}:{endpoint.Port}";
+        foreach (var (key, value) in instance.Metadata)
+            labels[$"{Prefix}metadata_{LabelOf(key)}"] = value;
+        return new() { ["targets"] = new JsonArray($"{instance.Endpoint.Host}:{instance.Endpoint.Port}"), ["labels"] = labels };
+    }
+
+    /// <summary>Prometheus refuses the whole list if one name of a label has another character.</summary>
+    private static string LabelOf(string name) => string.Concat(name.Select(static c => char.IsAsciiLetterOrDigit(c) ? c : '_'));
+}

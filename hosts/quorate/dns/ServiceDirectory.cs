@@ -1,0 +1,84 @@
+using System.Text;
+
+namespace Quorate.Cli.NameServer;
+
+/// <summary>All services of a registry, and the leaders of some elections. Names are case-insensitive, as in DNS.</summary>
+/// <param name="registry">The registry.</param>
+/// <param name="elections">The elections by name.</param>
+/// <param name="keepsSuspects">Whether callers get suspects too.</param>
+internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<string, LeaderElection> elections, bool keepsSuspects)
+{
+    /// <summary>The most lookups that wait for a server at one time. Further ones fail at once.</summary>
+    private const int WaitingMax = 256;
+
+    /// <summary>Shorter than the timeout of common resolvers, so that these learn of the failure and do not ask again and again.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(0.9);
+
+    private int _waiting;
+
+    /// <summary>The names of the services, sorted; null until they are known.</summary>
+    public IReadOnlyList<string>? Services => registry.WatchServices().Names;
+
+    public IEnumerable<string> Elections => elections.Keys;
+
+    /// <summary>Follows every service, so that it is known when its first query comes during an outage.</summary>
+    /// <exception cref="ZooException">A server has refused to list the services.</exception>
+    public async Task Follow(CancellationToken stop)
+    {
+        List<ServiceView> views = [];
+        while (true)
+        {
+            var (names, changed) = registry.WatchServices();
+            (var earlier, views) = (views, [.. (names ?? []).Select(registry.GetView)]);
+            foreach (var view in earlier)
+                await view.DisposeAsync();
+            await changed.WaitAsync(stop);
+        }
+    }
+
+    /// <summary>Returns the instances that should get calls; null if they are not known.</summary>
+    public Task<IReadOnlyList<ServiceInstance>?> Usable(string service) => Read(service, view => view.GetUsable(keepsSuspects));
+
+    /// <summary>Returns the instances, ready or not; null if they are not known.</summary>
+    public Task<IReadOnlyList<ServiceInstance>?> Registered(string service) =>
+        Read(service, view => keepsSuspects ? [.. view.Instances, .. view.Suspects] : view.Instances);
+
+    /// <summary>Returns the leader, or none if nobody leads or its data are no address; null if no majority has confirmed that.</summary>
+    /// <remarks>
+    /// Each lookup asks the servers. A watch would be cheaper, but on a silent connection it keeps a deposed leader for seconds.
+    /// </remarks>
+    public Task<IReadOnlyList<ServiceInstance>?> Leader(string name) => Ask(async cancel =>
+    {
+        var text = await elections[name].GetLeaderAsync(cancel) is { } leader ? Encoding.UTF8.GetString(leader.Data.Span).Trim() : "";
+        return Uri.TryCreate(text.Contains("://", StringComparison.Ordinal) ? text : $"tcp://{text}", UriKind.Absolute, out var endpoint)
+            ? [new() { Service = name, Endpoint = endpoint }]
+            : [];
+    });
+
+    private async Task<IReadOnlyList<ServiceInstance>?> Read(string service, Func<ServiceView, IReadOnlyList<ServiceInstance>> select)
+    {
+        await using var view = registry.GetView(service);
+        return view.IsKnown ? select(view) : await Ask(async cancel =>
+        {
+            await using var known = await registry.DiscoverAsync(service, cancel);
+            return select(known);
+        });
+    }
+
+    private async Task<IReadOnlyList<ServiceInstance>?> Ask(Func<CancellationToken, Task<IReadOnlyList<ServiceInstance>>> ask)
+    {
+        using var timeout = new CancellationTokenSource(Patience);
+        try
+        {
+            return Interlocked.Increment(ref _waiting) > WaitingMax ? null : await ask(timeout.Token);
+        }
+        catch (Exception e) when (e is ZooException or OperationCanceledException or ObjectDisposedException)
+        {
+            return null;
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _waiting);
+        }
+    }
+}
