@@ -6,6 +6,7 @@ using BenchmarkDotNet.Jobs;
 using BenchmarkDotNet.Running;
 using BenchmarkDotNet.Toolchains.InProcess.Emit;
 using Quorate.Bench;
+using Quorate.Bench.Discovery;
 
 // dotnet run -c Release --project bench -- --filter '*Codec*' [--in-process]
 //
@@ -17,6 +18,10 @@ switch (args.FirstOrDefault())
         return await ClientLoad.Run(args[1..]);
     case "recipes":
         return await RecipeLatency.Run(args[1..]);
+    case "discovery":
+        return await FailedCalls.Run(args[1..]);
+    case OrdersInstance.Verb:
+        return await OrdersInstance.Run(args[1..]);
     case "flood":
         return await Flood.Run(args[1..]);
     case "memory-start":

@@ -1,0 +1,47 @@
+using System.Diagnostics;
+
+namespace Quorate.Bench.Discovery;
+
+/// <summary>A call that has ended.</summary>
+/// <param name="Start">When it began, as a timestamp of <see cref="Stopwatch"/>.</param>
+/// <param name="End">When it ended.</param>
+/// <param name="Instance">Who has answered; null if it has failed.</param>
+internal readonly record struct Call(long Start, long End, string? Instance);
+
+/// <summary>Begins 100 calls per second, whether or not the earlier ones have ended. It never repeats a call.</summary>
+internal sealed class SteadyCaller : IDisposable
+{
+    private readonly PeriodicTimer _timer = new(TimeSpan.FromMilliseconds(10));
+    private readonly Task<Call[]> _calls;
+
+    public SteadyCaller(Func<HttpClient> clients) => _calls = Task.Run(async () =>
+    {
+        List<Task<Call>> calls = [];
+        while (await _timer.WaitForNextTickAsync())
+            calls.Add(Send(clients()));
+        return await Task.WhenAll(calls);
+    });
+
+    public static async Task<Call> Send(HttpClient client)
+    {
+        var start = Stopwatch.GetTimestamp();
+        try
+        {
+            var instance = await client.GetStringAsync(new Uri("/", UriKind.Relative));
+            return new(start, Stopwatch.GetTimestamp(), instance);
+        }
+        catch (Exception e) when (e is HttpRequestException or OperationCanceledException or IOException)
+        {
+            return new(start, Stopwatch.GetTimestamp(), null);
+        }
+    }
+
+    /// <summary>Begins no more calls, and returns all.</summary>
+    public Task<Call[]> Stop()
+    {
+        Dispose();
+        return _calls;
+    }
+
+    public void Dispose() => _timer.Dispose();
+}
