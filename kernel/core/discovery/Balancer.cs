@@ -18,6 +18,9 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     /// <summary>The longest ejection, in multiples of the first.</summary>
     public const int EjectionFactorMax = 6;
 
+    /// <summary>How long a success shows that an instance does not hang.</summary>
+    private static readonly TimeSpan SuccessLasts = TimeSpan.FromMilliseconds(500);
+
     private readonly List<Callee<T>> _candidates = [];
     private long _calls;
 
@@ -64,14 +67,19 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         var (callee, wasEjected) = (call.Callee, call.Callee.IsEjected);
         if (call.Number <= callee.JudgedThrough)
             return false;   // a hundred calls that hang together are one failure
+        // If later calls succeed, this one was slow. Otherwise a few abandoned long polls would move all load to one instance.
+        var isDown = outcome == CallOutcome.Unreachable
+            && (callee.LastSuccess.Call < call.Number || now >= callee.LastSuccess.At + SuccessLasts);
         if (outcome == CallOutcome.Succeeded)
         {
-            callee.IsConfirmed = true;
+            (callee.IsConfirmed, callee.LastSuccess) = (true, (call.Number, now));
             callee.Restore();
         }
-        else if (outcome == CallOutcome.Unreachable || wasEjected || (++callee.Failures >= FailuresToEject && MayEjectForErrors(callee)))
+        else if (isDown || wasEjected || (++callee.Failures >= FailuresToEject && MayEjectForErrors(callee)))
         {
-            (callee.Ejections, callee.JudgedThrough) = (Math.Min(callee.Ejections + 1, EjectionFactorMax), callee.LastCall);
+            // An instance may pass each trial and fail the real calls. So only some time without an ejection resets their length.
+            var earlier = wasEjected || now < callee.TrialAt + Ejection(EjectionFactorMax) ? callee.Ejections : 0;
+            (callee.IsEjected, callee.Ejections, callee.JudgedThrough) = (true, Math.Min(earlier + 1, EjectionFactorMax), callee.LastCall);
             PostponeTrial(callee, now);
         }
         if (callee.IsEjected == wasEjected)
@@ -90,8 +98,9 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         : settings.Zone is not null && callee.Listing.Zone == settings.Zone ? Rank.ReadyInZone
         : Rank.Ready;
 
-    private void PostponeTrial(Callee<T> callee, Instant now) =>
-        callee.TrialAt = now + new TimeSpan(settings.EjectionTime.Ticks * callee.Ejections);
+    private void PostponeTrial(Callee<T> callee, Instant now) => callee.TrialAt = now + Ejection(callee.Ejections);
+
+    private TimeSpan Ejection(int factor) => new(settings.EjectionTime.Ticks * factor);
 
     /// <summary>Whether half of an instance's peers remain without it. Errors of more have a common cause, such as the requests.</summary>
     private bool MayEjectForErrors(Callee<T> failing)

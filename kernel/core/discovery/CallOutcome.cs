@@ -7,6 +7,9 @@ public enum CallOutcome
     Succeeded,
     /// <summary>The instance reported an error of its own, or the connection broke. Three in a row eject it.</summary>
     Failed,
-    /// <summary>The caller could not connect, or the call timed out. This ejects the instance at once.</summary>
+    /// <summary>
+    /// The caller could not connect, or the call timed out. This ejects the instance at once. It counts as <see cref="Failed"/> if the
+    /// instance has just answered a later call.
+    /// </summary>
     Unreachable,
 }

@@ -38,10 +38,10 @@ internal sealed class Callee<T>(Listing<T> listing)
     /// <summary>The number of failures in a row.</summary>
     public int Failures { get; set; }
 
-    /// <summary>The number of ejections without a success in between.</summary>
+    /// <summary>The number of ejections that have followed each other closely.</summary>
     public int Ejections { get; set; }
 
-    public bool IsEjected => Ejections > 0;
+    public bool IsEjected { get; set; }
 
     /// <summary>When an ejected instance is tried again.</summary>
     public Instant TrialAt { get; set; }
@@ -49,9 +49,12 @@ internal sealed class Callee<T>(Listing<T> listing)
     /// <summary>The number of the newest call of this instance.</summary>
     public long LastCall { get; set; }
 
+    /// <summary>The number of the call that succeeded last, and when it did.</summary>
+    public (long Call, Instant At) LastSuccess { get; set; }
+
     /// <summary>The number of the newest call that began before the last ejection, or before its end.</summary>
     public long JudgedThrough { get; set; }
 
     /// <summary>Ends an ejection.</summary>
-    public void Restore() => (Failures, Ejections, JudgedThrough) = (0, 0, IsEjected ? LastCall : JudgedThrough);
+    public void Restore() => (Failures, IsEjected, JudgedThrough) = (0, false, IsEjected ? LastCall : JudgedThrough);
 }

@@ -116,6 +116,35 @@ public sealed class CallerTests
     }
 
     [Fact]
+    public void An_instance_that_passes_its_trials_and_fails_again_is_ejected_for_longer_until_it_has_worked_for_a_while()
+    {
+        List("ab");
+        foreach (var (working, factor) in ((int, int)[])[(0, 1), (0, 2), (1, 3), (20, 1)])
+        {
+            Wait(working * Settings.EjectionTime);
+            Call('a', CallOutcome.Unreachable);
+            Wait(factor * Settings.EjectionTime - TimeSpan.FromTicks(1));
+            Assert.Equal("b", Called());
+            Wait(TimeSpan.FromTicks(1));
+            Assert.Equal("ab", Called());
+        }
+    }
+
+    [Theory]
+    [InlineData(100, "ab")]
+    [InlineData(1000, "b")]
+    public void A_timeout_does_not_eject_an_instance_that_still_answers_later_calls(int silentMilliseconds, string called)
+    {
+        List("ab");
+        var poll = Begin('a');
+        Wait(TimeSpan.FromSeconds(30));
+        Call('a', CallOutcome.Succeeded);
+        Wait(TimeSpan.FromMilliseconds(silentMilliseconds));
+        End(poll, CallOutcome.Unreachable);
+        Assert.Equal(called, Called());
+    }
+
+    [Fact]
     public void Errors_in_a_row_eject_at_most_half_of_the_instances()
     {
         List("abcd");
