@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using System.Text;
 using ARSoft.Tools.Net;
 using ARSoft.Tools.Net.Dns;
 
@@ -56,10 +57,11 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
             return null;
         try
         {
-            // The name is sent back, and the library reads longer labels than it can write.
+            // The name is sent back, and the library cannot write all that it reads: long labels, and bytes beyond ASCII.
             var query = DnsMessage.Parse(bytes);
             return query.Questions[0].Name.Labels is var labels && labels.Sum(static label => label.Length + 1) < 255
-                && labels.All(static label => label.Length < 64) ? query : null;
+                && labels.All(static label => label.Length < 64)
+                && Ascii.IsValid(bytes.AsSpan(HeaderLength, bytes.AsSpan(HeaderLength).IndexOf((byte)0))) ? query : null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

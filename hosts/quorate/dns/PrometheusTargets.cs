@@ -21,7 +21,7 @@ internal sealed class PrometheusTargets(ServiceDirectory directory)
         var groups = new JsonArray();
         foreach (var service in services.Where(name => wanted.Count == 0 || wanted.Contains(name, StringComparer.OrdinalIgnoreCase)))
         {
-            if (await directory.Registered(service) is not { } instances)
+            if (await directory.Registered(service, isOptional: wanted.Count == 0) is not { } instances)
                 return Unknown($"the instances of {service}");
             foreach (var instance in instances.Where(static instance => instance.Endpoint.Port >= 0))
                 groups.Add((JsonNode)GroupOf(instance));

@@ -37,11 +37,14 @@ internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<stri
     }
 
     /// <summary>Returns the instances that should get calls; null if they are not known.</summary>
-    public Task<IReadOnlyList<ServiceInstance>?> Usable(string service) => Read(service, view => view.GetUsable(keepsSuspects));
+    public Task<IReadOnlyList<ServiceInstance>?> Usable(string service) =>
+        Read(service, isOptional: false, view => view.GetUsable(keepsSuspects));
 
     /// <summary>Returns the instances, ready or not; null if they are not known.</summary>
-    public Task<IReadOnlyList<ServiceInstance>?> Registered(string service) =>
-        Read(service, view => keepsSuspects ? [.. view.Instances, .. view.Suspects] : view.Instances);
+    /// <param name="service">The name of the service.</param>
+    /// <param name="isOptional">Whether a service that this client may not read has no instances.</param>
+    public Task<IReadOnlyList<ServiceInstance>?> Registered(string service, bool isOptional) =>
+        Read(service, isOptional, view => keepsSuspects ? [.. view.Instances, .. view.Suspects] : view.Instances);
 
     /// <summary>Returns the leader, or none if nobody leads or its data are no address; null if no majority has confirmed that.</summary>
     /// <remarks>
@@ -55,13 +58,21 @@ internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<stri
             : [];
     });
 
-    private async Task<IReadOnlyList<ServiceInstance>?> Read(string service, Func<ServiceView, IReadOnlyList<ServiceInstance>> select)
+    private async Task<IReadOnlyList<ServiceInstance>?> Read(
+        string service, bool isOptional, Func<ServiceView, IReadOnlyList<ServiceInstance>> select)
     {
         await using var view = registry.GetView(service);
         return view.IsKnown ? select(view) : await Ask(async cancel =>
         {
-            await using var known = await registry.DiscoverAsync(service, cancel);
-            return select(known);
+            try
+            {
+                await using var known = await registry.DiscoverAsync(service, cancel);
+                return select(known);
+            }
+            catch (NoAuthException) when (isOptional)
+            {
+                return [];
+            }
         });
     }
 

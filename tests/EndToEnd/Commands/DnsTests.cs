@@ -72,6 +72,7 @@ public sealed partial class DnsTests : IAsyncLifetime
             ("billing.leader.quorate A", "NXDOMAIN"),
             ("example.com A", "REFUSED"),
             (". NS", "REFUSED"),
+            (@"b\252cher.example A", "FORMERR"),
             ("orders.service.quorate CH TXT", "REFUSED"),
             ("orders.service.quorate A +edns=1 +noednsnegotiation", "BADVERS"),
             ("orders.service.quorate A +opcode=update", "NOTIMP"),
@@ -211,6 +212,10 @@ public sealed partial class DnsTests : IAsyncLifetime
         await app.StartAsync(cancel);
         await using var first = await _registry.RegisterAsync(
             At("orders", urls[0]) with { Metadata = new Dictionary<string, string> { ["build-id"] = "7" } }, cancel);
+        // A service that the name server may not read must not hide the others from Prometheus.
+        await using var owner = await ZooClient.ConnectAsync(_server.Endpoint, cancel);
+        await owner.AddAuthAsync("digest", "bob:secret"u8.ToArray(), cancel);
+        await owner.CreateAsync("/services/secret", acl: AclRule.Creator, cancellationToken: cancel);
         using var dns = Start("--http", $"127.0.0.1:{targets}");
 
         var guide = MarkdownFile.All.Single(static document => document.Name.EndsWith("dns.md", StringComparison.Ordinal)).Text;
