@@ -44,6 +44,10 @@ public sealed class InstanceTests : IDisposable
     [InlineData("10.0.0.7", "http://10.0.0.7:81/", "http://unix:/tmp/socket", "http://+:81")]
     [InlineData("10.0.0.7", "http://10.0.1.7:8080/", "http://[::]:80", "http://10.0.1.7:8080")]
     [InlineData("10.0.0.7", "https://10.0.0.7:8443/", "http://[::]:8080", "https://[::]:8443")]
+    [InlineData("127.0.0.1", "http://127.0.0.2:5000/", "http://127.0.0.2:5000")]
+    [InlineData("::1", "http://127.0.0.1:5000/", "http://127.0.0.1:5000")]
+    [InlineData("::1", "http://127.0.0.1:5000/", "http://0.0.0.0:5000")]
+    [InlineData("fd00::7", "http://[fd00::7]:81/", "http://0.0.0.0:80", "http://[::]:81")]
     [InlineData("fd00::7", "http://[fd00::7]:8080/", "http://[::]:8080")]
     public async Task Callers_get_the_address_at_which_an_application_can_be_reached(string local, string found, params string[] listening)
     {

@@ -44,14 +44,19 @@ public sealed class BalancingTests
         }
     }
 
-    [Fact]
-    public async Task A_computer_that_never_answers_costs_no_call()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_computer_that_never_answers_costs_no_call(bool isSuspect)
     {
         await using var world = InManualTime();
         await world.Instance("a");
-        await world.RegisterDead();
-        var attempts = 0;
-        var caller = await world.Caller(client: http => http.AddQuorateServiceDiscovery().UseSocketsHttpHandler((sockets, _) =>
+        await using var connection = MemoryConnections.Over(new(world.Ensemble));
+        var (client, attempts) = (await connection.GetAsync(Cancel), 0);
+        await client.EnsureExistsAsync("/services/orders", Cancel);
+        await client.CreateAsync("/services/orders/dead", "http://127.0.0.1:1"u8.ToArray(), cancellationToken: Cancel);
+        var caller = await world.Caller(static options => options.ConnectToSuspects = true, http => http
+            .AddQuorateServiceDiscovery().UseSocketsHttpHandler((sockets, _) =>
             sockets.ConnectCallback = async (context, cancel) =>
             {
                 if (context.DnsEndPoint.Port == 1)
@@ -61,8 +66,60 @@ public sealed class BalancingTests
                 return new NetworkStream(socket, ownsSocket: true);
             }));
         await Sees(caller, static view => view.Instances.Count == 2);
-        Assert.Equal(["a"], await Answers(caller));
+        if (isSuspect)
+            await client.DeleteAsync("/services/orders/dead", cancellationToken: Cancel);
+        await Sees(caller, view => view.Suspects.Count == (isSuspect ? 1 : 0));
+        Assert.Equal(["a"], await Answers(caller).WaitAsync(HangTimeout / 2, Cancel));
         Assert.Equal(1, attempts);
+    }
+
+    [Fact]
+    public async Task Short_timeouts_eject_an_instance_that_hangs()
+    {
+        await using var world = InManualTime();
+        var (timeout, hanging) = ((CancellationTokenSource?)null, 0);
+        await world.Instance("a");
+        await world.Instance("b", before: context =>
+        {
+            hanging++;
+            timeout!.CancelAfter(TimeSpan.FromMilliseconds(30));
+            return Task.Delay(Timeout.Infinite, context.RequestAborted);
+        });
+        var caller = await world.Caller();
+        await Sees(caller, static view => view.Instances.Count == 2);
+        for (var i = 0; i < 40; i++)
+            using (timeout = new())
+                await Task.WhenAny(ClientOf(caller).GetStringAsync(Orders, timeout.Token));
+        Assert.InRange(hanging, 1, 3);
+    }
+
+    [Theory]
+    [InlineData("POST")]
+    [InlineData("PATCH")]
+    public async Task A_call_without_content_is_not_repeated_when_its_instance_crashes(string method)
+    {
+        await using var world = InManualTime();
+        var received = 0;
+        for (var i = 0; i < 2; i++)
+        {
+            var port = new TcpListener(IPAddress.Loopback, 0);
+            port.Start();
+            await world.Registry.RegisterAsync(new() { Service = "orders", Endpoint = new($"http://{port.LocalEndpoint}") }, Cancel);
+            _ = CrashInFirstCall(port);
+        }
+        var caller = await world.Caller();
+        await Sees(caller, static view => view.Instances.Count == 2);
+        using var request = new HttpRequestMessage(new(method), Orders);
+        await Assert.ThrowsAsync<HttpRequestException>(() => ClientOf(caller).SendAsync(request, Cancel));
+        Assert.Equal((1, null), (received, request.Content));
+
+        async Task CrashInFirstCall(TcpListener port)
+        {
+            using var connection = await port.AcceptSocketAsync(Cancel);
+            port.Dispose();
+            await connection.ReceiveAsync(new byte[4096], Cancel);
+            received++;
+        }
     }
 
     [Fact]

@@ -17,7 +17,7 @@ internal sealed partial class BalancingHandler(
     private static readonly TimeSpan TrialTimeout = TimeSpan.FromSeconds(30);
 
     // A handler cannot tell a timeout from a caller that has lost interest. So the time until the cancellation decides.
-    private static readonly TimeSpan SlowAfter = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan SlowAfter = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan HangsAfter = TimeSpan.FromSeconds(1);
 
     private readonly OpenConnections? _connections = OpenConnections.Of(primary);
@@ -35,16 +35,20 @@ internal sealed partial class BalancingHandler(
             || (await resolver.GetEndpointsAsync(uri.GetLeftPart(UriPartial.Authority), cancellationToken).ConfigureAwait(false))
                 .Features.Get<ServiceRoute>() is not { } route)
             return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
-        var host = request.Headers.Host;
+        var (host, content) = (request.Headers.Host, request.Content);
         try
         {
+            // .NET repeats a call without content when its connection breaks. The failed connect would hide that the call was sent.
+            if (request.Method == HttpMethod.Post || request.Method == HttpMethod.Patch)
+                request.Content ??= new ByteArrayContent([]);
             if (route.Scheme == Uri.UriSchemeHttps && !options.CertificatesNameInstances)
                 request.Headers.Host ??= route.View.Service;   // the name for SNI and for the check of the certificate
             return await Balance(request, uri, route, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
-            (request.RequestUri, request.Headers.Host) = (uri, host);   // a handler that retries sends the same message again
+            // A handler that retries sends the same message again.
+            (request.RequestUri, request.Headers.Host, request.Content) = (uri, host, content is null ? null : request.Content);
         }
     }
 
@@ -77,7 +81,8 @@ internal sealed partial class BalancingHandler(
                 continue;
             }
             var target = route.Target(uri, call.Instance);
-            var hasOthers = route.View.Instances.Count > tried.Count + 1;
+            var hasOthers = route.View.Instances.Concat(route.View.Suspects.Where(suspect => MayCall(suspect, route)))
+                .Any(other => other.Id != call.Instance.Id && !tried.Contains(other.Id) && route.Serves(other));
             try
             {
                 var response = await Send(request, target, route, call, hasOthers, cancellationToken).ConfigureAwait(false);
@@ -115,7 +120,7 @@ internal sealed partial class BalancingHandler(
 
         ServiceCall? Begin(string? except) => route.View.BeginCall(
             instance => instance.Id != except && !tried.Contains(instance.Id) && route.Serves(instance),
-            suspect => MayConnectToSuspects(route) || (route.EndpointOf(suspect) is { } at && _connections?.Reach(at) == true));
+            suspect => MayCall(suspect, route));
     }
 
     private async Task Try(HttpRequestMessage request, Uri uri, ServiceRoute route, ServiceCall trial)
@@ -167,6 +172,9 @@ internal sealed partial class BalancingHandler(
             route.EndpointOf(instance) is { } at && OpenConnections.AddressOf(at) == address;
     }
 
+    private bool MayCall(ServiceInstance suspect, ServiceRoute route) =>
+        MayConnectToSuspects(route) || (route.EndpointOf(suspect) is { } at && _connections?.Reach(at) == true);
+
     private bool MayConnectToSuspects(ServiceRoute route) =>
         options.ConnectToSuspects || (_checksName && route.Scheme == Uri.UriSchemeHttps);
 
@@ -178,6 +186,6 @@ internal sealed partial class BalancingHandler(
         last?.InnerException);
 
     [LoggerMessage(52, LogLevel.Warning,
-        "No answer from {Instance} after {Seconds:0.###} s: {Reason} Other instances get its calls for now.")]
+        "No answer from {Instance} after {Seconds:0.###} s: {Reason} Unless it answers later calls, other instances get its calls.")]
     private partial void Unreachable(ServiceInstance instance, double seconds, string reason);
 }

@@ -33,7 +33,7 @@ internal static class ListenAddresses
     {
         Uri[] ports = [.. addresses.Select(Parse).OfType<Uri>()];
         var reachable = ports.Where(static port => !port.IsLoopback && !IsUnspecified(port))
-            .Concat(ports.Where(port => IsServedAt(port, local)).Select(port => At(port, local!))).DistinctBy(static port => port.Port);
+            .Concat(ports.Select(port => AtLocal(port, local)).OfType<Uri>()).DistinctBy(static port => port.Port);
         var configured = settings?.GetSection("Kestrel:Endpoints").GetChildren().ToList() ?? [];
         return [.. (reachable.Any() ? reachable : ports.Take(1))
             .Select(port => new NamedEndpoint(configured.Find(named => Parse(named["Url"] ?? "")?.Port == port.Port)?.Key ?? "", port))
@@ -41,8 +41,16 @@ internal static class ListenAddresses
             .ThenBy(static endpoint => endpoint.Uri.Scheme != Uri.UriSchemeHttps)];
     }
 
-    /// <summary>Whether a server with this address can be reached at the computer's address.</summary>
-    private static bool IsServedAt(Uri port, IPAddress? local) => local is not null && (IsUnspecified(port) || IPAddress.IsLoopback(local));
+    /// <summary>Returns a port on all addresses or on loopback as the ensemble's computers reach it; null if they do not.</summary>
+    private static Uri? AtLocal(Uri port, IPAddress? local) => local switch
+    {
+        null => null,
+        { AddressFamily: AddressFamily.InterNetworkV6 } when port.Host == "0.0.0.0" =>
+            IPAddress.IsLoopback(local) ? At(port, IPAddress.Loopback) : null,
+        _ when IsUnspecified(port) => At(port, local),
+        _ when !IPAddress.IsLoopback(local) => null,
+        _ => port.HostNameType is UriHostNameType.IPv4 or UriHostNameType.IPv6 ? port : At(port, local),
+    };
 
     private static bool IsUnspecified(Uri port) =>
         IPAddress.TryParse(port.DnsSafeHost, out var address) && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any));
