@@ -4,7 +4,7 @@ using Quorate.Kernel;
 
 namespace Quorate.Bench;
 
-/// <summary>Starts an in-memory server, as each test of an application would. Goal: under 10 ms.</summary>
+/// <summary>Starts an in-memory server, as each test of an application would.</summary>
 /// <remarks>The code is compiled already. The verb memory-start measures the first server of a process.</remarks>
 public class MemoryHostBench
 {

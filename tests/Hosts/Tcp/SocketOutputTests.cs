@@ -1,3 +1,4 @@
+using CsCheck;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
@@ -136,6 +137,50 @@ public sealed class SocketOutputTests : IDisposable
             return transport;
         }
     }
+
+    /// <summary>In a step, a client gets a reply of some size, or reads what waits in its socket.</summary>
+    [Fact]
+    public void Any_sequence_evicts_the_same_clients_as_a_list_in_the_order_of_progress() =>
+        Gen.Select(Gen.Int[0, 4], Gen.Int[-40, 80]).Array[0, 60].Sample(static steps =>
+        {
+            const int each = 150, all = 300;
+            var (budget, evicted, expected) = (new OutputBudget(congestion: 50, each, all), new List<int>(), new List<int>());
+            var sockets = Enumerable.Range(0, 5).Select(static _ => new FakeTransport { Room = 0 }).ToArray();
+            var outputs = sockets.Select((socket, i) => new SocketOutput(socket, budget)
+            {
+                Drained = static () => { },
+                Ended = static () => { },
+                Evicted = _ => evicted.Add(i),
+            }).ToArray();
+            var (sending, unsent, waiting) = (new int[sockets.Length], new int[sockets.Length], new List<int>());
+            foreach (var (client, bytes) in steps.Where(step => !expected.Contains(step.Item1)))
+            {
+                if (bytes > 0)
+                {
+                    Assert.Equal(unsent[client] <= each, outputs[client].Append(Bytes(0, bytes)));
+                    unsent[client] += unsent[client] <= each ? bytes : 0;
+                    outputs[client].Flush();
+                }
+                else if (waiting.Remove(client))
+                {
+                    sockets[client].MakeRoom(sending[client]);
+                    unsent[client] -= sending[client];
+                }
+                if (unsent[client] > 0 && !waiting.Contains(client))
+                {
+                    sending[client] = unsent[client];
+                    waiting.Add(client);
+                }
+                budget.MakeRoom();
+                for (; unsent.Sum() > all; waiting.RemoveAt(0))
+                {
+                    expected.Add(waiting[0]);
+                    unsent[waiting[0]] = 0;
+                }
+                Assert.Equal(expected, evicted);
+                Assert.Equal(unsent.Sum(), budget.UnsentBytes);
+            }
+        });
 
     [Fact]
     public void An_ended_connection_is_shut_down_when_everything_is_sent_and_accepts_nothing_more()

@@ -6,7 +6,10 @@ namespace Quorate.Tests.Documents;
 /// <summary>A Markdown file of the repository.</summary>
 internal sealed partial class MarkdownFile
 {
-    private static readonly string[] Ignored = ["bin", "obj", ".git", "node_modules", "BenchmarkDotNet.Artifacts", "packages", "data"];
+    private static readonly string[] Ignored = ["bin", "obj", ".git", "node_modules", "artifacts", "BenchmarkDotNet.Artifacts"];
+
+    /// <summary>Further down, these are names of folders with sources.</summary>
+    private static readonly string[] IgnoredInRoot = ["packages", "data"];
 
     private MarkdownFile(string path)
     {
@@ -55,7 +58,8 @@ internal sealed partial class MarkdownFile
     public static IEnumerable<string> Files(string pattern) => Directory.EnumerateFiles(
         DotnetCommand.Root, pattern, SearchOption.AllDirectories)
         .Where(static path =>
-            !System.IO.Path.GetRelativePath(DotnetCommand.Root, path).Split(System.IO.Path.DirectorySeparatorChar).Any(Ignored.Contains));
+            System.IO.Path.GetRelativePath(DotnetCommand.Root, path).Split(System.IO.Path.DirectorySeparatorChar) is var names
+            && !names.Any(Ignored.Contains) && !IgnoredInRoot.Contains(names[0]));
 
     public static MarkdownFile? Find(string path) => File.Exists(path) ? new(path) : null;
 
