@@ -66,6 +66,10 @@ internal sealed class RecordedMember(ServerId id, List<string> files, string? re
                 observer.EndBatch();
             if ((Failure = replay.Failure) is not null)
                 break;
+            if (replay.Damage is not { } damage)
+                continue;
+            Console.Error.WriteLine($"quorate: the rest of a file is skipped. {damage}");
+            last = default;   // the next file follows a gap
         }
         observer.End(isSame: Failure is null);
     }

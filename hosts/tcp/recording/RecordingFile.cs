@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Kernel.Ground;
 
 namespace Quorate.Hosts.Tcp;
@@ -5,9 +6,8 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Reads a file of a recording.</summary>
 internal sealed class RecordingFile : IDisposable
 {
-    private const int ReadBytes = 1 << 16;
-
     private readonly FileStream _file;
+    private readonly CheckedBlocks _blocks;
     private readonly BinaryReader _input;
     private byte[] _bytes = new byte[4096];
     private ClockReading _clock;
@@ -19,12 +19,13 @@ internal sealed class RecordingFile : IDisposable
     {
         Path = path;
         _file = new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
-        _input = new(new BufferedStream(_file, ReadBytes));
+        _input = new(_blocks = new(_file));
         try
         {
-            Header = RecordingHeader.Read(_input);
+            using var header = new BinaryReader(_file, Encoding.UTF8, leaveOpen: true);
+            Header = RecordingHeader.Read(header);
         }
-        catch (EndOfStreamException)
+        catch (Exception e) when (e is EndOfStreamException or FormatException)
         {
             Dispose();
             throw new InvalidDataException($"{path} is empty or was cut off.");
@@ -42,11 +43,12 @@ internal sealed class RecordingFile : IDisposable
     /// <summary>What identifies the file.</summary>
     public RecordingHeader Header { get; }
 
-    /// <summary>The size of the file.</summary>
-    public long Length => _file.Length;
+    /// <summary>Says where reading has ended at a wrong checksum; null if it has not.</summary>
+    public string? Damage =>
+        _blocks.DamagedAt is { } at ? $"{Path} is damaged from byte {at} on. A power failure or a faulty copy can cause that." : null;
 
     /// <summary>The number of bytes that were read.</summary>
-    public long Position => _input.BaseStream.Position;
+    public long Position => _file.Position;
 
     /// <summary>Whether a file is a recording.</summary>
     public static bool IsRecording(string path)
@@ -67,7 +69,7 @@ internal sealed class RecordingFile : IDisposable
         }
         catch (EndOfStreamException e)
         {
-            throw new InvalidDataException($"{Path} ends within its image. The server was killed, or still writes it.", e);
+            throw new InvalidDataException(Damage ?? $"{Path} ends within its image. The server was killed, or still writes it.", e);
         }
         catch (InvalidDataException e)
         {
@@ -120,10 +122,15 @@ internal sealed class RecordingFile : IDisposable
         }
         catch (EndOfStreamException)
         {
-            return false;   // the process was killed while it wrote, or still runs
+            return false;   // the process was killed while it wrote, or still runs, or the file is damaged
         }
     }
 
     /// <summary>Closes the file.</summary>
-    public void Dispose() => _input.Dispose();
+    public void Dispose()
+    {
+        _input.Dispose();
+        _blocks.Dispose();
+        _file.Dispose();
+    }
 }

@@ -5,7 +5,7 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>
 /// The format of a recording. A file begins with <see cref="RecordingHeader"/> and an image of the kernel's state. Records follow, in the
-/// order in which the kernel received the inputs.
+/// order in which the kernel received the inputs. All after the header is in <see cref="CheckedBlocks"/>.
 /// </summary>
 /// <remarks>
 /// A record begins with a byte of kind and flags. An input has the kind of the input, then its subject unless the flag says that it is that
@@ -14,7 +14,7 @@ namespace Quorate.Hosts.Tcp;
 internal static class RecordingFormat
 {
     /// <summary>The first bytes of each file: a name, and the version of the format.</summary>
-    public static ReadOnlySpan<byte> Magic => "quorate recording 3\n"u8;
+    public static ReadOnlySpan<byte> Magic => "quorate recording 4\n"u8;
 
     /// <summary>The build of this program.</summary>
     public static string Build =>

@@ -48,6 +48,9 @@ internal sealed class RecordingReplay : IDisposable
     /// </summary>
     public string? Failure { get; private set; }
 
+    /// <inheritdoc cref="RecordingFile.Damage"/>
+    public string? Damage => _file.Damage;
+
     /// <summary>Runs the next batch. Returns false at the end of the recording, and after a failure.</summary>
     public bool RunBatch()
     {

@@ -149,7 +149,7 @@ internal sealed class RecordingWriter : IDisposable
         {
             WriteInputs(0, next.After);
             _ring.BeginFile(next.Continues);
-            _ring.Append(next.Image.Written);
+            CheckedBlocks.Encode(next.Image.Written, _ring.Append);
         }
         WriteInputs(next?.After ?? 0, _taken.Length);
         if (_taken.Length == 0)
@@ -161,7 +161,7 @@ internal sealed class RecordingWriter : IDisposable
         while (from < to)
         {
             var part = _taken.FirstPart(from, to);
-            _ring.Append(part);
+            CheckedBlocks.Encode(part, _ring.Append);
             from += part.Length;
         }
     }

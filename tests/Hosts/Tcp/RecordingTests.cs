@@ -62,9 +62,7 @@ public sealed class RecordingTests : IDisposable
             await client.Get("/a", Cancel);
         });
         var file = Assert.Single(Files());
-        var bytes = File.ReadAllBytes(file);
-        bytes[bytes.AsSpan().IndexOf("unchanged"u8)]++;
-        File.WriteAllBytes(file, bytes);
+        Forge(file, static bytes => bytes[bytes.AsSpan().IndexOf("unchanged"u8)]++);
         var failure = Assert.Single(ReplayAll()).Failure;
         Assert.StartsWith($"The replay did something else than the recorded server in {file}, inputs ", failure, StringComparison.Ordinal);
     }
@@ -74,13 +72,40 @@ public sealed class RecordingTests : IDisposable
     {
         await Record(Options(), static client => Task.CompletedTask);
         var file = Assert.Single(Files());
-        var bytes = File.ReadAllBytes(file);
-        var name = "Quorate.Kernel.Server, Quorate.Kernel"u8;
-        bytes[bytes.AsSpan().IndexOf(name) + name.Length]++;   // the fingerprint of the fields
-        File.WriteAllBytes(file, bytes);
+        var name = "Quorate.Kernel.Server, Quorate.Kernel"u8.ToArray();
+        Forge(file, bytes => bytes[bytes.AsSpan().IndexOf(name) + name.Length]++);   // the fingerprint of the fields
         var refusal = Assert.Throws<InvalidDataException>(() => new RecordingReplay(file, NullTrace.Instance, new NoPorts()));
         Assert.Contains("In this build, Quorate.Kernel.Server, Quorate.Kernel has other fields", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("Use the version that recorded it", refusal.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>A power failure leaves zeros from some place on, and a faulty copy changes a byte.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_damaged_file_is_not_taken_for_a_fault_of_the_kernel_or_for_another_version(bool zeros)
+    {
+        await Record(Options(), static client => client.Create("/a", new byte[1000], 0, Cancel));
+        var file = Assert.Single(Files());
+        var intact = File.ReadAllBytes(file);
+        for (var fromEnd = 30; fromEnd < intact.Length - 200; fromEnd += fromEnd / 2)
+        {
+            var bytes = intact.ToArray();
+            bytes[^fromEnd]++;
+            if (zeros)
+                bytes.AsSpan(^fromEnd).Clear();
+            File.WriteAllBytes(file, bytes);
+            try
+            {
+                Assert.Null(Assert.Single(ReplayAll()).Failure);
+            }
+            catch (InvalidDataException e)
+            {
+                Assert.DoesNotContain("version", e.Message, StringComparison.Ordinal);
+            }
+        }
+        File.WriteAllBytes(file, [.. intact, .. new byte[4096]]);
+        Assert.StartsWith($"{file} is damaged from byte {intact.Length} on.", Assert.Single(ReplayAll()).Damage, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -180,6 +205,21 @@ public sealed class RecordingTests : IDisposable
     }
 
     private static ZooConfig WithSize(string bytes) => new ZooConfig().AddOption("quorate.recordingBytes", bytes);
+
+    /// <summary>Changes the image or the records of a file, and corrects the checksums.</summary>
+    private static void Forge(string path, Action<byte[]> change)
+    {
+        using var input = new BinaryReader(new MemoryStream(File.ReadAllBytes(path)));
+        var header = RecordingHeader.Read(input);
+        using var blocks = new CheckedBlocks(input.BaseStream);
+        using var content = new MemoryStream();
+        blocks.CopyTo(content);
+        var bytes = content.ToArray();
+        change(bytes);
+        using var output = File.Create(path);
+        output.Write(header.ToBytes());
+        CheckedBlocks.Encode(bytes, output.Write);
+    }
 
     private static void Batch(Recorder recorder, Driver<RecordedPorts> driver, Instant now, EmptyDisk disk)
     {
