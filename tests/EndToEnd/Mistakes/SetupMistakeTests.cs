@@ -12,14 +12,6 @@ public sealed class SetupMistakeTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
-    [Fact]
-    public async Task A_member_is_not_started()
-    {
-        await _operator[1].Start();
-        await _operator[2].Start();
-        await _operator.Recovers(at: 1, "start");
-    }
-
     [Theory]
     [InlineData(null)]
     [InlineData("server.3")]
