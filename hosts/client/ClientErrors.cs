@@ -22,6 +22,8 @@ internal static class ClientErrors
         ErrorCode.SessionExpired => new SessionExpiredException(op, path, "The session has expired. Create a new client to continue."),
         ErrorCode.ThrottledOp => new TooManyRequestsException(op, path, "the server is overloaded and did not carry it out"),
         ErrorCode.ReconfigDisabled or ErrorCode.ReconfigInProgress or ErrorCode.NewConfigNoQuorum => new ReconfigRefusedException(error),
+        ErrorCode.SessionClosedRequireSaslAuth => new(error, op, path,
+            $"{Describe(op, path)} was refused: the servers demand an identity ({error}). Give the client a password or a certificate."),
         ErrorCode.Unimplemented => new(error, op, path, $"The server does not offer {op}, or it is disabled there."),
         ErrorCode.BadArguments => new(error, op, path, $"{Describe(op, path)} was refused: an argument is not valid (BadArguments)."),
         ErrorCode.MarshallingError =>

@@ -62,7 +62,7 @@ public sealed partial class ZooClient
         {
             throw new ConnectionLossException(OpCode.CloseSession, null,
                 $"None of {string.Join(", ", _servers.Servers)} closed session {Session} within " +
-                $"{_options.ConnectTimeout.TotalSeconds:0.###} s, so it ends by its timeout.{LastFault} Check that they can be reached.");
+                $"{_options.ConnectTimeout.TotalSeconds:0.###} s, so it ends by its timeout.{LastFault} Check the network and TLS.");
         }
     }
 }

@@ -82,8 +82,8 @@ public sealed class NoWatcherException(OpCode operation, string? path)
 
 /// <summary>The server rejected a credential. The session has ended.</summary>
 public sealed class AuthFailedException(OpCode operation, string? path) : ZooException(ErrorCode.AuthFailed, operation, path,
-    "The server rejected a credential (AddAuthAsync): it does not know the scheme, or the credential has the wrong format. " +
-    "The session is closed.");
+    "The server rejected a credential (AddAuthAsync): it does not know the scheme, or does not accept the credential. " +
+    "The session is closed. Check the scheme, the user and the password.");
 
 /// <summary>The session has ended. Its ephemeral znodes are deleted. Open a new client for a new session.</summary>
 public sealed class SessionExpiredException(OpCode operation, string? path, string reason)

@@ -9,7 +9,7 @@ namespace Quorate;
 [SupportedOSPlatform("linux")]
 public sealed class SessionWitness
 {
-    /// <summary>Each process takes a descriptor, so one user must not be able to use them all up.</summary>
+    /// <summary>Each process and each close takes a descriptor, and one user must not be able to use them all up.</summary>
     internal const int SessionsPerUserMax = 1000;
 
     /// <summary>The longest time between two looks. Only a witness that gets no pidfd or no inotify descriptor depends on it.</summary>
@@ -22,6 +22,7 @@ public sealed class SessionWitness
     private readonly Action<string> _log;
     private readonly ProcessScope _scope = Linux.Self().Scope;
     private readonly Dictionary<(string Path, Linux.FileStatus Status), WatchedSession> _watched = [];
+    private readonly List<(uint User, Task Done)> _closings = [];
     private HashSet<(string Path, Linux.FileStatus Status)> _seen = [];
 
     /// <summary>Creates a witness, and its folder if that does not exist.</summary>
@@ -69,10 +70,12 @@ public sealed class SessionWitness
         foreach (var (file, session) in _watched)
             if (!files.Contains(file) && _watched.Remove(file))
                 session.Dispose();
+        _closings.RemoveAll(static closing => closing.Done.IsCompleted);
         foreach (var (path, status) in files.Except(_seen))
             try
             {
-                if (_watched.Keys.Count(file => file.Status.User == status.User) >= SessionsPerUserMax)
+                var users = _watched.Keys.Select(static file => file.Status.User).Concat(_closings.Select(static closing => closing.User));
+                if (users.Count(user => user == status.User) >= SessionsPerUserMax)
                     throw new IOException($"user {status.User} has {SessionsPerUserMax} sessions here already; use a second witness");
                 _watched.Add((path, status), new(path, status, _scope, status.User == Linux.User() ? null : _servers));
             }
@@ -89,7 +92,7 @@ public sealed class SessionWitness
             if (session.IsProvenDead() && _watched.Remove(file))
             {
                 session.Dispose();
-                _ = Close(session, cancellationToken);
+                _closings.Add((file.Status.User, Close(session, cancellationToken)));
             }
     }
 

@@ -27,9 +27,8 @@ internal static class WitnessCommand
             {
                 if (!OperatingSystem.IsLinux())
                     throw new IOException("It needs Linux. Elsewhere, sessions end by their timeout.");
-                var witness = new SessionWitness(
-                    parsed.GetValue(folder)!, session.OptionsOf(parsed), session.IdentitiesOf(parsed), Console.WriteLine);
-                Console.WriteLine($"Watching the session files in {parsed.GetValue(folder)}.");
+                var witness = new SessionWitness(parsed.GetValue(folder)!, session.OptionsOf(parsed), session.IdentitiesOf(parsed), Log);
+                Log($"Watching the session files in {parsed.GetValue(folder)}.");
                 witness.Run(interrupt.Token);
                 return 0;
             }
@@ -40,5 +39,17 @@ internal static class WitnessCommand
             }
         });
         return command;
+    }
+
+    private static void Log(string line)
+    {
+        try
+        {
+            Console.WriteLine(line);
+        }
+        catch (IOException)
+        {
+            // A full disk ends processes, so the witness is needed then.
+        }
     }
 }

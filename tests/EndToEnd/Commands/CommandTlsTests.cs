@@ -36,4 +36,40 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
         Assert.Equal(1, refused);
         Assert.Contains("'missing.pem' cannot be used for TLS", errors, StringComparison.Ordinal);
     }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_witness_closes_a_session_on_a_closed_ensemble_with_its_own_certificate_even_if_it_cannot_log()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Tools.NeedOpenSsl();
+        if (!OperatingSystem.IsLinux())
+        {
+            Assert.Skip("a witness needs Linux");
+            return;
+        }
+        await using var server = await SecureServer.Start(authority, cancel, ("maxSessionTimeout", "600000"), ("quorate.closed", "true"));
+        await using var client = await ZooClient.ConnectAsync(
+            new ZooClientOptions
+            {
+                ConnectionString = server.Endpoint,
+                SessionTimeout = TimeSpan.FromMinutes(10),
+                Tls = ClientTls.FromPem(authority["authority.pem"], authority["alice.crt"], authority["alice.key"]),
+            },
+            cancel);
+        using var folder = new TempFolder();
+        var servers = ConnectionString.Parse(server.Endpoint).Servers;
+        new SessionFile(servers, client.Session, client.SessionPassword, Linux.Self() with { Pid = int.MaxValue }, TimeSpan.Zero)
+            .WriteTo(folder.Path);
+        using var witness = Process.Start("sh", [
+            "-c", "exec \"$@\" >/dev/full", "sh", Tools.Dotnet, QuorateProcess.CommandFile(), "witness", folder.Path, "--wait", "120",
+            "--tls-ca", authority["authority.pem"], "--tls-cert", authority["bob.crt"], "--tls-key", authority["bob.key"]]);
+        try
+        {
+            Assert.Same(client.Ended, await Task.WhenAny(client.Ended, witness.WaitForExitAsync(cancel)));
+        }
+        finally
+        {
+            witness.Kill();
+        }
+    }
 }

@@ -143,6 +143,20 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Sessions_that_wait_for_their_close_count_for_the_limit_of_their_user()
+    {
+        var delayed = await Open(Dead()) with { LockDelay = SessionFile.LockDelayMax };
+        for (var i = 0; i < SessionWitness.SessionsPerUserMax - 1; i++)
+            delayed.WriteTo(_folder.Path);
+        var last = await Hold(Dead());
+        Watch();
+        await AssertClosed(last);
+        delayed.WriteTo(_folder.Path);
+        delayed.WriteTo(_folder.Path);
+        await _log.Has("has 1000 sessions", Cancel);
+    }
+
+    [Fact]
     public async Task A_session_stays_for_its_lock_delay_and_for_good_if_its_file_was_deleted()
     {
         Watch();
