@@ -65,8 +65,13 @@ if (parsed.CommandResult.Command == root)
     foreach (var verb in root.Subcommands)
         verb.Description = verb.Description!.ReplaceLineEndings("\n").Split("\n")[0].Split(". ")[0].TrimEnd('.') + ".";
 var code = await CommandLines.Run(parsed);
-// Exit code 1 of simulate means that a property was violated. An invalid option has another code.
-return parsed.Action is ParseErrorAction && parsed.CommandResult.Command.Name == Simulate.Name ? Simulate.Refused : code;
+// Exit code 1 of simulate means that a property was violated, and that of a job is its program's. An invalid option has another code.
+return (parsed.Action, parsed.CommandResult.Command.Name) switch
+{
+    (ParseErrorAction, Simulate.Name) => Simulate.Refused,
+    (ParseErrorAction, "lock" or "elect" or "register") => JobOptions.Failed,
+    _ => code,
+};
 
 static void Set(string name, int value)
 {

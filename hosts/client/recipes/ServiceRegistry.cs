@@ -66,9 +66,13 @@ public sealed partial class ServiceRegistry(QuorateConnection connection, string
     internal byte[] Encode(ServiceInstance instance) =>
         Layout == ServiceLayout.Curator ? CuratorEntries.Encode(instance) : instance.Encode();
 
-    /// <summary>Throws if clients cannot use an instance.</summary>
-    internal void Check(ServiceInstance instance)
+    /// <summary>Checks an instance without registering it. A loopback address passes while the connection has no session.</summary>
+    /// <param name="instance">The instance.</param>
+    /// <exception cref="ArgumentException">Its service name, weight or endpoints are invalid: see <see cref="RegisterAsync"/>.</exception>
+    public void Check(ServiceInstance instance)
     {
+        ArgumentNullException.ThrowIfNull(instance);
+        _ = Named(instance.Service);
         if (instance.Weight is < 1 or > ServiceInstance.WeightMax)
             throw new ArgumentException(
                 $"{instance.Service} cannot have the weight {instance.Weight}. Use 1 to {ServiceInstance.WeightMax}.", nameof(instance));

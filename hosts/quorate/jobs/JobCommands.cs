@@ -74,6 +74,10 @@ internal static class JobCommands
                     await using var job = new Job(options.Session.ArgumentsOf(parsed));
                     await using var client = await options.Session.ConnectAsync(parsed, options.SessionTimeoutOf(parsed), cancel);
                     job.Guard(client);
+                    if (client.SessionTimeout < JobTimes.SessionTimeoutMin)
+                        return JobOptions.Fail(
+                            $"The servers grant a session timeout of {client.SessionTimeout.TotalMilliseconds} ms, which is too short to " +
+                            "stop a program in time. Raise their maxSessionTimeout.");
                     await using var lease = await acquire(client, path, Remaining(timeout, waited), cancel);
                     if (lease is null)
                         return JobOptions.TimedOut;   // silently, because cron mails all output

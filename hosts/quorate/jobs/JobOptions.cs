@@ -1,6 +1,8 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.ComponentModel;
 using System.Globalization;
+using System.Text;
 using Quorate.Cli.Data;
 using Quorate.Hosts.Tcp;
 
@@ -25,7 +27,13 @@ internal sealed class JobOptions
         command.SetAction(async (parsed, _) =>
         {
             if (!OperatingSystem.IsLinux())
-                return Fail($"{command.Name} needs Linux, which can follow all processes of a program. Run it there, or in a container.");
+            {
+                Console.Error.WriteLine($"quorate: {command.Name} needs Linux, which can follow a program's processes. Use a container.");
+                return Failed;
+            }
+            var words = parsed.GetRequiredValue(Program);
+            if (IsMixedWithOptions(words, parsed.Tokens))
+                return Fail($"'{words[0]}' is no option of {command.Name}. Put its options before --, and the whole program after it.");
             using var signals = new SignalRelay();
             var code = await Run(() => run(this, parsed, signals), signals);
             // A shell ends its script after Ctrl-C only if the command has died of the signal.
@@ -46,7 +54,7 @@ internal sealed class JobOptions
         "--kill-after", "The time from SIGTERM to SIGKILL. Without it, no SIGKILL follows a SIGTERM that you send to quorate.");
 
     public Option<TimeSpan?> SessionTimeout { get; } = Seconds(
-        "--session-timeout", "How long the servers wait after this computer has failed. The default is 10.");
+        "--session-timeout", "How long the servers wait after this computer has failed. The default is 10, the least 1.");
 
     public SessionOptions Session { get; }
 
@@ -65,8 +73,9 @@ internal sealed class JobOptions
         },
     };
 
-    /// <summary>Prints a message of quorate itself. It escapes the text, because a job leaves the console as it is.</summary>
-    public static void Print(string message) => Console.Error.WriteLine($"quorate: {PrintableText.Escape(message, keepsLines: true)}");
+    /// <summary>Prints a message of quorate itself. Unlike .NET's console, it never fails and leaves the terminal as it is.</summary>
+    public static void Print(string message) =>
+        UnixProcess.WriteError(Encoding.UTF8.GetBytes($"quorate: {PrintableText.Escape(message, keepsLines: true)}\n"));
 
     /// <summary>Prints why quorate failed, and returns the exit code for that.</summary>
     public static int Fail(string message)
@@ -76,7 +85,13 @@ internal sealed class JobOptions
     }
 
     /// <summary>Returns the session timeout to request.</summary>
-    public TimeSpan SessionTimeoutOf(ParseResult parsed) => parsed.GetValue(SessionTimeout) ?? TimeSpan.FromSeconds(10);
+    public TimeSpan SessionTimeoutOf(ParseResult parsed) =>
+        new(Math.Max((parsed.GetValue(SessionTimeout) ?? TimeSpan.FromSeconds(10)).Ticks, JobTimes.SessionTimeoutMin.Ticks));
+
+    /// <summary>Returns whether the parser has taken a misspelled option for the program, or words of the program for options.</summary>
+    private static bool IsMixedWithOptions(string[] words, IReadOnlyList<Token> tokens) =>
+        !tokens.TakeLast(words.Length).Select(static token => token.Value).SequenceEqual(words)
+        || (words[0].StartsWith('-') && tokens.All(static token => token.Type != TokenType.DoubleDash));
 
     private static async Task<int> Run(Func<Task<int>> run, SignalRelay signals)
     {

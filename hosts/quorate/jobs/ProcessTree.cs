@@ -48,7 +48,7 @@ internal sealed class ProcessTree
             _cgroup.Kill();
         var members = Members();
         if (action == JobAction.Warn)
-            // In the background, because a terminal that is gone or a full pipe must not end the wait for the tree.
+            // In the background, because a full pipe must not hold up the wait for the tree.
             _ = Task.Run(() => JobOptions.Print(
                 $"THE PROGRAM STILL RUNS: SIGKILL has not ended its processes ({string.Join(", ", members)}). They belong to " +
                 "another user, or wait for a device. quorate does not close the session before they end. If the session expires, another " +

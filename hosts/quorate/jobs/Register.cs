@@ -70,6 +70,8 @@ internal static class Register
                 return options.Session.Authenticate(client, parsed, cancel);
             });
         connection.AttemptFailed += static problem => JobOptions.Print($"{problem.Message} Retrying.");
+        var registry = new ServiceRegistry(connection);
+        registry.Check(instance);
         connection.Open();
         var wanted = Channel.CreateBounded<ServiceInstance>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
         job.Listing = action =>
@@ -80,7 +82,7 @@ internal static class Register
                 wanted.Writer.TryWrite(instance with { Status = action == JobAction.List ? ServiceStatus.Ready : ServiceStatus.NotReady });
         };
         _ = health.Run(job.Checked, withdrawn.Token);
-        var listing = KeepListed(new(connection), wanted.Reader, job, withdrawn.Token);
+        var listing = KeepListed(registry, wanted.Reader, job, withdrawn.Token);
         try
         {
             return (await job.Run(parsed.GetRequiredValue(options.Program), times, signals)).Code;

@@ -41,12 +41,19 @@ internal enum JobAction
 /// <param name="Drain">From the removal of an instance until its program gets the signal to stop.</param>
 internal readonly record struct JobTimes(TimeSpan Grace, TimeSpan LeaseGrace, TimeSpan KillAfter, TimeSpan Drain)
 {
+    /// <summary>The shortest session timeout that leaves time for <see cref="Supervisor.KillMargin"/>.</summary>
+    public static readonly TimeSpan SessionTimeoutMin = TimeSpan.FromSeconds(1);
+
     /// <summary>Returns the times for a program that runs under a lease.</summary>
-    /// <remarks>Two thirds of a lease are left at each ping. With a grace above one third, a late pong would stop the program.</remarks>
+    /// <remarks>
+    /// With ZooKeeper's servers, only half of a lease is left when the client asks to extend it. The grace leaves an eighth of the timeout
+    /// for the answer, or the program of a healthy holder would be stopped.
+    /// </remarks>
     public static JobTimes UnderLease(TimeSpan sessionTimeout, TimeSpan? killAfter)
     {
         var grace = killAfter ?? sessionTimeout / 4;
-        return new(grace, grace < sessionTimeout / 3 ? grace : sessionTimeout / 3, killAfter ?? Supervisor.Never, TimeSpan.Zero);
+        TimeSpan[] limits = [grace, sessionTimeout / 3, sessionTimeout / 2 - sessionTimeout / 8 - Supervisor.KillMargin];
+        return new(grace, limits.Min(), killAfter ?? Supervisor.Never, TimeSpan.Zero);
     }
 }
 

@@ -97,6 +97,14 @@ internal static unsafe partial class UnixProcess
     public static SafeFileHandle Inherit(int descriptor) =>
         Control(descriptor, 2, 1) == 0 ? new(descriptor, ownsHandle: true) : throw new Win32Exception(Marshal.GetLastPInvokeError());
 
+    /// <summary>Writes to the caller's standard error, as far as that works.</summary>
+    /// <remarks>If the caller has closed it, descriptor 2 is one of this process, such as a socket. Those have FD_CLOEXEC.</remarks>
+    public static void WriteError(byte[] text)
+    {
+        if (Control(2, 1, 0) == 0)
+            _ = Write(2, text, text.Length);
+    }
+
     /// <summary>Makes this process the parent of all orphans among its descendants (PR_SET_CHILD_SUBREAPER).</summary>
     public static void BecomeSubreaper()
     {
@@ -200,6 +208,9 @@ internal static unsafe partial class UnixProcess
 
     [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
     private static partial int Control(int descriptor, int command, nint value);
+
+    [LibraryImport("libc", EntryPoint = "write")]
+    private static partial nint Write(int descriptor, byte[] bytes, nint count);
 
     [LibraryImport("libc", EntryPoint = "prctl", SetLastError = true)]
     private static partial int ControlProcess(int option, nint second, nint third, nint fourth, nint fifth);

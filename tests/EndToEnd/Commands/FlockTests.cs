@@ -44,6 +44,8 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
             ("{ read <up; echo yes; read <go; } | terminal \"$LOCK sh -c 'echo >up; head -1 /dev/tty >got'; echo >go\"; cat got", "yes"),
         ["settings of the terminal, and nothing on the screen"] =
             ("read <up | TERM=xterm terminal \"$LOCK stty -echo; stty >got; echo >up\"; grep -ow -- -echo got; wc -c <screen", "-echo\n0"),
+        ["a message changes no mode of the terminal"] =
+            ("read <up | TERM=xterm terminal \"$LOCK ./missing; echo >up\"; grep -c missing screen; grep -c $'\\e' screen", "1\n0"),
         ["Ctrl-C ends a script"] = ("""
             program job 'echo >up; exec sleep 600'; program loop '$LOCK ./job; echo goes on >got'; touch got
             { read <up; printf '\3'; read <go; } | { terminal 'bash loop'; echo $?; echo >go; }; cat got
@@ -65,6 +67,8 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
             """, "138", "7"),
         ["the exit codes of a program that does not start are a shell's"] =
             ("touch text; for p in ./text ./missing; do $LOCK $p 2>/dev/null; echo $?; done", "69\n69", "126\n127"),
+        ["these exit codes do not depend on a message"] =
+            ("$LOCK ./missing 2>/dev/full; echo $?; $LOCK ./missing 2>&-; echo $?", "69\n69", "127\n127"),
     };
 
     public static TheoryData<string> Situations => [.. Same.Keys];

@@ -59,6 +59,21 @@ public sealed class JobTests : IAsyncLifetime
         Assert.Equal(7, (await Run(cancel, "lock", "/job", "--hold", "1", "--", "sh", "-c", "exit 7")).Code);
     }
 
+    [Theory(Timeout = 300_000)]
+    [InlineData("lock /job --timeout soon -- echo ran", "soon is not allowed")]
+    [InlineData("lock /job --timout 0 -- echo ran", "'--timout' is no option")]
+    [InlineData("elect /job echo --once ran", "the whole program after it")]
+    [InlineData("register orders http://0.0.0.0:1 -- echo ran", "stands for all addresses")]
+    [InlineData("register a/b http://127.0.0.1:1 -- echo ran", "it has a slash")]
+    public async Task A_mistake_in_the_command_line_starts_no_program(string line, string message)
+    {
+        var words = line.Split(' ');
+        var (code, output, errors) = await QuorateProcess.Run(
+            TestContext.Current.CancellationToken, [words[0], "--server", _server.Endpoint, .. words[1..]]);
+        Assert.Equal((125, ""), (code, output));
+        Assert.Contains(message, errors, StringComparison.Ordinal);
+    }
+
     [Fact(Timeout = 300_000)]
     public async Task The_timeout_also_ends_the_wait_for_a_server()
     {

@@ -45,6 +45,19 @@ public sealed class SupervisorTests
         Assert.Equal((TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(3)), (times.Grace, times.LeaseGrace));
     }
 
+    /// <summary>With ZooKeeper's servers, half of the lease is left when the client asks to extend it.</summary>
+    [Fact]
+    public void No_grace_stops_a_program_before_the_servers_had_time_to_extend_its_lease() =>
+        Gen.Select(Gen.Int[1000, 12_000], Gen.Int[0, 12_000].Nullable()).Sample((timeout, killAfter) =>
+        {
+            var times = JobTimes.UnderLease(Milliseconds(timeout), killAfter is { } given ? Milliseconds(given) : null);
+            var supervisor = new Supervisor();
+            supervisor.LeaseEnds(Milliseconds(timeout) / 2);
+            supervisor.Begin(times);
+            Assert.True(times.LeaseGrace >= TimeSpan.Zero);
+            Assert.Equal([(JobAction.Start, 0)], supervisor.Decide(Milliseconds(timeout) / 9));
+        });
+
     private static TimeSpan Milliseconds(int count) => TimeSpan.FromMilliseconds(count);
 
     /// <summary>A host that is never late, and what an observer of its program knows.</summary>
