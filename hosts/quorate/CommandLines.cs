@@ -24,10 +24,12 @@ internal static class CommandLines
         catch (Exception e)
         {
             // A forged file has correct checksums, so it can break any assumption of the code that loads it.
-            await Console.Error.WriteLineAsync(Environment.GetEnvironmentVariable("QUORATE_LOG_LEVEL") == "debug"
-                ? $"quorate: {e}"
-                : $"quorate: {parsed.CommandResult.Command.Name} has failed: {e.GetBaseException().Message.TrimEnd('.')}. Check the files "
-                    + "that it reads. If they are intact, run it with QUORATE_LOG_LEVEL=debug, and report the output as a bug.");
+            if (Environment.GetEnvironmentVariable("QUORATE_LOG_LEVEL") == "debug")
+                Console.Error.WriteLines($"quorate: {e}".ReplaceLineEndings("\n  "));
+            else
+                await Console.Error.WriteLineAsync(
+                    $"quorate: {parsed.CommandResult.Command.Name} has failed: {e.GetBaseException().Message.TrimEnd('.')}. Check the "
+                    + "files that it reads. If they are intact, run it with QUORATE_LOG_LEVEL=debug, and report the output as a bug.");
             return Failed;
         }
     }

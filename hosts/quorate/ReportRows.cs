@@ -6,7 +6,7 @@ namespace Quorate.Cli;
 /// <summary>Prints the result of a command: one name and value per line.</summary>
 internal static class ReportRows
 {
-    public static void Write(string name, string value) => Console.WriteLine(PrintableText.Escape($"  {name,-11}{value}"));
+    public static void Write(string name, string value) => Console.WriteLine($"  {name,-11}{value}");
 
     /// <summary>Says how to hand over a new data folder if it belongs to root: a server rarely runs as root.</summary>
     public static void WriteOwner(string folder)

@@ -4,6 +4,7 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Cli;
 
 /// <summary>The standard output and error streams. All text that a command writes to <see cref="Console"/> is escaped.</summary>
+/// <remarks>WriteLine writes exactly one line, so that a name or a message cannot forge another. Write keeps line breaks.</remarks>
 internal static class Terminal
 {
     /// <summary>Begins to escape. Call this first.</summary>
@@ -20,6 +21,9 @@ internal static class Terminal
         Console.SetOut(WriterOf(Console.OpenStandardOutput()));
         return scope;
     }
+
+    /// <summary>Writes a text whose line breaks are Quorate's own.</summary>
+    public static void WriteLines(this TextWriter writer, string text) => writer.Write(text + writer.NewLine);
 
     private static StreamWriter WriterOf(Stream stream) => new(stream, Console.Error.Encoding) { AutoFlush = true };
 
@@ -40,6 +44,6 @@ internal static class Terminal
 
         public override void WriteLine() => output.WriteLine();
 
-        public override void WriteLine(string? value) => Write(value + NewLine);
+        public override void WriteLine(string? value) => output.Write(PrintableText.Escape(value ?? "") + NewLine);
     }
 }

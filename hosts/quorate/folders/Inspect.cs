@@ -75,7 +75,7 @@ internal static class Inspect
             // No lock is held, since it would prevent a server from starting. So check that none has started.
             RefuseHeld(folder, logFolder);
             if (json)
-                Console.WriteLine(JsonSerializer.Serialize(report, InspectJson.Default.InspectReport));
+                Console.Out.WriteLines(JsonSerializer.Serialize(report, InspectJson.Default.InspectReport));
             else
                 InspectTables.Write(report);
             return report.Sound ? 0 : Damaged;

@@ -75,7 +75,7 @@ internal sealed class JobOptions
 
     /// <summary>Prints a message of quorate itself. Unlike .NET's console, it never fails and leaves the terminal as it is.</summary>
     public static void Print(string message) =>
-        UnixProcess.WriteError(Encoding.UTF8.GetBytes($"quorate: {PrintableText.Escape(message, keepsLines: true)}\n"));
+        UnixProcess.WriteError(Encoding.UTF8.GetBytes($"quorate: {PrintableText.Escape(message)}\n"));
 
     /// <summary>Prints why quorate failed, and returns the exit code for that.</summary>
     public static int Fail(string message)

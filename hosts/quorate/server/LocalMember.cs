@@ -42,6 +42,7 @@ internal sealed class LocalMember(byte id, string folder)
         for (byte id = 1; id < byte.MaxValue; id++)
             if (At(directory, id) is var member && File.Exists(member.Config))
                 found.Add(member);
+        found.ForEach(static member => PrivateFiles.RefuseLink(member.Folder));
         return found;
     }
 

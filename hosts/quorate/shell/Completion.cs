@@ -49,7 +49,7 @@ internal static class Completion
 
             For bash, put this into ~/.bashrc: source <(quorate completion bash)
             """) { shell };
-        command.SetAction(parsed => Console.WriteLine(Scripts[parsed.GetRequiredValue(shell)]));
+        command.SetAction(parsed => Console.Out.WriteLines(Scripts[parsed.GetRequiredValue(shell)]));
         return command;
     }
 }

@@ -58,6 +58,9 @@ internal static class PlayPage
         await build.WaitForExitAsync(CancellationToken.None);
         cancel.ThrowIfCancellationRequested();
         if (build.ExitCode != 0)
-            throw new IOException($"dotnet publish failed in {project}. Correct these errors and try again:\n{output}");
+        {
+            Console.Error.WriteLines(output);
+            throw new IOException($"dotnet publish failed in {project}. Correct the errors above and try again.");
+        }
     }
 }

@@ -65,7 +65,7 @@ internal static class Recordings
     public static int Conclude(IEnumerable<RecordedMember> members)
     {
         var failures = members.Select(static member => member.Failure).OfType<string>().ToList();
-        failures.ForEach(Console.WriteLine);
+        failures.ForEach(static failure => Console.Out.WriteLines(failure.ReplaceLineEndings("\n  ")));
         return failures.Count == 0 ? 0 : Differs;
     }
 

@@ -172,7 +172,7 @@ internal static class Simulate
         if (options.Log)
             foreach (var line in outcome.Log)
                 Console.WriteLine(line);
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"""
+        Console.Out.WriteLines(string.Create(CultureInfo.InvariantCulture, $"""
             seed         {scenario.Seed}
             members      {scenario.Members} and {scenario.Observers} observers, {scenario.Clients.Count} clients, {scenario.Faults.Count} faults
             simulated    {outcome.Simulated.TotalSeconds:0.0} s in {took.TotalMilliseconds:0} ms, {outcome.Events:N0} events
@@ -211,7 +211,7 @@ internal static class Simulate
             return Conclude(found.Outcome, found.Repeats, plan.RepeatCommand(found.Outcome.Scenario.Seed), plan, options);
         if (!campaign.IsComplete && interruption.ExitCode is { } code)
         {
-            Console.WriteLine($"""
+            Console.Out.WriteLines($"""
                 Interrupted. No check failed so far. To run the remaining seeds:
                 {campaign.ContinueCommand()}
                 """);
@@ -225,7 +225,7 @@ internal static class Simulate
     private static int Conclude(Outcome outcome, bool repeats, string repeating, CampaignPlan plan, SimulateOptions options)
     {
         if (outcome.Violation is { } violation)
-            Console.WriteLine($"{violation.Checker} at {violation.At}: {violation.Text}");
+            Console.Out.WriteLines($"{violation.Checker} at {violation.At}: {violation.Text}");
         else if (repeats)
             Console.WriteLine("All checks passed.");
         if (!repeats)
@@ -267,7 +267,7 @@ internal static class Simulate
     {
         var shrinker = new Shrinker(scenario, violation, trials, Console.WriteLine);
         shrinker.Run();
-        Console.WriteLine($"""
+        Console.Out.WriteLines($"""
             Shrunk in {trials.Runs} runs to:
             {ScenarioText.Print(shrinker.Scenario).TrimEnd()}
             {shrinker.Violation.Checker} at {shrinker.Violation.At}: {shrinker.Violation.Text}

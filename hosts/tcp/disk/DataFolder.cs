@@ -107,7 +107,7 @@ public sealed class DataFolder : IDisposable
         try
         {
             // Use a shared lock, so that two processes that only check do not conflict.
-            if (File.Exists(file))
+            if (File.Exists(file) && FileStatus.Of(file) is not { IsRegular: false })   // a pipe would block
                 new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.Read).Dispose();
             return null;
         }
@@ -219,7 +219,7 @@ public sealed class DataFolder : IDisposable
         }
     }
 
-    /// <summary>Throws if one of the server's own files in a folder is a symbolic link.</summary>
+    /// <summary>Throws if one of the server's own files in a folder is a symbolic link, a pipe or a device.</summary>
     internal static void RefuseLinks(string folder)
     {
         foreach (var path in Directory.EnumerateFileSystemEntries(folder))

@@ -55,14 +55,16 @@ internal static class PrivateFiles
         file.Write(text);
     }
 
-    /// <summary>Throws if a file or folder with a name that Quorate has chosen is a symbolic link.</summary>
-    /// <exception cref="StartRefusedException">It is a link.</exception>
+    /// <summary>Throws if a file or folder with a name that Quorate has chosen is a symbolic link, a pipe or a device.</summary>
+    /// <exception cref="StartRefusedException">It is one of these.</exception>
     public static void RefuseLink(string path)
     {
         if (new FileInfo(path).LinkTarget is { } target)
             throw new StartRefusedException(
                 $"{path} is a link to {target}. Quorate does not follow it, since another user may have put it there. Remove the link, or "
                 + "move its target to its place.");
+        if (FileStatus.Of(path) is { IsRegular: false, IsFolder: false })
+            throw new StartRefusedException($"{path} is a pipe or a device, and not a file. Remove it.");
     }
 
     /// <summary>Creates a private folder. Its parent must exist.</summary>

@@ -44,8 +44,8 @@ public sealed class HostileInputTests : IDisposable
             RedirectStandardOutput = true,
         })!;
         Assert.Contains(Escaped, await terminal.StandardOutput.ReadToEndAsync(Cancel), StringComparison.Ordinal);
-        var config = _folder.Write("zoo.cfg", $"clientPort=x{Escaped}x");   // the file has the same escape sequences
-        Assert.Contains(Escaped, (await QuorateProcess.Run(Cancel, "serve", config)).Errors, StringComparison.Ordinal);
+        var config = _folder.Write("zoo.cfg", $"clientPort=x{Escaped}\\nx");   // the file has the same escape sequences
+        Assert.Contains(Escaped + @"\u000ax", (await QuorateProcess.Run(Cancel, "serve", config)).Errors, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -88,6 +88,36 @@ public sealed class HostileInputTests : IDisposable
         foreach (var open in (Func<object>[])[() => new DataFolder(_folder.Path, _folder.Path), () => files.Found])
             Assert.Contains($"{name} is a link", Assert.Throws<StartRefusedException>(open).Message, StringComparison.Ordinal);
         Assert.False(File.Exists(_folder["victim"]));
+    }
+
+    [Fact]
+    public async Task A_pipe_in_the_place_of_a_file_of_the_server_is_refused()
+    {
+        using var shell = Shell($"cd {_folder.Path} && mkfifo quorate.lock superblock");
+        await shell.WaitForExitAsync(Cancel);
+        using var files = new ReadOnlyFiles(_folder.Path, _folder.Path);
+        Assert.Contains("is a pipe", Assert.Throws<StartRefusedException>(() => files.Found).Message, StringComparison.Ordinal);
+        Assert.Null(DataFolder.HolderOf(_folder.Path));
+    }
+
+    [Fact]
+    public void An_import_follows_no_link_among_the_files_of_ZooKeeper()
+    {
+        Directory.CreateDirectory(_folder["version-2"]);
+        File.CreateSymbolicLink(_folder["version-2/snapshot.0"], _folder.Write("victim", "private"));
+        var refusal = Assert.Throws<StartRefusedException>(() => ZooKeeperFiles.Of(_folder.Path).Read(new()));
+        Assert.Contains("snapshot.0 is a link", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_local_ensemble_follows_no_link_in_the_place_of_a_member()
+    {
+        var log = _folder.Write("log", "intact");
+        _folder.Write("zoo.cfg", "clientPort=x");
+        Directory.CreateSymbolicLink(_folder["member-1"], _folder.Path);
+        var (_, _, errors) = await QuorateProcess.Run(Cancel, "ensemble", "--dir", _folder.Path);
+        Assert.Equal("intact", File.ReadAllText(log));
+        Assert.Contains("member-1 is a link", errors, StringComparison.Ordinal);
     }
 
     [Fact]
