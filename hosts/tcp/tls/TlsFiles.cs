@@ -44,7 +44,7 @@ internal static partial class TlsFiles
             };
             return all.Count > 0 ? all : throw new FormatException("the file has no certificate");
         }
-        catch (Exception e) when (e is not OutOfMemoryException)   // the readers of JKS and ASN.1 throw many types for a damaged file
+        catch (Exception e)   // the readers of JKS and ASN.1 throw many types for a damaged file
         {
             throw new StartRefusedException($"{key}.location={path}: {e.Message.TrimEnd('.')}.", e);
         }
@@ -101,7 +101,7 @@ internal static partial class TlsFiles
                 [.. store.GetCertificateChain(own).Select(static it => X509CertificateLoader.LoadCertificate(it.GetEncoded()))],
                 PemEncoding.WriteString("PRIVATE KEY", secret.GetEncoded()), null, key);
         }
-        catch (IOException e)
+        catch (Exception e) when (e is IOException or OutOfMemoryException)   // the reader allocates any length that the file names
         {
             throw new FormatException($"{key}.password is wrong for this JKS file or its key, or the file is damaged ({e.Message})", e);
         }

@@ -38,6 +38,15 @@ public sealed class KeyFileTests : IDisposable
     }
 
     [Fact]
+    public void A_JKS_file_that_names_a_huge_length_is_reported_as_damaged()
+    {
+        // Version 2, one certificate "a" of the type X.509, and its length.
+        var head = Convert.FromHexString("feedfeed" + "00000002" + "00000001" + "00000002000161" + "0000000000000000" + "0005582e353039");
+        File.WriteAllBytes(_folder["store"], [.. head, 0x7f, 0xff, 0xff, 0xf0, .. new byte[40]]);
+        Assert.Contains("the file is damaged", Refusal(_folder["store"], null), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void PEM_blocks_are_found_in_any_order_without_line_breaks_and_among_other_text()
     {
         var (root, own) = (_authority.Authority.ExportCertificatePem(), Certificates.Pem(_authority.Issue("CN=server"), Password));
