@@ -205,7 +205,10 @@ internal sealed class ClientSocket : ScheduledConnection
                     var isWord = kind == FrameKind.FourLetterWord;
                     var length = whole;
                     if (isWord && buffer.AsSpan(0, whole).SequenceEqual("mntr"u8))
-                        length += Encoding.ASCII.GetBytes(MntrLines.Text, buffer.AsSpan(whole));
+                    {
+                        var lines = await Task.Run(static () => MntrLines.Text);
+                        length += Encoding.ASCII.GetBytes(lines, buffer.AsSpan(whole));
+                    }
                     var input = QueuedInput.Of(
                         isWord ? InputKind.ClientFourLetterWord : InputKind.ClientFrame, this, buffer, length);
                     Received(input.MemorySize);

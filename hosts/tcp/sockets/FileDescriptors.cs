@@ -18,7 +18,10 @@ internal static partial class FileDescriptors
     private const int LimitOnLinux = 7;   // RLIMIT_NOFILE
     private const int LimitOnMac = 8;
 
-    private static volatile Counted? _counted;
+    private static (long Until, int? InUse) _counted;
+
+    /// <summary>Held while the descriptors are counted, so that many callers cause one count.</summary>
+    public static Lock Counting { get; } = new();
 
     /// <summary>
     /// Returns why a new connection must be closed: it uses a descriptor that is reserved for files. Null if it does not.
@@ -65,10 +68,12 @@ internal static partial class FileDescriptors
     {
         get
         {
-            var now = Environment.TickCount64;
-            if (_counted is not { } last || now - last.At > CountedMilliseconds)
-                _counted = last = new(now, Count());
-            return last.InUse;
+            lock (Counting)
+            {
+                if (Environment.TickCount64 >= _counted.Until)
+                    _counted = (Environment.TickCount64 + CountedMilliseconds, Count());
+                return _counted.InUse;
+            }
         }
     }
 
@@ -92,8 +97,6 @@ internal static partial class FileDescriptors
         limit = default;
         return !OperatingSystem.IsWindows() && Read(Resource, out limit) == 0;
     }
-
-    private sealed record Counted(long At, int? InUse);
 
     [LibraryImport("libc", EntryPoint = "getrlimit")]
     private static partial int Read(int resource, out Limit limit);

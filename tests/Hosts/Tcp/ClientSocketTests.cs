@@ -52,6 +52,24 @@ public sealed class ClientSocketTests : IDisposable
     }
 
     [Fact]
+    public void The_thread_that_receives_mntr_does_not_count_the_descriptors()
+    {
+        using var client = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        client.Connect(_listener.LocalEndPoint!);
+        client.Send("mntr"u8);
+        var accepted = _listener.Accept();
+        accepted.Poll(-1, SelectMode.SelectRead);
+        var mailbox = new Mailbox<QueuedInput>(64, 1 << 20);
+        var services = new ClientServices(mailbox, new(1000, 100_000, 1_000_000), FrameBytesMax, NullLogger.Instance);
+        // Only this thread could count now. It receives the word, since that has arrived.
+        lock (FileDescriptors.Counting)
+        {
+            _ = new ClientSocket(new PlainTransport(accepted), (IPEndPoint)accepted.RemoteEndPoint!, default, services).Run();
+            Assert.Equal(1, mailbox.Count);   // ClientOpened
+        }
+    }
+
+    [Fact]
     public void Frames_arrive_whole_and_in_order_however_the_stream_is_divided()
     {
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
