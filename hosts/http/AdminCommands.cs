@@ -29,7 +29,7 @@ internal sealed class AdminCommands
     /// <summary>The commands that every caller may run: they show what the metrics show.</summary>
     private static readonly string[] Counters = ["dirs", "is_read_only", "monitor", "ruok", "server_stats", "stats", "watch_summary"];
 
-    /// <summary>The commands that show what every client can read in /zookeeper/config. All others need their four-letter word.</summary>
+    /// <summary>The commands that show what is in /zookeeper/config. All others need their four-letter word.</summary>
     private static readonly string[] Members = ["leader", "voting_view"];
 
     /// <summary>Commands of ZooKeeper that change something, and what to use instead.</summary>
@@ -92,7 +92,8 @@ internal sealed class AdminCommands
     public Page Run(string name, string hostLines, Server server, HttpCaller caller)
     {
         if (Find(name)?.Names is [var first, ..] names && !Counters.Contains(first)
-            && caller.Refusal(Members.Contains(first) ? null : names.First(static word => word.Length == 4)) is { } refusal)
+            && (Members.Contains(first) ? caller.RefusalOfMembers(server) : caller.Refusal(names.First(static word => word.Length == 4)))
+                is { } refusal)
             return Answer(first, refusal, static _ => { }, StatusCodes.Status403Forbidden);
         var isRunning = server.State is ServerState.Serving || (server.State is ServerState.Looking && server.Admin.IsReadOnly);
         return Find(name) is { } command && (isRunning || command.AnswersAlways)

@@ -1,6 +1,8 @@
 using System.Net;
 using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
 using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Trees;
 
 namespace Quorate.Hosts.Http;
 
@@ -9,7 +11,7 @@ namespace Quorate.Hosts.Http;
 /// clients (SECURITY.md#ways-in).
 /// </summary>
 /// <param name="options">The options of the server.</param>
-/// <param name="clients">The address on which the port for clients without TLS listens; null until the server has started.</param>
+/// <param name="clients">The address on which the port for clients without TLS listens; null while there is none.</param>
 /// <param name="local">The address of this machine to which the caller has connected.</param>
 internal sealed class HttpCaller(ServerOptions options, IPAddress? clients, IPAddress local)
 {
@@ -24,6 +26,14 @@ internal sealed class HttpCaller(ServerOptions options, IPAddress? clients, IPAd
             ? $"This is what the four-letter word {word} shows. To allow both, add {word} to 4lw.commands.whitelist."
         : null;
 
+    /// <summary>Returns why the caller may not see the list of the members; null if it may. Kernel thread only.</summary>
+    public string? RefusalOfMembers(Server server) => Refusal() ?? (
+        server.State is not ServerState.Recovering && server.Machine.Tree.Find("/zookeeper/config"u8) is not Tree.None and var list
+        && !new CallerAccess(server.Machine.Tree, [], options.Settings.SkipAcl).MayRead(list)
+            ? "Only clients that authenticate may read the list of the members, /zookeeper/config. Use the command quorate."
+            : null);
+
     private bool ReachesClientPort =>
-        IPAddress.IsLoopback(local) || local.Equals(clients) || IPAddress.Any.Equals(clients) || IPAddress.IPv6Any.Equals(clients);
+        IPAddress.IsLoopback(local) || local.Equals(clients) || IPAddress.IPv6Any.Equals(clients)
+        || (IPAddress.Any.Equals(clients) && local.AddressFamily == clients.AddressFamily);
 }

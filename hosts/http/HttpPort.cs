@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting.Server;
@@ -21,7 +20,7 @@ namespace Quorate.Hosts.Http;
 /// accepts only requests for this machine by name. Otherwise a web page from elsewhere could read it through the browser of an operator,
 /// with a host name that it lets point to this machine (DNS rebinding).
 /// </remarks>
-internal sealed class HttpPort : IHttpApplication<HttpContext>, IDisposable
+internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
 {
     /// <summary>Only the page's own files run or are shown. What clients have written into znodes stays text.</summary>
     private const string ContentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
@@ -34,8 +33,16 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IDisposable
     private readonly FairSlots<ConnectionContext> _slots;
     private readonly RepeatedMessageFilter _logLimiter = new(TimeSpan.FromSeconds(30));
 
-    private HttpPort(Socket socket, TimeSpan idleTimeout, Limits limits, Func<HttpRequest, Task<Page>> find, ILogger log)
+    /// <summary>Binds a port.</summary>
+    /// <param name="address">The address.</param>
+    /// <param name="idleTimeout">How long a connection may be idle.</param>
+    /// <param name="limits">The limits of the server.</param>
+    /// <param name="find">Returns the page for a request.</param>
+    /// <param name="log">The log for errors.</param>
+    /// <exception cref="StartRefusedException">The port cannot be bound. The message says what to change.</exception>
+    public HttpPort(ListenAddress address, TimeSpan idleTimeout, Limits limits, Func<HttpRequest, Task<Page>> find, ILogger log)
     {
+        var socket = address.Bind(limits.HttpConnections);
         (_find, _log) = (find, log);
         _slots = new(limits.HttpConnections, timeoutWhenFull: TimeSpan.Zero);
         Endpoint = (IPEndPoint)socket.LocalEndPoint!;
@@ -54,22 +61,10 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IDisposable
     /// <summary>The address and the port.</summary>
     public IPEndPoint Endpoint { get; }
 
-    /// <summary>Opens a port.</summary>
-    /// <param name="address">The address.</param>
-    /// <param name="idleTimeout">How long a connection may be idle.</param>
-    /// <param name="limits">The limits of the server.</param>
-    /// <param name="find">Returns the page for a request.</param>
-    /// <param name="log">The log for errors.</param>
-    /// <param name="cancel">Ends the start.</param>
-    /// <exception cref="StartRefusedException">The port cannot be opened. The message says what to change.</exception>
-    public static async Task<HttpPort> Open(
-        ListenAddress address, TimeSpan idleTimeout, Limits limits, Func<HttpRequest, Task<Page>> find, ILogger log,
-        CancellationToken cancel)
-    {
-        var port = new HttpPort(address.Bind(limits.HttpConnections), idleTimeout, limits, find, log);
-        await port._kestrel.StartAsync(port, cancel);
-        return port;
-    }
+    IPEndPoint IListener.Local => Endpoint;
+
+    /// <summary>Begins to answer.</summary>
+    public Task Run() => _kestrel.StartAsync(this, CancellationToken.None);
 
     /// <summary>Closes the port. Requests that are being answered are completed first.</summary>
     public Task Close(CancellationToken cancel) => _kestrel.StopAsync(cancel);
@@ -140,7 +135,7 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IDisposable
         catch (Exception e)
         {
             HttpLog.PageFailed(_log, e, request.Path.Value);
-            return Page.Text(StatusCodes.Status500InternalServerError, $"The page could not be made: {e.Message}");
+            return Page.Text(StatusCodes.Status500InternalServerError, $"The page could not be made ({e.GetType().Name}).");
         }
     }
 

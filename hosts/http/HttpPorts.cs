@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Quorate.Hosts.Tcp;
@@ -11,22 +12,24 @@ namespace Quorate.Hosts.Http;
 internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILogger<HttpPorts> log) : IHostedLifecycleService, IDisposable
 {
     private readonly OperatorPages _pages = new(options, server);
-    private readonly List<HttpPort> _open = [];
+    private readonly ConcurrentQueue<HttpPort> _open = [];
 
     /// <summary>The open ports: for commands, then for metrics.</summary>
-    public IReadOnlyList<HttpPort> Open => _open;
+    public IReadOnlyList<HttpPort> Open => [.. _open];
 
     /// <inheritdoc/>
-    public async Task StartingAsync(CancellationToken cancellationToken)
+    public Task StartingAsync(CancellationToken cancellationToken)
     {
         var http = options.Http!;
         foreach (var address in new[] { http.Admin, http.Metrics }.OfType<ListenAddress>())
         {
             var hasCommands = address == http.Admin;
-            _open.Add(await HttpPort.Open(
-                address, http.IdleTimeout, options.Limits, request => _pages.Find(request, hasCommands), log, cancellationToken));
-            HttpLog.Open(log, _open[^1].Endpoint.ToString());
+            var listener = new RebindableListener(at => Bind(at, hasCommands), log);
+            server.HttpListeners.Add(listener);
+            listener.Bind(address, isMember: options.Peers is not null);
+            listener.Run();
         }
+        return Task.CompletedTask;
     }
 
     /// <inheritdoc/>
@@ -37,11 +40,7 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
     }
 
     /// <inheritdoc/>
-    public void Dispose()
-    {
-        foreach (var port in _open)
-            port.Dispose();
-    }
+    public void Dispose() => server.HttpListeners.ForEach(static listener => listener.Dispose());
 
     /// <inheritdoc/>
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -54,4 +53,12 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
 
     /// <inheritdoc/>
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    private HttpPort Bind(ListenAddress address, bool hasCommands)
+    {
+        var port = new HttpPort(address, options.Http!.IdleTimeout, options.Limits, request => _pages.Find(request, hasCommands), log);
+        _open.Enqueue(port);
+        HttpLog.Open(log, port.Endpoint.ToString());
+        return port;
+    }
 }

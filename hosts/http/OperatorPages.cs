@@ -9,6 +9,9 @@ namespace Quorate.Hosts.Http;
 /// <summary>The pages for operators, by path.</summary>
 internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
 {
+    /// <summary>The reason names files, and every caller gets the health.</summary>
+    private const string Failed = "The server has failed. Its log says why.";
+
     private readonly string _commandPath = options.Http!.CommandPath;
     private readonly MetricsPage _metrics = new(options, server);
     private readonly AdminCommands _commands = new(options);
@@ -55,8 +58,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
     private HttpCaller CallerOf(HttpRequest request)
     {
         var local = request.HttpContext.Connection.LocalIpAddress!;
-        var clients = server.Operators is null ? null : server.Endpoints[0].Address;
-        return new(options, clients, local.IsIPv4MappedToIPv6 ? local.MapToIPv4() : local);
+        return new(options, server.PlainClients, local.IsIPv4MappedToIPv6 ? local.MapToIPv4() : local);
     }
 
     /// <summary>Returns whether a name cannot be that of another web site, which lets it point to this machine (DNS rebinding).</summary>
@@ -76,9 +78,11 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             case "/api/status" when server is { Operators: { } operators, Queries: { } queries }:
                 try
                 {
+                    if (await queries.Ask(caller.RefusalOfMembers) is { } hidden)
+                        return Page.Text(StatusCodes.Status403Forbidden, hidden);
                     var status = await operators.Status();
                     if (caller.Refusal("conf") is not null)
-                        status = status with { DataDir = "", DataLogDir = null };
+                        status = WithoutSettings(status);
                     return ZnodePages.Status(status, await queries.Ask(_ => server.Leaders.Records));
                 }
                 catch (ServerEndedException)
@@ -100,6 +104,26 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             state.State is ServerState.Recovering ? Unavailable("The server reads its data from the disk.") : read(state);
 
         Page Without(bool ended) => ended ? Ended() : Unavailable("The server is starting.");
+    }
+
+    /// <summary>Removes the texts that can name folders, files or keys. Problems that follow from the state of the members stay.</summary>
+    private static ServerStatus WithoutSettings(ServerStatus status)
+    {
+        const string Advice = "Run quorate status on the machine of a member.";
+        var rest = status with
+        {
+            DataDir = "",
+            DataLogDir = null,
+            Members = [.. status.Members.Select(static member => member with
+            {
+                Unreached = null,
+                Obstacle = member.Obstacle is null ? null : $"A server runs as member {member.Id}, but takes no part. {Advice}",
+                Host = member.Host is null ? null : member.Host with { Problems = null },
+            })],
+        };
+        string[] problems = [.. Diagnosis.Problems(rest with { DataDir = "the data of this server" }, joinObstacle: null, awaited: [])];
+        var hidden = status.Problems.Count - problems.Length;
+        return rest with { Problems = hidden > 0 ? [.. problems, $"Further problems: {hidden}. {Advice}"] : problems };
     }
 
     /// <summary>Reads the state of the server on the thread of the kernel.</summary>
@@ -127,7 +151,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         ServerState.Looking when state.MemberList is null =>
             Unavailable("The server belongs to no ensemble yet. It waits for the other members."),
         ServerState.Looking => Unavailable(state.Admin.Missing ?? WhyNotServing(state.Admin.Ensemble)),
-        ServerState.Failed => Unavailable($"The server has failed: {state.Failure}"),
+        ServerState.Failed => Unavailable(Failed),
         _ => Unavailable("The server is stopping."),
     };
 
@@ -136,7 +160,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         : leader == default || leader == options.Settings.Id ? "There is no leader."
         : $"The server is catching up with the leader, member {leader}.";
 
-    private Page Ended() => Unavailable(server.Failure is { } failure ? $"The server has failed: {failure}" : "The server has stopped.");
+    private Page Ended() => Unavailable(server.Failure is null ? "The server has stopped." : Failed);
 
     private static Page Unavailable(string reason) => Page.Text(StatusCodes.Status503ServiceUnavailable, reason);
 }

@@ -48,6 +48,12 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// <summary>Why the server has failed; null if it has not.</summary>
     public string? Failure { get; private set; }
 
+    /// <summary>The address on which the port for clients without TLS listens; null while there is none.</summary>
+    internal IPAddress? PlainClients => _listeners?.PlainClients;
+
+    /// <summary>The HTTP ports, whose problems the server reports. Add them before the start.</summary>
+    internal List<RebindableListener> HttpListeners { get; } = [];
+
     /// <summary>The queries of operators; null before the start.</summary>
     internal KernelQueries? Queries { get; private set; }
 
@@ -121,7 +127,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         }
         if (_links is not null)
             await BindAsMember();
-        var host = new HostReporter(_folder, _files, _mailbox);
+        var host = new HostReporter(_folder, _files, [.. _listeners.All, .. HttpListeners], _links, _mailbox);
         if (_links is not null)
             _ = host.Run(_kernel.Ended);
         Operators = new(Queries, _mailbox, _folder, host, options, _listeners, _links);

@@ -91,9 +91,10 @@ internal sealed class DnsCommand
             var directory = new ServiceDirectory(registry, ElectionsOf(parsed, connection), parsed.GetValue(_suspects));
             using var dns = new DnsPorts(parsed.GetRequiredValue(_listen), new(new DnsZone(directory).Find));
             opening = _http;
-            using var http = parsed.GetValue(_http) is not { } address ? null : await HttpPort.Open(
+            using var http = parsed.GetValue(_http) is not { } address ? null : new HttpPort(
                 new(address.Address.ToString(), address.Port, "http"), TimeSpan.FromMinutes(1), new(),
-                new PrometheusTargets(directory).Find, NullLogger.Instance, interrupt.Token);
+                new PrometheusTargets(directory).Find, NullLogger.Instance);
+            await (http?.Run() ?? Task.CompletedTask);
             Console.WriteLine($"Answering DNS on {dns.Endpoint}{(http is null ? "" : $", and http://{http.Endpoint}/http_sd")}.");
             await await Task.WhenAny(directory.Follow(interrupt.Token), dns.Serve(interrupt.Token));
             return 0;

@@ -56,7 +56,15 @@ internal static class Members
             (member, parsed, output, cancel) =>
             {
                 ServerSpec[] joining = [.. parsed.GetValue(lines)!.Select(Parse)];
-                return Repeat(() => TryAdd(member, joining, cancel), parsed.GetValue(wait), output, cancel);
+                Attempt change = default;
+                return Repeat(
+                    async () =>
+                    {
+                        if (!change.IsDone)
+                            change = await TryAdd(member, joining, cancel);
+                        return change.IsDone ? await FindUnreached(member, joining, cancel) ?? change : change;
+                    },
+                    parsed.GetValue(wait), output, cancel);
             });
     }
 
@@ -74,6 +82,18 @@ internal static class Members
         return await TryChange(member, new() { Joining = lines }, cancel)
             ? new(string.Join('\n', done), IsDone: true)
             : new("A new voter is not connected or still copies the data, or too few voters work. Run quorate status on its machine.");
+    }
+
+    /// <summary>Checks the addresses after the change, because only then does a running member open a new one.</summary>
+    private static async Task<Attempt?> FindUnreached(RunningMember member, ServerSpec[] joining, CancellationToken cancel)
+    {
+        var status = await member.Status(cancel);
+        foreach (var server in joining.Select(static it => it.Member))
+            if (server.Id.Value != status.Id && status.Members.Any(listed => listed.Id == server.Id.Value && listed.IsConnected)
+                && await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
+                return new($"Member {server.Id} has the address {server.PeerAddress} now, but cannot be reached there: {why}. "
+                    + "Check its line before you restart a member.");
+        return null;
     }
 
     private static Command Remove()

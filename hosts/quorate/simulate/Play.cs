@@ -79,9 +79,10 @@ internal static class Play
         var files = archive.Entries.ToDictionary(static entry => "/" + entry.FullName, Read);
         files["/"] = files["/index.html"];
         var missing = Page.Text(StatusCodes.Status404NotFound, "There is no such file. The page is at /.");
-        using var http = await HttpPort.Open(
+        using var http = new HttpPort(
             new(IPAddress.Loopback.ToString(), port, "port"), TimeSpan.FromMinutes(1), new(),
-            request => Task.FromResult(files.GetValueOrDefault(request.Path.Value ?? "", missing)), NullLogger.Instance, stop);
+            request => Task.FromResult(files.GetValueOrDefault(request.Path.Value ?? "", missing)), NullLogger.Instance);
+        await http.Run();
         var address = $"http://{http.Endpoint}/";
         Console.WriteLine($"Play at {address} until you press Ctrl-C.");
         if (opensBrowser)

@@ -2,8 +2,9 @@ using System.Text.Json;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Reports on the disks and certificates of this server. The kernel passes the report on to members that ask.</summary>
-internal sealed class HostReporter(DataFolder folder, FileReloader files, Mailbox<QueuedInput> mailbox)
+/// <summary>Reports on the disks, certificates and ports of this server. The kernel passes that on to members that ask.</summary>
+internal sealed class HostReporter(
+    DataFolder folder, FileReloader files, RebindableListener[] ports, PeerLinks? links, Mailbox<QueuedInput> mailbox)
 {
     private const long MiB = 1 << 20;
 
@@ -22,14 +23,15 @@ internal sealed class HostReporter(DataFolder folder, FileReloader files, Mailbo
         }
     }
 
-    /// <summary>Examines the disks and the certificates. It may block.</summary>
+    /// <summary>Examines the disks, the certificates and the ports. It may block.</summary>
     public HostStatus Examine()
     {
         try
         {
             var free = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace);
             var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
-            return new(free / MiB * MiB, files.FirstExpiry, [.. setAside, .. files.Warnings()]);
+            var closed = ports.Select(static port => port.Problem).OfType<string>();
+            return new(free / MiB * MiB, files.FirstExpiry, [.. closed, .. links?.Problems ?? [], .. setAside, .. files.Warnings()]);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -84,7 +84,6 @@ internal sealed class OperatorQueries(
             Problems =
             [
                 .. Diagnosis.SetupProblems(status, options, list, listeners.Peers),
-                .. listeners.Problems,
                 .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
                 .. own.Problems!,
             ],

@@ -122,7 +122,7 @@ internal sealed record MemberStatus
 /// <summary>What a server knows about its machine. Members send it to each other as JSON.</summary>
 /// <param name="FreeBytes">The free space on the device of the data folder, or of the journal if that has less, in whole MiB.</param>
 /// <param name="CertificateExpires">When its first certificate expires; null if it has none.</param>
-/// <param name="Problems">What is wrong with its files, and what to do; null for nothing.</param>
+/// <param name="Problems">What is wrong with its files and ports, and what to do; null for nothing.</param>
 internal sealed record HostStatus(long FreeBytes, DateTimeOffset? CertificateExpires, IReadOnlyList<string>? Problems);
 
 /// <summary>The requests of a server's clients in a short time.</summary>

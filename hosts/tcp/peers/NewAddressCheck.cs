@@ -28,19 +28,21 @@ internal sealed class NewAddressCheck(PeerSlot slot, PeerAddress address, PeerSe
         return false;
     }
 
-    /// <summary>Retries until the member answers or the link ends. Logs a warning if that takes too long.</summary>
+    /// <summary>Retries until the member answers or the link ends. Reports the address if that takes too long.</summary>
     public async Task Run()
     {
-        var begun = SystemClock.Instant();
-        for (; slot.LinkedAddress is not null && slot.Addresses.Contains(address); await Task.Delay(Interval))
+        var (begun, isReported) = (SystemClock.Instant(), false);
+        while (slot.LinkedAddress is not null && slot.Addresses.Contains(address) && await FindProblem() is { } problem)
         {
-            if (await FindProblem() is not { } problem)
-                return;
-            if (SystemClock.Instant() - begun < WarningDelay)
-                continue;
-            HostLog.NewAddressUnreached(services.Log, slot.Id, address.ToString(), problem);
-            return;
+            if (!isReported && SystemClock.Instant() - begun >= WarningDelay)
+            {
+                (slot.WrongAddress, isReported) = (address, true);
+                HostLog.NewAddressUnreached(services.Log, slot.Id, address.ToString(), problem);
+            }
+            await Task.Delay(isReported ? WarningDelay : Interval);
         }
+        if (slot.WrongAddress == address)
+            slot.WrongAddress = null;
     }
 
     /// <summary>Tries once. Returns why the member cannot be reached at the address; null if it can.</summary>

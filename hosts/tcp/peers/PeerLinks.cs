@@ -56,6 +56,14 @@ internal sealed class PeerLinks : IDisposable
     /// <summary>The secrets and certificates that are read again when their files change.</summary>
     public IReadOnlyList<Reloadable> Files { get; }
 
+    /// <summary>Says which linked members have got an address at which they cannot be reached, and what to do.</summary>
+    public IEnumerable<string> Problems =>
+        from slot in _slots.OfType<PeerSlot>()
+        let address = slot.WrongAddress
+        where address is not null && slot.Addresses.Contains(address)
+        select $"Member {slot.Id} cannot be reached at its new address {address}, and may be cut off by the next restart. If the address "
+            + $"is wrong, correct it: quorate members add \"server.{slot.Id}=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"";
+
     /// <summary>Binds a port for other members.</summary>
     /// <exception cref="StartRefusedException">The port cannot be bound. The message says what to change.</exception>
     public IListener Listen(ListenAddress address) => new PeerListener(address, _services, SlotOf);

@@ -31,16 +31,30 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         }
     }
 
+    /// <summary>The address on which the port listens; null while it is not bound.</summary>
+    public IPAddress? Address => Volatile.Read(ref _current)?.Local.Address;
+
     /// <summary>Why the wanted port is not bound; null if it is.</summary>
     public string? Problem { get; private set; }
 
-    /// <summary>Binds the first port.</summary>
+    /// <summary>
+    /// Binds the first port. If a port from the member list is in use, the server starts anyway: its list may be out of date, and the other
+    /// members have a newer one. A member also waits for its own name, which a new pod or machine often gets after its start.
+    /// </summary>
     /// <exception cref="StartRefusedException">The port cannot be bound. The message says what to change.</exception>
-    public void Bind(ListenAddress address)
+    public void Bind(ListenAddress address, bool isMember)
     {
-        var listener = bind(address);
-        lock (_gate)
-            (_current, _address, _wanted) = (listener, address, address);
+        try
+        {
+            var listener = bind(address);
+            lock (_gate)
+                (_current, _address, _wanted) = (listener, address, address);
+        }
+        catch (StartRefusedException e) when (address.IsListed || (isMember && address.MayResolveLater(e)))
+        {
+            Report(e);
+            Move(address, mayBeSwapped: false);
+        }
     }
 
     /// <summary>Begins to accept connections.</summary>
@@ -94,13 +108,18 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
             catch (StartRefusedException e)
             {
                 Reopen();
-                if (Problem != e.Message)
-                    HostLog.PortNotMoved(log, e.Message, _current is null ? "no port" : $"{_address}");
-                Problem = e.Message;
+                Report(e);
                 await Task.Delay(RetryInterval);
             }
         }
         Problem = null;
+    }
+
+    private void Report(StartRefusedException failure)
+    {
+        if (Problem != failure.Message)
+            HostLog.PortNotMoved(log, failure.Message, _current is null ? "no port" : $"{_address}");
+        Problem = failure.Message;
     }
 
     private ListenAddress? Next()

@@ -38,8 +38,11 @@ internal sealed class ServerListeners : IDisposable
     /// <summary>The endpoint for other members; null in an ensemble of one.</summary>
     public IPEndPoint? Peers => _peers?.Local;
 
-    /// <summary>Why ports are not open, and what to do.</summary>
-    public IEnumerable<string> Problems => new[] { _peers?.Problem, _clients?.Problem, _secureClients?.Problem }.OfType<string>();
+    /// <summary>The address on which the port for clients without TLS listens; null while there is none.</summary>
+    public IPAddress? PlainClients => _clients?.Address;
+
+    /// <summary>The listeners that the server has.</summary>
+    public IEnumerable<RebindableListener> All => new[] { _peers, _clients, _secureClients }.OfType<RebindableListener>();
 
     /// <summary>Binds all ports. If a reconfig has changed the member list, the ports from the list are used.</summary>
     /// <exception cref="StartRefusedException">A configured port cannot be bound. The message says what to change.</exception>
@@ -101,22 +104,10 @@ internal sealed class ServerListeners : IDisposable
         _peers?.Dispose();
     }
 
-    /// <summary>
-    /// Binds a port. If a port from the member list is in use, the server starts anyway: its list may be out of date, and the other members
-    /// have a newer one. A member also waits for its own name, which a new pod or machine often gets after its start.
-    /// </summary>
     private void Bind(RebindableListener? listener, ListenAddress? address)
     {
-        if (listener is null || address is null)
-            return;
-        try
-        {
-            listener.Bind(address);
-        }
-        catch (StartRefusedException e) when (address.IsListed || (_peers is not null && address.MayResolveLater(e)))
-        {
-            listener.Move(address, mayBeSwapped: false);
-        }
+        if (address is not null)
+            listener?.Bind(address, isMember: _peers is not null);
     }
 
     private void Move(RebindableListener? listener, ListenAddress? address, MemberList? former)

@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Mistakes;
 
-/// <summary>Mistakes with quorate members. Nothing is changed, and the advice leads to a healthy ensemble.</summary>
+/// <summary>Mistakes with quorate members. The advice leads to a healthy ensemble.</summary>
 [Slow]
 public sealed class CommandMistakeTests : IAsyncLifetime
 {
@@ -46,6 +46,17 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         var message = await _operator.Refused(at: 1, "members", "add", "server.4=127.0.0.1:1:2;3", "--wait", "0");
         Assert.Contains("Check its line", message, StringComparison.Ordinal);
         await _operator.Recovers(at: 4, "add");
+    }
+
+    [Fact]
+    public async Task A_running_member_gets_a_wrong_address()
+    {
+        var line = $"server.3=192.0.2.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "members", "add", line, "--wait", "0")).Errors
+            .Contains("cannot be reached there", StringComparison.Ordinal));
+        await _operator.Reads(at: 3, "Member 3 cannot be reached at its new address");
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[3].Line, "--wait", "120")).Code);
+        await _operator.Recovers(at: 1);
     }
 
     [Fact]

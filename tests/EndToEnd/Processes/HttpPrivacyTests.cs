@@ -31,6 +31,20 @@ public sealed class HttpPrivacyTests
     }
 
     [Fact]
+    public async Task The_members_are_shown_only_while_every_client_may_read_their_list()
+    {
+        using var folder = new TempFolder();
+        await using var server = await Hosts.RunningServer.Start(
+            folder.Path, Cancel, options => options with { Http = new() { Admin = new("127.0.0.1", _port, "admin.serverPort") } });
+        string[] pages = ["/api/status", "/commands/voting_view", "/commands/leader"];
+        foreach (var page in pages)
+            Assert.Equal(HttpStatusCode.OK, (await Get("localhost", page)).Status);
+        Assert.Equal(0, (await QuorateProcess.Run(Cancel, "acl", "/zookeeper/config", "ip:192.0.2.1:r", "--dir", folder.Path)).Code);
+        foreach (var page in pages)
+            Assert.Equal(HttpStatusCode.Forbidden, (await Get("localhost", page)).Status);
+    }
+
+    [Fact]
     public async Task An_open_port_shows_only_metrics_and_health_under_the_name_of_another_site()
     {
         await using var server = await Start();

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import threading
 import time
+import urllib.request
 
 QUORATE = sys.argv[1:]
 # What is sent to MIRROR arrives at LOCAL, but not within the call as on the loopback interface. What is sent to DEAD is lost.
@@ -50,6 +51,10 @@ def log_of(member):
         return log.read()
 
 
+def status_at(member):
+    return subprocess.run([*QUORATE, "status", member], capture_output=True, text=True)
+
+
 def wait_for(member, text):
     deadline = time.monotonic() + 120
     while text not in log_of(member):
@@ -66,18 +71,25 @@ udp.bind(("127.0.0.1", 53))
 threading.Thread(target=mirror, args=[tun], daemon=True).start()
 threading.Thread(target=name_server, args=[udp], daemon=True).start()
 
-servers = [start("1", ""), start("2", "quorumListenOnAllIPs=true")]
+servers = [start("1", "admin.serverAddress=one.test"), start("2", "quorumListenOnAllIPs=true")]
 try:
     # Member 2 cannot resolve member 1 yet. So this link comes from a slow answer whose first address is dead.
     wait_for("1", "the host one.test does not exist")
     wait_for("1", "Linked with member 2")
-    status = subprocess.run([*QUORATE, "status", "1"], capture_output=True, text=True)
-    assert status.returncode and "one.test does not exist" in " ".join(status.stdout.split()), status
+    wait_for("2", "Linked with member 1")
+    deadline = time.monotonic() + 120
+    while "Member 1: server.1: the host one.test does not exist" not in (status := status_at("2")).stdout:
+        assert time.monotonic() < deadline, status
+    assert status.returncode and "admin.serverAddress=one.test" in status.stdout, status
+    status = status_at("1")
+    assert status.returncode and "one.test does not exist" in status.stdout, status
     # An attempt of this client lasts a third of its session timeout, which is less than the name server takes.
     delay = 4
     subprocess.run([*QUORATE, "ls", "/", "--server", "two.test:2182", "--wait", "120"], check=True)
     delay, names[b"one"] = 0, [DEAD, LOCAL]
     wait_for("1", f"Listening for other members on {LOCAL}:2001")
+    wait_for("1", f"http://{LOCAL}:8080/")
+    assert urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{LOCAL}:8080/livez").status == 200
     print("VERDICT ok")
 finally:
     for server in servers:

@@ -37,6 +37,8 @@ public sealed class WaysInTests : IDisposable
         await StoreZnodes();
         await using var server = await Start(kind, whitelist);
         using var bystander = await Connect(server, kind);
+        Directory.CreateDirectory(_folder["data/set-aside"]);   // a problem whose text names the folder
+        _folder.Write("data/set-aside/superblock", "");
         var answers = new Dictionary<string, string>
         {
             ["requests"] = kind == "tls" ? await Send(server, kind, new JuteBytes().Raw(new byte[28]).ToFrame()) : await Requests(server),
@@ -76,7 +78,7 @@ public sealed class WaysInTests : IDisposable
 
     [Theory]
     [InlineData("127.0.0.1", "10.0.0.1", false), InlineData("10.0.0.2", "10.0.0.1", false), InlineData("10.0.0.1", "10.0.0.1", true)]
-    [InlineData("::", "10.0.0.1", true), InlineData("10.0.0.1", "127.0.0.1", true)]
+    [InlineData("::", "10.0.0.1", true), InlineData("10.0.0.1", "127.0.0.1", true), InlineData("0.0.0.0", "fd00::1", false)]
     public void The_HTTP_port_shows_no_data_on_an_address_without_the_port_for_clients(string clients, string http, bool shows) =>
         Assert.Equal(shows, new HttpCaller(new(), IPAddress.Parse(clients), IPAddress.Parse(http)).Refusal() is null);
 
