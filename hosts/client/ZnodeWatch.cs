@@ -4,7 +4,7 @@ namespace Quorate;
 
 /// <summary>
 /// A persistent watch: reports every change to a znode and its list of children, or to everything at and below it. The watch continues
-/// after a reconnect. Changes missed during the reconnect are reported as one event per znode with the zxid −1, if the server supports it.
+/// after a reconnect. Changes during the reconnect are not reported: read the znodes again, or use <see cref="TreeCache"/>, which does.
 /// </summary>
 /// <remarks>
 /// Read it with <c>await foreach</c>, by one reader at a time. It ends when it is disposed. It ends with
