@@ -55,7 +55,8 @@ internal sealed class ClientWatches : HistoryChecker
             case Request.AddWatch add when isOk:
                 (add.Recursive ? belief.Recursive : belief.Persistent).Add(add.Path);
                 break;
-            case Request.Watches { Op: OpCode.RemoveWatches } remove when isOk:
+            // NoWatcher is also the answer for a watch that has fired without an event, on a znode that the client may not read.
+            case Request.Watches { Op: OpCode.RemoveWatches } remove when isOk || answer.Error == ErrorCode.NoWatcher:
                 Remove(belief, remove);
                 break;
         }

@@ -15,6 +15,14 @@ public class RealServerTests
     });
 
     [Fact]
+    public void A_client_forgets_a_watch_whose_removal_is_answered_with_NoWatcher()
+    {
+        var play = new CheckedServer(6390148389317427);
+        play.Run(steps: 150);
+        Assert.Null(play.Finding);
+    }
+
+    [Fact]
     public void The_workload_covers_every_request()
     {
         var play = new CheckedServer(7);
