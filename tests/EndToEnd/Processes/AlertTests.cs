@@ -98,9 +98,13 @@ public sealed partial class AlertTests
                 Assert.True(waited.Elapsed.TotalSeconds < 120, $"These did not fire: {string.Join(", ", silent)}\n{server.Output}");
                 await client.Create("/n", [], flags: 2, cancel);
                 silent.ExceptWith((await prometheus.Query("ALERTS", cancel)).Select(static alert => alert["alertname"]));
-                // Prometheus has its connection by now. Further ones use up the descriptors, and then are refused.
-                idle.RemoveAll(static socket => IsClosed(socket));
-                while (!silent.Contains("QuorateDiskFull") && idle.Count < Descriptors)
+                // Further connections use up the descriptors, and then are refused. They come last, and leave now and then: Prometheus
+                // needs a new connection after a scrape that has timed out.
+                var floods = silent.IsSubsetOf(["QuorateDescriptors", "QuorateRefusesConnections"]) && waited.Elapsed.Seconds % 15 < 12;
+                if (!floods)
+                    idle.ForEach(static socket => socket.Dispose());
+                idle.RemoveAll(socket => !floods || IsClosed(socket));
+                while (floods && idle.Count < Descriptors)
                 {
                     idle.Add(new(SocketType.Stream, ProtocolType.Tcp));
                     await idle[^1].ConnectAsync(IPAddress.Loopback, server.Port, cancel);
