@@ -208,21 +208,30 @@ internal abstract class ServerProcess : IAsyncDisposable
     /// Returns a free port. No other test of this run gets the same port, and the system does not assign it to connections, so that a
     /// killed server can use it again.
     /// </summary>
-    public static int FreePort()
+    public static int FreePort() => FreePorts(1);
+
+    /// <summary>Returns the first of several free ports in a row, for a program that derives its ports from one.</summary>
+    public static int FreePorts(int count)
     {
         while (true)
         {
-            var port = PortMin + (int)((uint)Interlocked.Increment(ref _lastPort) % (PortMax - PortMin));
-            using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            try
-            {
-                socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
-                return port;
-            }
-            catch (SocketException)
-            {
-                // The port is in use. Try the next one.
-            }
+            var first = PortMin + (int)((uint)(Interlocked.Add(ref _lastPort, count) - count + 1) % (PortMax - PortMin));
+            if (first + count <= PortMax && Enumerable.Range(first, count).All(IsFree))
+                return first;
+        }
+    }
+
+    private static bool IsFree(int port)
+    {
+        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
         }
     }
 }

@@ -135,7 +135,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
             ("ZOOKEEPER_VERSION", "3.9.5"),
             ("ZOOKEEPER_CLASSPATH", "none"),
             ("ZOOKEEPER_CLUSTER_SIZE", "1"),
-            ("ZOOKEEPER_PORT_OFFSET", ServerProcess.FreePort().ToString(CultureInfo.InvariantCulture)),
+            ("ZOOKEEPER_PORT_OFFSET", ServerProcess.FreePorts(10).ToString(CultureInfo.InvariantCulture)),
         ])
             command.Environment[name] = value;
         var (exit, output) = await Script.Run(command, Cancel);
