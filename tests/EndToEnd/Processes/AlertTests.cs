@@ -13,12 +13,17 @@ public sealed partial class AlertTests
 {
     private const int Descriptors = 640;
 
-    /// <summary>A library that makes each flush slow, as a slow device does.</summary>
+    /// <summary>
+    /// A library that makes each flush wait for a slow write. It cannot replace fdatasync, which the server takes from libc by name.
+    /// </summary>
     private const string SlowFlushes = """
         #include <sys/syscall.h>
         #include <unistd.h>
-        int fsync(int file) { usleep(150000); return syscall(SYS_fsync, file); }
-        int fdatasync(int file) { usleep(150000); return syscall(SYS_fdatasync, file); }
+        ssize_t pwrite64(int file, const void *bytes, size_t count, off_t at)
+        {
+            usleep(150000);
+            return syscall(SYS_pwrite64, file, bytes, count, at);
+        }
         """;
 
     private static readonly string[] OfEnsembles =
