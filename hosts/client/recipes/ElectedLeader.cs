@@ -7,7 +7,7 @@ namespace Quorate;
 public sealed record ElectedLeader(string Path, long FencingToken, ReadOnlyMemory<byte> Data);
 
 /// <summary>What a watch knows about the leader of an election.</summary>
-/// <param name="Leader">The leader; null if nobody leads.</param>
+/// <param name="Leader">The leader; null if no candidate leads.</param>
 /// <param name="IsConfirmed">
 /// Whether a majority has confirmed this answer, and the client has been connected since. If not, it is only the last known answer.
 /// </param>

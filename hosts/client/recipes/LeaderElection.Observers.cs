@@ -9,7 +9,7 @@ public sealed partial class LeaderElection
     private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Returns the leader; null if nobody leads. A majority confirms the answer, so it was true at some moment during the call. A leader
+    /// Returns the leader; null if there is none. A majority confirms the answer, so it was true at some moment during the call. A leader
     /// that has crashed is the answer until its session ends.
     /// </summary>
     /// <exception cref="ConnectionLossException">No majority answered within a third of the session timeout.</exception>

@@ -26,7 +26,7 @@ public sealed partial class ServiceRegistry
 
     /// <summary>
     /// The directory for the last lists of instances and services, which the next start uses if no majority answers; null for none. Use a
-    /// directory for each ensemble. Whoever can write to it can redirect calls.
+    /// directory for each ensemble. A user who can write to it can redirect calls.
     /// </summary>
     public string? CacheDirectory { get; init; }
 

@@ -22,7 +22,7 @@ internal sealed class WatchedSession : IDisposable
     /// <exception cref="FormatException">The text is invalid.</exception>
     public WatchedSession(string path, Linux.FileStatus status, ProcessScope scope, IReadOnlyList<ServerAddress>? allowed)
     {
-        // Whoever can write a file can put the pid of a dead process beside the password of a living one.
+        // A user who writes a file can put the pid of a dead process beside the password of a living one.
         if (!status.IsPrivateFile || status.Size > SessionFile.BytesMax)
             throw new IOException($"it is not a regular file with one name, mode 0600 and at most {SessionFile.BytesMax} bytes");
         var file = SessionFile.Parse(Encoding.UTF8.GetString(Linux.Read(path, status)));
