@@ -11,7 +11,8 @@ namespace Quorate.Cli.Jobs;
 /// <summary>quorate guard: the parent of a program, which carries out the decisions of a <see cref="Supervisor"/>.</summary>
 /// <remarks>
 /// The program is born in the holder's process group, as under flock(1), so the terminal and job control work. The guard then leaves that
-/// group and has another name, so that Ctrl-Z, a signal to the group and <c>pkill -9 quorate</c> miss it.
+/// group and has another name, so that Ctrl-Z, a signal to the group and <c>pkill -9 quorate</c> miss it. An instance of a service is
+/// born outside the group unless that has the terminal, so that a signal to the group cannot overtake its withdrawal.
 /// </remarks>
 internal sealed class JobGuard : IDisposable
 {
@@ -39,8 +40,10 @@ internal sealed class JobGuard : IDisposable
     private readonly Cgroup _cgroup;
     private readonly Companion? _lastResort;
     private readonly string _mark;
+    private readonly Func<SessionId, byte[], ValueTask<bool>> _close;
+    private Task _closing = Task.CompletedTask;
     private (SessionId Id, byte[] Password)? _session;
-    private (string[] Command, string[] Variables, ulong Blocked) _start;
+    private (string[] Command, string[] Variables, ulong Blocked, bool IsApart) _start;
     private ProcessTree? _tree;
     private int _startFailure = JobOptions.Failed;
     private bool _isInCgroup;
@@ -48,8 +51,9 @@ internal sealed class JobGuard : IDisposable
     /// <summary>The signals that went to the process group before the program was part of it.</summary>
     private ulong _missed;
 
-    private JobGuard(int socket, string job)
+    private JobGuard(int socket, string job, Func<SessionId, byte[], ValueTask<bool>> close)
     {
+        _close = close;
         File.WriteAllText("/proc/self/comm", "job-guard");
         _holder = new(UnixProcess.Inherit(socket), _inbox.Add);
         (_cgroup, _mark) = (Cgroup.Of(job), $"QUORATE_JOB={job}");
@@ -73,18 +77,11 @@ internal sealed class JobGuard : IDisposable
         var options = new SessionOptions(command);
         command.SetAction(async (parsed, cancel) =>
         {
-            var guard = new JobGuard(parsed.GetValue(socket), parsed.GetRequiredValue(job));
+            var guard = new JobGuard(parsed.GetValue(socket), parsed.GetRequiredValue(job), (id, password) =>
+                ZooClient.CloseSessionAsync(options.OptionsOf(parsed), id, password, options.IdentitiesOf(parsed), cancel));
             guard.Run();
             guard.Dispose();   // not after a failure: the last resort has to act then
-            try
-            {
-                if (guard._session is var (id, password))
-                    await ZooClient.CloseSessionAsync(options.OptionsOf(parsed), id, password, options.IdentitiesOf(parsed), cancel);
-            }
-            catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
-            {
-                JobOptions.Print(e.Message);
-            }
+            await guard._closing;
         });
         return command;
     }
@@ -99,17 +96,14 @@ internal sealed class JobGuard : IDisposable
     /// <summary>Returns when the holder and the tree have ended.</summary>
     private void Run()
     {
-        while (true)
+        while (!_supervisor.IsFinished)
         {
             var wait = (int)Math.Clamp((_supervisor.NextAt - JobLink.Now).TotalMilliseconds + 1, 0, WaitMillisecondsMax);
             for (; _inbox.TryTake(out var message, wait); wait = 0)
                 Receive(message);
             Reap();
             foreach (var (action, signal) in _supervisor.Decide(JobLink.Now))
-                if (action == JobAction.Close)
-                    return;
-                else
-                    Apply(action, signal);
+                Apply(action, signal);
         }
     }
 
@@ -124,7 +118,8 @@ internal sealed class JobGuard : IDisposable
                 _supervisor.LeaseEnds(JobLink.Time(end));
                 break;
             case ["start", var command, var variables, var blocked, var grace, var leaseGrace, var killAfter, var drain]:
-                _start = (JobLink.List(command), JobLink.List(variables), ulong.Parse(blocked, CultureInfo.InvariantCulture));
+                _start = (JobLink.List(command), JobLink.List(variables), ulong.Parse(blocked, CultureInfo.InvariantCulture),
+                    JobLink.Time(drain) > TimeSpan.Zero && !UnixProcess.IsInForeground);
                 _supervisor.Begin(new(JobLink.Time(grace), JobLink.Time(leaseGrace), JobLink.Time(killAfter), JobLink.Time(drain)));
                 break;
             case ["signal", var number, var toGroup]:
@@ -171,6 +166,22 @@ internal sealed class JobGuard : IDisposable
             case JobAction.Report:
                 _holder.Send("ended", _tree?.ExitCode ?? _startFailure, _supervisor.WasStopped);
                 break;
+            case JobAction.Close when _session is var (id, password):
+                _closing = Task.Run(() => Close(id, password));
+                break;
+        }
+    }
+
+    private async Task Close(SessionId id, byte[] password)
+    {
+        try
+        {
+            await _close(id, password);
+            _inbox.Add(["withdrawn"]);
+        }
+        catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
+        {
+            JobOptions.Print(e.Message);
         }
     }
 
@@ -181,6 +192,8 @@ internal sealed class JobGuard : IDisposable
         try
         {
             _missed = UnixProcess.SignalsOf("self", "ShdPnd");
+            if (_start.IsApart)
+                UnixProcess.EnterNewSession();
             _tree = new(_cgroup, () => UnixProcess.Start(_start.Command, [.. inherited, .. added], _start.Blocked));
             UnixProcess.EnterNewSession();
             LeaveCgroup();

@@ -29,7 +29,7 @@ internal static class Register
 
             Clients find it with ServiceRegistry of the .NET client, or as the data of the znodes below /services/SERVICE. It is listed when
             it is first ready, and marked while it is not. After SIGTERM or SIGINT, quorate removes the instance, waits for callers to
-            notice, and then passes the signal on. If quorate is killed, the program ends as well.
+            notice, and then passes the signal on. If quorate is killed, the same happens with SIGTERM.
 
             {JobOptions.ExitCodes}
             """) { service, url, check, drain, weight, zone };

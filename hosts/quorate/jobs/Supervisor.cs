@@ -30,7 +30,7 @@ internal enum JobAction
     /// <summary>Tell the holder that the tree is gone, so that it may end its session.</summary>
     Report,
 
-    /// <summary>Close the session of the holder, which has ended.</summary>
+    /// <summary>Close the session of the holder, which has ended. That also removes its instance.</summary>
     Close,
 }
 
@@ -94,6 +94,9 @@ internal sealed class Supervisor
     /// <summary>When to call <see cref="Decide"/> again if nothing is observed before.</summary>
     public TimeSpan NextAt { get; private set; } = Never;
 
+    /// <summary>Whether the holder and the tree have ended, so that nothing is left to decide.</summary>
+    public bool IsFinished => _hasHolderEnded && _isGone;
+
     private TimeSpan TerminateAt => _isTerminated ? Never : _leaseEnd - KillMargin - _times.GetValueOrDefault().LeaseGrace;
 
     private TimeSpan KillAt => _isKilled ? _killAt : Min(_killAt, _leaseEnd - KillMargin);
@@ -123,8 +126,8 @@ internal sealed class Supervisor
     /// <summary>Notes that the program and all its descendants have ended.</summary>
     public void TreeEnded() => _mustEnd = _isGone = true;
 
-    /// <summary>Notes that the process with the session has ended.</summary>
-    public void HolderEnded() => _mustEnd = _hasHolderEnded = true;
+    /// <summary>Notes that the process with the session has ended. A program that was listed drains before it ends.</summary>
+    public void HolderEnded() => (_hasHolderEnded, _isStopAsked, _mustEnd) = (true, true, _mustEnd || _listing is null);
 
     /// <summary>Takes over the tree of a guard that has ended, to kill it at once.</summary>
     public void Adopt() => (_isStarted, _mustEnd, _isTerminated, _killAt) = (true, true, true, TimeSpan.Zero);
@@ -147,13 +150,17 @@ internal sealed class Supervisor
             actions.Add((JobAction.Start, 0));
         _isStarted = true;
         DecideListing(now, actions);
+        _mustEnd |= _hasHolderEnded && now >= _drainedAt;
         if (!_isGone)
         {
             PassSignals(now, actions);
             EndTree(now, actions);
         }
-        else if (_hasHolderEnded ? First(ref _isClosed) : First(ref _isReported))
-            actions.Add((_hasHolderEnded ? JobAction.Close : JobAction.Report, 0));
+        else if (!_hasHolderEnded && First(ref _isReported))
+            actions.Add((JobAction.Report, 0));
+        // A lock has to outlast its tree, and an instance has to be gone before it.
+        if (_hasHolderEnded && (_isGone || _listing is not null) && First(ref _isClosed))
+            actions.Add((JobAction.Close, 0));
         return actions;
     }
 
@@ -179,7 +186,7 @@ internal sealed class Supervisor
                 _killAt = Min(_killAt, now + _times.GetValueOrDefault().KillAfter);
         }
         _signals.RemoveAll(IsDue);
-        if (_signals.Count > 0)
+        if (_signals.Count > 0 || (_hasHolderEnded && !_mustEnd))
             NextAt = _drainedAt;
     }
 

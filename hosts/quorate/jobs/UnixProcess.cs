@@ -25,6 +25,10 @@ internal static unsafe partial class UnixProcess
     /// <summary>The variables with which this process was started, raw, and without those that it has set.</summary>
     public static string[] Variables => ReadRaw("/proc/self/environ");
 
+    /// <summary>Whether the process group of this process has its terminal: the fields pgrp and tpgid are equal.</summary>
+    public static bool IsInForeground =>
+        ReadOrEmpty("/proc/self/stat").Split(')')[^1].Split(' ') is [_, _, _, var own, _, _, var foreground, ..] && own == foreground;
+
     /// <summary>Returns the raw form of a text.</summary>
     public static string Raw(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
 
@@ -145,7 +149,7 @@ internal static unsafe partial class UnixProcess
     [LibraryImport("libc", EntryPoint = "getpgid")]
     public static partial int GroupOf(int process);
 
-    /// <summary>Leaves the process group and the terminal. It cannot fail in a process that leads no group.</summary>
+    /// <summary>Leaves the process group and the terminal, unless this process leads a group already.</summary>
     [LibraryImport("libc", EntryPoint = "setsid")]
     public static partial void EnterNewSession();
 

@@ -23,6 +23,7 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
         ["ignored and blocked signals"] =
             ("env --ignore-signal=HUP,INT,QUIT --block-signal=USR2 $LOCK grep -E 'Sig(Ign|Blk)' /proc/self/status", "0007"),
         ["a caller that ignores SIGCHLD"] = ("env --ignore-signal=CHLD $LOCK sh -c 'exit 3'; echo $?", "3"),
+        ["a program whose caller ignores SIGCHLD"] = ("env --ignore-signal=CHLD $LOCK grep SigIgn /proc/self/status", "SigIgn"),
         ["a reader that ends early"] = ("$LOCK yes | head -1; echo ${PIPESTATUS[0]}", "y\n141"),
         ["a file of the same name in the folder"] = ("program echo 'echo planted'; $LOCK echo real", "real"),
         ["a file of the same name beside quorate"] = ("mkdir b; program b/dotnet 'echo mine'; PATH=$PWD/b:$PATH $LOCK dotnet", "mine"),

@@ -91,6 +91,22 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
         Assert.Null(await Entry());
     }
 
+    [Theory(Timeout = 300_000)]
+    [InlineData("kill -TERM -- -$!")]
+    [InlineData("kill -KILL -- -$!")]
+    [InlineData("kill -KILL $!")]
+    public async Task An_instance_is_removed_before_SIGTERM_also_if_quorate_is_killed_or_its_group_is_signalled(string stop)
+    {
+        using var listener = Listen();
+        var output = await shell.Run($$"""
+            listed() { $QUORATE ls /services/{{_service}} 2>/dev/null | grep -c .; }; export -f listed
+            set -m; $QUORATE register {{_service}} http://127.0.0.1:{{_port}} --session-timeout 60 --drain 0.1 -- \
+                bash -c 'trap "listed >go; exit" TERM; echo >up; sleep 600 & wait' & read <up
+            until [ $(listed) = 1 ]; do sleep 0.1; done; {{stop}}; echo "listed $(cat go)"
+            """).WaitAsync(TestContext.Current.CancellationToken);
+        Assert.Contains("listed 0", output, StringComparison.Ordinal);
+    }
+
     private static async Task Until(Func<bool> holds)
     {
         while (!holds())

@@ -74,7 +74,9 @@ public sealed class SupervisorTests
 
         private bool Runs => _first.ContainsKey(JobAction.Start) && !_hasTreeEnded;
 
-        private bool MustEnd => _hasProgramEnded || _hasHolderEnded || _wasLeaseShort;
+        private bool MustEnd => _hasProgramEnded || _wasLeaseShort || (_hasHolderEnded && IsDrained);
+
+        private bool IsDrained => _listing is null or JobAction.Withdraw && _now >= _drainedAt;
 
         private bool IsKillDue => _now >= _killDue || _now >= _leaseEnd - Supervisor.KillMargin;
 
@@ -130,7 +132,7 @@ public sealed class SupervisorTests
                     _supervisor.TreeEnded();
                     break;
                 case Happening.HolderEnds:
-                    _hasHolderEnded = true;
+                    _hasHolderEnded = _isStopAsked = true;
                     _supervisor.HolderEnded();
                     break;
             }
@@ -161,8 +163,7 @@ public sealed class SupervisorTests
         private bool IsAllowed(JobAction action, int signal) => action switch
         {
             JobAction.Start => _hasTurn && !MustEnd && !_first.ContainsKey(action),
-            JobAction.Pass => Runs && _unpassed.Remove(signal)
-                && (signal == Hangup || (_listing is null or JobAction.Withdraw && _now >= _drainedAt)),
+            JobAction.Pass => Runs && _unpassed.Remove(signal) && (signal == Hangup || IsDrained),
             JobAction.Terminate => Runs && MustEnd && !_first.ContainsKey(action),
             JobAction.Kill => Runs && (IsKillDue || _first.ContainsKey(action)),
             JobAction.Warn => Runs && _now >= _first[JobAction.Kill] + Supervisor.WarnAfter && !_first.ContainsKey(action),
@@ -170,7 +171,7 @@ public sealed class SupervisorTests
             JobAction.MarkNotReady => !_isHealthy && _listing == JobAction.List,
             JobAction.Withdraw => (MustEnd || _isStopAsked) && _listing is JobAction.List or JobAction.MarkNotReady,
             JobAction.Report => !Runs && MustEnd && !_hasHolderEnded && !_first.ContainsKey(action),
-            _ => !Runs && _hasHolderEnded && !_first.ContainsKey(action),
+            _ => (!Runs || _listing is not null) && _hasHolderEnded && !_first.ContainsKey(action),
         };
 
         private void CheckNothingIsOverdue()
@@ -181,6 +182,7 @@ public sealed class SupervisorTests
             Due(JobAction.Warn, Runs && _first.TryGetValue(JobAction.Kill, out var killed) && _now >= killed + Supervisor.WarnAfter * 1.1);
             Due(JobAction.Withdraw, _listing is not null && (MustEnd || _isStopAsked));
             Due(_hasHolderEnded ? JobAction.Close : JobAction.Report, MustEnd && !Runs);
+            Due(JobAction.Close, _hasHolderEnded && _listing is not null);
             if (Runs && !MustEnd && !_isStopAsked)
                 Assert.Equal(_isHealthy, _listing == JobAction.List);
             if (Runs)
