@@ -89,7 +89,7 @@ internal static class Members
     {
         var status = await member.Status(cancel);
         foreach (var server in joining.Select(static it => it.Member))
-            if (server.Id.Value != status.Id && status.Members.Any(listed => listed.Id == server.Id.Value && listed.IsConnected)
+            if (status.Members.Any(listed => listed.Id == server.Id.Value && (listed.IsConnected || listed.Id == status.Id))
                 && await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
                 return new($"Member {server.Id} has the address {server.PeerAddress} now, but cannot be reached there: {why}. "
                     + "Check its line before you restart a member.");

@@ -57,13 +57,13 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
         return IsProved(ResponderRole) ? PeerFault.None : PeerFault.SecretMismatch;
     }
 
-    /// <summary>Checks whether a member can be reached, without a link.</summary>
+    /// <summary>Checks whether a member can be reached, without a link. It can be this member.</summary>
     public async Task<PeerFault> Probe(ServerId expected)
     {
         var fault = await ExchangeHellos(expected);
         if (fault == PeerFault.None)
             await Refuse(PeerFault.ProbeOnly);
-        return fault;
+        return fault == PeerFault.ProbeOnly && expected == self.Id ? PeerFault.None : fault;
     }
 
     private async Task<PeerFault> ExchangeHellos(ServerId expected)
@@ -129,7 +129,7 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
         if (hello.To != self.Id)
             return PeerFault.WrongMember;
         if (hello.From == self.Id)
-            return PeerFault.DuplicateId;
+            return hello.ProcessId == self.ProcessId ? PeerFault.ProbeOnly : PeerFault.DuplicateId;
         if (hello.From.Value == 0)
             return PeerFault.UnknownProtocol;
         return hello.HasSecret == _secrets.HasSecret ? PeerFault.None : PeerFault.SecretMissing;

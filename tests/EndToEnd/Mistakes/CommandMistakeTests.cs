@@ -48,14 +48,16 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 4, "add");
     }
 
-    [Fact]
-    public async Task A_running_member_gets_a_wrong_address()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_running_member_gets_a_wrong_address(int at)
     {
         var line = $"server.3=192.0.2.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
-        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "members", "add", line, "--wait", "0")).Errors
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[at], "members", "add", line, "--wait", "0")).Errors
             .Contains("cannot be reached there", StringComparison.Ordinal));
         await _operator.Reads(at: 3, "Member 3 cannot be reached at its new address");
-        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[3].Line, "--wait", "120")).Code);
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[at], "members", "add", _operator[3].Line, "--wait", "120")).Code);
         await _operator.Recovers(at: 1);
     }
 
