@@ -138,6 +138,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
         for (var scheduled = _scheduled.Count; turns < scheduled && frames < FramesPerBatch; turns++)
         {
             var connection = _scheduled.Dequeue();
+            Invariant.Holds(connection.IsScheduled);
             connection.IsScheduled = false;
             var isLost = IsLost(connection);
             if (!isLost && MustWait(connection))
@@ -181,6 +182,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
 
     private int TakeTurn(ScheduledConnection connection)
     {
+        Invariant.Holds(!connection.AwaitsSasl);
         var (frames, isFirst) = (0, !connection.HasDeliveredFirst);
         connection.HasDeliveredFirst = true;
         for (; frames < (isFirst ? 1 : FramesPerTurn) && !connection.AwaitsSasl && connection.Waiting.TryPeek(out var input); frames++)
@@ -233,6 +235,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
         if (connection.Waiting.Dequeue().Buffer is { } buffer)
         {
             _queuedBytes -= buffer.Length;
+            Invariant.Holds(_queuedBytes >= 0);
             connection.Release(buffer);
         }
         if (!connection.IsHeldForAll || connection.Waiting.Count > 0)

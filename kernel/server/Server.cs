@@ -198,6 +198,7 @@ public sealed class Server : IReplica
 
     private void Start(Effects effects)
     {
+        Invariant.Holds(!_context.IsRecovered);
         _isStarted = true;
         _admin.StartedAt = _context.Now.Instant;
         _forwarder.Start();
@@ -337,6 +338,7 @@ public sealed class Server : IReplica
     /// <param name="effects">Receives the effects.</param>
     internal void FinishReads(int answered, Effects effects)
     {
+        Invariant.Holds(answered <= ReadyReads);
         if (!_context.IsRecovered || State is ServerState.Failed)
             return;
         if (_hasSubmitted)

@@ -156,6 +156,7 @@ internal sealed partial class ClientSession
 
     private void Connect(ClientEffects effects)
     {
+        Invariant.Holds(_phase == Phase.Disconnected && _setWatchesPending == 0);
         _phase = Phase.Connecting;
         _deadline = _now + Timeout / 3;
         effects.Connect(++_link, _sessionCheck == SessionCheck.None ? _servers.Next() : _servers.Last);
@@ -175,6 +176,7 @@ internal sealed partial class ClientSession
 
     private void Ping(ClientEffects effects)
     {
+        Invariant.Holds(_phase == Phase.Connected);
         var start = effects.Writer.BeginFrame();
         new RequestHeader(PingXid, OpCode.Ping).Write(effects.Writer);
         effects.Writer.EndFrame(start);
@@ -232,6 +234,7 @@ internal sealed partial class ClientSession
 
     private void Send(ulong ticket, OpCode op, ReadOnlySpan<byte> record, ClientEffects effects)
     {
+        Invariant.Holds(_phase == Phase.Connected);
         if (op == OpCode.CloseSession)
         {
             _isClosing = true;
@@ -251,6 +254,7 @@ internal sealed partial class ClientSession
 
     private void SendCredential(ReadOnlySpan<byte> record, ClientEffects effects)
     {
+        Invariant.Holds(_phase == Phase.Connected);
         var start = effects.Writer.BeginFrame();
         new RequestHeader(AuthXid, OpCode.Auth).Write(effects.Writer);
         effects.Writer.Raw(record);
@@ -331,6 +335,7 @@ internal sealed partial class ClientSession
     /// </remarks>
     private LinkFault AdvanceZxid(Zxid zxid)
     {
+        Invariant.Holds(_eventsSeenThrough <= LastZxidSeen);
         if (zxid.Value <= 0)
             return LinkFault.None;   // some replies carry no zxid
         if (zxid < LastZxidSeen)
@@ -384,6 +389,7 @@ internal sealed partial class ClientSession
         if (fault != LinkFault.None)
             return fault;
         ref readonly var request = ref _requests.Oldest;
+        Invariant.Holds(request.IsSent);
         _sizeLimit.Answered(request.RecordBytes);
         if (Operations.IsProofOfLeader(request.Op, header.Error))
             _timers.Confirmed(request.Sent, isWrite: request.Op != OpCode.Sync, _now);

@@ -141,6 +141,7 @@ internal sealed class Requests(ClientSettings settings)
             _watches--;
         if (!request.IsSent)
             _waitingBytes -= request.Length;
+        Invariant.Holds(_watches >= 0 && _waitingBytes >= 0);
     }
 
     private void Enqueue(ulong ticket, OpCode op, ReadOnlySpan<byte> record)
@@ -159,6 +160,7 @@ internal sealed class Requests(ClientSettings settings)
 
     private void Write(ref Request request, ReadOnlySpan<byte> record, Instant now, JuteWriter writer)
     {
+        Invariant.Holds(!request.IsSent);
         _lastXid = _lastXid == int.MaxValue ? 1 : _lastXid + 1;
         (request.Xid, request.Sent, request.IsSent) = (_lastXid, now, true);
         var frame = writer.BeginFrame();

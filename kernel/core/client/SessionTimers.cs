@@ -51,6 +51,7 @@ internal sealed class SessionTimers(int drift)
     /// </summary>
     public void Attached(Instant sent, TimeSpan timeout, bool isNew, bool arePongsConfirmed, Instant now)
     {
+        Invariant.Holds(sent <= now);
         ArePongsConfirmed = arePongsConfirmed;
         _timeout = timeout;
         _pingSentAt = Instant.Never;
@@ -73,6 +74,7 @@ internal sealed class SessionTimers(int drift)
     /// <summary>Handles a reply that proves contact with a leader, provided that the server confirms pongs.</summary>
     public void Confirmed(Instant sent, bool isWrite, Instant now)
     {
+        Invariant.Holds(sent <= now);
         DisconnectAt = now + _timeout * 2 / 3;
         if (!ArePongsConfirmed && isWrite)
             WriteConfirmed(sent);

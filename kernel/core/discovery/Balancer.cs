@@ -55,6 +55,7 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         if (_candidates.Count == 0)
             return null;
         var chosen = best == Rank.Ejected ? LeastRecentlyCalled() : LessLoadedOfTwo();
+        Invariant.Holds(chosen.Presence != Presence.Vanished);
         if (chosen.IsEjected)
             PostponeTrial(chosen, now);   // only one call finds out
         chosen.Outstanding++;
@@ -64,6 +65,7 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     /// <summary>Judges the instance by the outcome of a call. Returns whether an ejection has begun or ended.</summary>
     public bool Report(Call<T> call, CallOutcome outcome, Instant now)
     {
+        Invariant.Holds(call.Number <= call.Callee.LastCall);
         var (callee, wasEjected) = (call.Callee, call.Callee.IsEjected);
         if (call.Number <= callee.JudgedThrough)
             return false;   // a hundred calls that hang together are one failure

@@ -53,6 +53,7 @@ internal sealed class InstanceTable<T>(DiscoverySettings settings)
                     (callee.Presence, callee.VanishedAt) = (Presence.Vanished, now);
                 _callees.Add(callee);
             }
+        Invariant.Holds(_callees.Count - listed <= UnlistedMax);
         Review(now);
         return added;
     }
@@ -79,6 +80,7 @@ internal sealed class InstanceTable<T>(DiscoverySettings settings)
         {
             if (callee.Presence == Presence.Vanished && 2 * gone > working)
                 callee.Presence = Presence.Suspect;
+            Invariant.Holds(callee.Listing.Status != ServiceStatus.Draining);
             NextDeadline = Instant.Earlier(NextDeadline, EndOf(callee));
         }
     }

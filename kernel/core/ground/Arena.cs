@@ -48,6 +48,7 @@ public sealed class Arena
     /// <summary>Appends <paramref name="length"/> uninitialized bytes. The caller must write all of them.</summary>
     public Slice Reserve(int length)
     {
+        Invariant.Holds(length >= 0);
         if (_bytes.Length - Length < length)
             Grow(length);
         var slice = new Slice(Length, length);

@@ -58,5 +58,6 @@ internal sealed class ByteQueue(int kept = 64 << 10)
         _origin += _head;
         _head = 0;
         _end = live;
+        Invariant.Holds(_bytes.Length - _end >= length);
     }
 }

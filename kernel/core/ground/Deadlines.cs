@@ -23,6 +23,7 @@ internal sealed class Deadlines
         if (owner >= _positions.Length)
             Array.Resize(ref _positions, Math.Max(16, Math.Max(owner + 1, _positions.Length * 2)));
         var place = _positions[owner] - 1;
+        Invariant.Holds(place < _count);
         if (place < 0)
         {
             if (_count == _heap.Length)
@@ -40,6 +41,7 @@ internal sealed class Deadlines
         if (owner >= _positions.Length || _positions[owner] == 0)
             return;
         var place = _positions[owner] - 1;
+        Invariant.Holds(_heap[place].Owner == owner);
         _positions[owner] = 0;
         var last = _heap[--_count];
         if (place == _count)

@@ -69,6 +69,7 @@ internal sealed class Ring<T>(int bound)
 
     private void Grow()
     {
+        Invariant.Holds(_items.Length == 0 || int.IsPow2(_items.Length));
         var larger = new T[Math.Max(4, _items.Length * 2)];
         for (var i = 0; i < Count; i++)
             larger[i] = this[i];

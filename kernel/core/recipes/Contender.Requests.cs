@@ -26,6 +26,7 @@ internal sealed partial class Contender
 
     private void Create(RecipeEffects effects)
     {
+        Invariant.Holds(_ownName is null && _creating == 0);
         var start = effects.Writer.Position;
         RequestRecord.Create(effects.Writer, PathOf(_prefix), _settings.Data.Span, Acl, ZnodeKind.EphemeralSequential);
         _creating = Request(OpCode.Create, effects, start);
@@ -71,18 +72,21 @@ internal sealed partial class Contender
     /// <summary>Reads the contender's znode to get its owner and its token. Watches it, because other clients may delete it.</summary>
     private void Verify(RecipeEffects effects)
     {
+        Invariant.Holds(_ownName is not null);
         _isWatched = false;
         _verifying = Watch(_ownName, effects);
     }
 
     private void List(RecipeEffects effects)
     {
+        Invariant.Holds(_listing == 0);
         _isQueueStale = false;
         _listing = RequestChildren(effects);
     }
 
     private void Delete(RecipeEffects effects)
     {
+        Invariant.Holds(_phase == Phase.Releasing && _ownName is not null);
         var start = effects.Writer.Position;
         RequestRecord.Versioned(effects.Writer, PathOf(_ownName), version: -1);
         _deleting = Request(OpCode.Delete, effects, start);

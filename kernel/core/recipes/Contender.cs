@@ -208,6 +208,7 @@ internal sealed partial class Contender : Recipe
 
     private void Acquire(RecipeEffects effects)
     {
+        Invariant.Holds(_phase == Phase.Waiting && _isWatched && _isListed && _ownName is not null);
         (_phase, Guard) = (Phase.Holding, new(PathOf(_ownName)));
         effects.Acquire(Token);
     }
@@ -227,6 +228,7 @@ internal sealed partial class Contender : Recipe
     /// </summary>
     private void DeleteOwnZnode(RecipeEffects effects)
     {
+        Invariant.Holds(_creating == 0 && _deleting == 0);
         if (_ownName is not null)
             Delete(effects);
         else if (_isCreateUnknown)
@@ -257,6 +259,7 @@ internal sealed partial class Contender : Recipe
 
     private void Finish(ErrorCode error, RecipeEffects effects)
     {
+        Invariant.Holds(_phase == Phase.Releasing);
         _phase = Phase.Finished;
         effects.Finish(error);
     }

@@ -63,6 +63,7 @@ public struct FrameSplitter(int frameBytesMax)
         start = LengthBytes;
         length = announced;
         consumed = LengthBytes + announced;
+        Invariant.Holds(consumed <= buffered.Length);
         return FrameKind.Frame;
     }
 

@@ -154,6 +154,7 @@ internal sealed class EntryLog(Limits limits, int more = 0)
     /// <summary>Completes the last appended entry after its body was written.</summary>
     public void Seal()
     {
+        Invariant.Holds(Count > 0);
         ref var head = ref HeaderOf(Last);
         head.Chain = Chain.Next(LastChain, Last, head.Term, head.Time, _bytes.AsSpan(head.Offset, head.Length));
         (LastTerm, LastTime, LastChain) = (head.Term, head.Time, head.Chain);
@@ -212,6 +213,7 @@ internal sealed class EntryLog(Limits limits, int more = 0)
 
     private void GrowHeaders()
     {
+        Invariant.Holds(int.IsPow2(_headers.Length));
         var larger = new EntryHeader[_headers.Length * 2];
         for (var index = Base.Next; index <= Last; index = index.Next)
             larger[(int)(index.Value & (ulong)(larger.Length - 1))] = HeaderOf(index);

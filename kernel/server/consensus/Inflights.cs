@@ -21,6 +21,7 @@ internal sealed class Inflights(Limits limits)
     public void Add(LogIndex last, int bytes)
     {
         Invariant.Holds(!IsFull);
+        Invariant.Holds(Count == 0 || _frames[(_first + Count - 1) % _frames.Length].Last < last);
         _frames[(_first + Count++) % _frames.Length] = (last, bytes);
         _bytes += bytes;
     }
@@ -34,6 +35,7 @@ internal sealed class Inflights(Limits limits)
             _first = (_first + 1) % _frames.Length;
             Count--;
         }
+        Invariant.Holds(Count > 0 || _bytes == 0);
     }
 
     /// <summary>Removes all appends.</summary>

@@ -29,6 +29,7 @@ internal sealed class PauseMonitor(Settings settings)
     /// </summary>
     public void Ran(Instant before, Instant now)
     {
+        Invariant.Holds(before <= now);
         if (now - before > settings.HeartbeatInterval)
             _late += now - before - settings.HeartbeatInterval;
     }

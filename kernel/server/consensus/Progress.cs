@@ -175,6 +175,7 @@ internal sealed class Progress(Member member, Limits limits)
         Next = next > Match ? next : Match.Next;
         IsPaused = false;
         Inflights.Clear();
+        Invariant.Holds(Match < Next);
     }
 
     /// <summary>
@@ -228,11 +229,13 @@ internal sealed class Progress(Member member, Limits limits)
         Inflights.Clear();
         if (Next <= Match)
             Next = Match.Next;
+        Invariant.Holds(Match < Next);
     }
 
     /// <summary>Records that the server was asked to read from the journal. Frames that were sent stay unacknowledged.</summary>
     public void BecomeJournal()
     {
+        Invariant.Holds(State != ProgressState.Snapshot);
         if (State != ProgressState.Journal)
             (Agrees, JournalFrom) = (State == ProgressState.Replicate, Next);
         State = ProgressState.Journal;

@@ -38,6 +38,7 @@ internal sealed partial class Raft
         peer.AppendRound = _round;
         peer.Inflights.Add(frame.Last, frame.EntryBytes);
         peer.Next = frame.Last.Next;
+        Invariant.Holds(peer.Match < peer.Next);
         peer.IsPaused = false;   // more is read as far as the window allows
     }
 
@@ -102,6 +103,7 @@ internal sealed partial class Raft
 
     private void CatchUp(Progress peer)
     {
+        Invariant.Holds(Role == Role.Leader && !peer.IsPaused);
         if (replica.JournalHas(peer.Next))
         {
             peer.BecomeJournal();

@@ -38,6 +38,7 @@ internal sealed partial class Raft
     /// </summary>
     private void BeginRound(bool hasHeartbeats)
     {
+        Invariant.Holds(_answered <= _round && _round <= _registered);
         if (_registered == _round || (_answered < _round && !hasHeartbeats))
             return;
         _round = _registered;

@@ -111,6 +111,7 @@ internal sealed partial class Raft
 
     private void StartPreVote(ClockReading now, Effects effects)
     {
+        Invariant.Holds(Role != Role.Leader);
         if (Leader != default)
             trace.Note(NoteLevel.Information, 0, $"Lost the leader of term {Term}, member {Leader}.");
         ElectionEnded(isWon: false, now);
@@ -132,6 +133,7 @@ internal sealed partial class Raft
 
     private void Campaign(ClockReading now, bool forced)
     {
+        Invariant.Holds(IsIntact);
         _isPreVoting = false;
         _isForced = forced;
         Role = Role.Candidate;
@@ -153,6 +155,7 @@ internal sealed partial class Raft
     /// </summary>
     private void AskForVotes(ClockReading now, Effects effects)
     {
+        Invariant.Holds((_durableTerm, _durableVote) == (Term, Self));
         _vote = Vote.Granted;
         Ask(PeerKind.Vote, OwnVoteRequest(Term), effects);
         CountVotes(now);
@@ -218,6 +221,7 @@ internal sealed partial class Raft
 
     private void OnVote(ServerId from, in PeerMessage message, ClockReading now, Effects effects)
     {
+        Invariant.Holds(message.Term == Term && !_repairTarget.IsUnknown);
         var ballot = VoteRequest.Read(message.Body);
         var isFree = VotedFor == from || (VotedFor == default && Leader == default);
         if (!isFree || !IsUpToDate(ballot))
@@ -240,6 +244,7 @@ internal sealed partial class Raft
 
     private void GrantVote(Effects effects)
     {
+        Invariant.Holds((_durableTerm, _durableVote) == (Term, VotedFor));
         _votePending = false;
         Answer(VotedFor, PeerKind.VoteAnswer, new VoteAnswer(Term, Granted: true), effects);
         Failpoints?.Pass(Failpoint.Voted);

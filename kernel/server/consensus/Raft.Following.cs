@@ -32,6 +32,7 @@ internal sealed partial class Raft
 
     private void OnHeartbeat(in PeerMessage message)
     {
+        Invariant.Holds(Role == Role.Follower && message.Term == Term);
         var heartbeat = Heartbeat.Read(message.Body);
         if (heartbeat.WantsAnswer)
             _answerPending = _heartbeatAnswerPending = true;
@@ -51,6 +52,7 @@ internal sealed partial class Raft
 
     private void OnAppend(in PeerMessage message, ClockReading now)
     {
+        Invariant.Holds(Role == Role.Follower && message.Term == Term);
         var entries = new AppendReader(message.Body);
         var (previous, before) = (entries.Header.Previous, _received);
         if (entries.Header.Round > _roundHeard)
@@ -133,6 +135,7 @@ internal sealed partial class Raft
     {
         Invariant.Holds(index >= Committed);
         Failpoints?.Pass(Failpoint.Truncated);
+        Invariant.Holds(Role == Role.Follower && index < Log.Last);
         replica.Truncating(Log.PositionAt(index));
         Log.TruncateAfter(index);
         if (_flushed > index)
@@ -167,6 +170,7 @@ internal sealed partial class Raft
 
     private void AnswerLeader(ClockReading now, Effects effects)
     {
+        Invariant.Holds(_flushed <= Log.Last);
         var durable = _flushed < _received ? _flushed : _received;
         var matched = _durableTerm >= Term ? durable : LogIndex.Zero;
         if (Leader == default || (!_answerPending && matched <= _acknowledged && _roundHeard == _roundAnswered))

@@ -70,6 +70,7 @@ internal sealed partial class Raft
 
     private void BecomeLeader(ClockReading now)
     {
+        Invariant.Holds(Role == Role.Candidate && VotedFor == Self);
         Role = Role.Leader;
         Leader = Self;
         OpeningIndex = Log.Last.Next;
@@ -106,6 +107,7 @@ internal sealed partial class Raft
 
     private void CheckQuorum(Instant through, ClockReading now)
     {
+        Invariant.Holds(through <= now.Instant);
         var since = MajorityHeardAt(now);
         if (through - since >= ElectionTimeout)
             StepDown("no majority has responded for an election timeout", now);
@@ -126,12 +128,14 @@ internal sealed partial class Raft
 
     private void StepDown(string because, ClockReading now)
     {
+        Invariant.Holds(Role == Role.Leader);
         trace.Note(NoteLevel.Information, 0, $"Stepping down as leader of term {Term}: {because}.");
         BecomeFollower(Term, default, now);
     }
 
     private void WatchForStall(ClockReading now)
     {
+        Invariant.Holds(Applied <= Committed && Committed <= Log.Last);
         if (_commitAwaitedSince != Instant.Never)
             _timeout.ObserveCommit(now.Instant - _commitAwaitedSince, now.Instant);
         _commitAwaitedSince = Instant.Never;
@@ -155,6 +159,7 @@ internal sealed partial class Raft
 
     private void SendEntries(Progress peer, ClockReading now, Effects effects)
     {
+        Invariant.Holds(peer.Match < peer.Next && peer.Next <= Log.Last.Next);
         while (MaySend(peer))
         {
             if (_framedBytes >= limits.InflightBytes)
@@ -221,6 +226,7 @@ internal sealed partial class Raft
 
     private void SendHeartbeat(Progress peer, bool isBeat, Effects effects)
     {
+        Invariant.Holds(peer.Round <= _round);
         Span<byte> body = stackalloc byte[Heartbeat.Bytes];
         new Heartbeat(CommitFor(peer), _round, isBeat, RepairedToken(peer))
         {
@@ -288,6 +294,7 @@ internal sealed partial class Raft
             peer.Agrees = true;
         else if (peer.State == ProgressState.Snapshot && peer.Match.Next == peer.Next && Log.Knows(peer.Match))
             peer.BecomeReplicate();
+        Invariant.Holds(peer.Match <= Log.Last);
     }
 
     private void Rejected(Progress peer, in FollowerAnswer answer)

@@ -101,6 +101,7 @@ internal sealed partial class Raft
     /// <summary>Restores the membership before the entries after an index, which are truncated.</summary>
     private void Revert(LogIndex index, ClockReading now)
     {
+        Invariant.Holds(index >= Applied);
         var kept = _unapplied.Count;
         while (kept > 0 && _unapplied[kept - 1].Index > index)
             kept--;
@@ -123,6 +124,7 @@ internal sealed partial class Raft
     {
         Membership = membership;
         _nonMembers.RemoveAll(nonMember => membership.Find(nonMember.Id) is not null);
+        Invariant.Holds(_nonMembers.Count == 0 || Role == Role.Leader);
         _isAlone = IsAlone && _nonMembers.Count == 0;
         foreach (var peer in _peers)
             if ((membership.Find(peer.Id) ?? FindNonMember(peer.Id))?.Birth != peer.Member.Birth)
@@ -142,6 +144,7 @@ internal sealed partial class Raft
 
     private Progress ProgressOf(Member member, ClockReading now)
     {
+        Invariant.Holds(member.Id != Self);
         ref var progress = ref _progress[member.Id.Value];
         if (progress is null)
         {

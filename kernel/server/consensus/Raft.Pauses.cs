@@ -66,6 +66,7 @@ internal sealed partial class Raft
 
     private void TransferForStuckDisk(ClockReading now)
     {
+        Invariant.Holds(_flushed <= Log.Last && !IsTransferring);
         trace.Note(NoteLevel.Warning, 0,
             "The disk has not completed a flush for two election timeouts. Transferring leadership. Check the disk.");
         if (Transfer(now))

@@ -77,6 +77,7 @@ internal sealed partial class Raft
 
     private void RequestRepair(ServerId from, Effects effects)
     {
+        Invariant.Holds(NeedsRepair);
         Span<byte> body = stackalloc byte[RepairRequest.Bytes];
         new RepairRequest(Log.LastPosition, _repairTarget.Position).Write(body);
         Send(from, PeerKind.RepairRequest, body, effects);
@@ -133,6 +134,7 @@ internal sealed partial class Raft
     /// <summary>Records whether a follower is under repair and must not be counted.</summary>
     private void UpdateRepair(Progress peer, in FollowerAnswer answer)
     {
+        Invariant.Holds(Role == Role.Leader && IsIntact);
         if (answer.RepairToken == 0)
             peer.EndRepair();
         else if (answer.RepairToken != peer.RepairToken)

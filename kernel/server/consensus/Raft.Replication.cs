@@ -78,6 +78,7 @@ internal sealed partial class Raft
     public void AppliedThrough(LogIndex index)
     {
         Invariant.Holds(index <= Committed);
+        Invariant.Holds(index >= Applied);
         Applied = index;
         ApplyMemberships();
         // Without followers only the journal needs them: a member under repair applies entries before it has written them.
@@ -94,6 +95,7 @@ internal sealed partial class Raft
         if (committed < OpeningIndex || committed <= Committed)
             return;
         (_commitAwaitedSince, _stalledSince) = (Instant.Earlier(_commitAwaitedSince, _stalledSince), Instant.Never);
+        Invariant.Holds(committed <= Log.Last);
         CommitThrough(committed);
     }
 
@@ -104,6 +106,7 @@ internal sealed partial class Raft
         if (trace.SeesCommits)
             for (var next = Committed.Next; next <= index; next = next.Next)
                 trace.Committed(next, Log.TermAt(next), Log.ChainAt(next));
+        Invariant.Holds(index <= Log.Last);
         Committed = index;
     }
 }

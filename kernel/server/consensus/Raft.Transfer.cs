@@ -55,6 +55,7 @@ internal sealed partial class Raft
 
     private void CampaignAgain(ClockReading now)
     {
+        Invariant.Holds(Role == Role.Leader && _mustEnd);
         if (!_isAlone)
             StepDown("the term must end", now);
         ForgetTransfer();
@@ -63,6 +64,7 @@ internal sealed partial class Raft
 
     private void AbandonTransfer(ClockReading now)
     {
+        Invariant.Holds(IsTransferring);
         if (_mustEnd)
         {
             CampaignAgain(now);
@@ -88,6 +90,7 @@ internal sealed partial class Raft
     {
         if (!IsTransferring || _isTimeoutNowSent || _progress[_transferTo.Value] is not { } successor || successor.Match < Log.Last)
             return;
+        Invariant.Holds(successor.Match == Log.Last);
         _isTimeoutNowSent = true;
         Send(_transferTo, PeerKind.TimeoutNow, [], effects);
     }

@@ -97,6 +97,7 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
             (Term, VotedFor) = (newest, default);
             HardStateChanged = true;
         }
+        Invariant.Holds(Log.LastTerm <= Term);
         _flushed = Log.Last;
         Committed = Applied = start.Applied;
         _repairTarget = start.RepairTarget;
@@ -244,6 +245,7 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
 
     private void BecomeFollower(Term term, ServerId leader, ClockReading now)
     {
+        Invariant.Holds(term >= Term && leader != Self);
         SettleHeld();
         foreach (var peer in _peers)
             peer.ForgetPending();

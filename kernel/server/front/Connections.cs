@@ -60,6 +60,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         }
         var slot = _freeCount > 0 ? _freeSlots[--_freeCount] : AppendSlot();
         var connection = new Connection(id, slot, endpoint.ToArray(), Now.Wall);
+        Invariant.Holds(_slots[slot] is null);
         _slots[slot] = connection;
         _byId.Add(id, connection);
         _handshakes.Set(slot, handshakeDeadline);
@@ -244,6 +245,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
 
     private void Remove(Connection connection)
     {
+        Invariant.Holds(_slots[connection.Slot] == connection && BufferBytes >= connection.CountedBufferBytes);
         BufferBytes -= connection.CountedBufferBytes;
         connection.State = ConnectionState.Gone;
         connection.DropRecords();

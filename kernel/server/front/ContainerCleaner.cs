@@ -49,6 +49,7 @@ internal sealed class ContainerCleaner(Settings settings, Tree tree)
                 continue;
             _looked++;
             _taken++;
+            Invariant.Holds(_taken <= settings.ContainerDeletesPerMinute);
             slot = _cursor;
             return true;
         }

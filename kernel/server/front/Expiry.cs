@@ -134,6 +134,7 @@ internal sealed class Expiry
         if (!Touch(row, id, now))
             return false;
         ref var timer = ref _timers[row];
+        Invariant.Holds(timer.GrantedMilliseconds <= timer.TimeoutMilliseconds);
         timer.TimeoutMilliseconds = timer.GrantedMilliseconds;
         _deadlines.Set(row, timer.Next);
         return true;
@@ -191,6 +192,7 @@ internal sealed class Expiry
         while (_deadlines.TryTake(clock, out var row))
         {
             ref var timer = ref _timers[row];
+            Invariant.Holds(timer.Id != SessionId.None);
             if (timer.Next > clock)
             {
                 _deadlines.Set(row, timer.Next);
@@ -204,6 +206,7 @@ internal sealed class Expiry
             }
             timer.IsLogged = true;
             silence = clock - timer.Touched;
+            Invariant.Holds(silence > TimeSpan.Zero && clock <= now.Instant);
             _deadlines.Set(row, timer.Due);
             return true;
         }

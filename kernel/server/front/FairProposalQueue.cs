@@ -77,6 +77,7 @@ internal sealed class FairProposalQueue(ServerId self, long bytesMax)
         waiting.Bytes.DropTo(position + length);
         waiting.Size -= length;
         Forwarded--;
+        Invariant.Holds(Forwarded >= waiting.Commands.Count && waiting.Tickets.Count == waiting.Commands.Count);
         if (waiting.Commands.Count > 0)
             _roundRobin.Enqueue(origin);
         return true;

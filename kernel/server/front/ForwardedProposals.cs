@@ -302,6 +302,7 @@ internal sealed class ForwardedProposals(Limits limits)
     {
         _unlogged += change;
         _unloggedBytes += change * command.Length;
+        Invariant.Holds(_unlogged >= 0 && _unloggedBytes >= 0);
     }
 
     private void PassLogged()
@@ -323,5 +324,7 @@ internal sealed class ForwardedProposals(Limits limits)
         PassLogged();
         if (_proposals.Count == 0)
             Since = Instant.Never;
+        Invariant.Holds(_sent <= Count && _logged <= Count);
+        Invariant.Holds(Count > 0 || (_bytes == 0 && _unlogged == 0));
     }
 }

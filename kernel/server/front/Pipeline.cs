@@ -243,6 +243,7 @@ internal sealed class Pipeline(
 
     private void Propose(Connection connection, ref Request request, ReadOnlySpan<byte> record)
     {
+        Invariant.Holds(request.Kind == RequestKind.Write && !connection.IsReadOnly);
         request.Number = ++connection.LastSequence;
         context.Audit.Proposed(connection);
         context.Proposer.Propose(new()
@@ -285,6 +286,7 @@ internal sealed class Pipeline(
                     break;
                 ready.Add(connection, request);
             }
+            Invariant.Holds(connection.Ready <= connection.Proposed && connection.Proposed <= connection.Requests.Count);
             if (connection.Ready > 0 || connection.Requests.Count == 0)
                 return;
             ref var first = ref connection.Requests[0];
@@ -299,6 +301,7 @@ internal sealed class Pipeline(
 
     private void AnswerSync(Connection connection, in Request request, Effects effects)
     {
+        Invariant.Holds(connection.Ready == 0 && touches.IsConfirmed(request.Number));
         var reader = new JuteReader(connection.Records.Read(request.Position, request.Length));
         var start = effects.Writer.BeginFrame();
         ReplyHeader.Write(effects.Writer, request.Xid, context.Machine.Zxid, ErrorCode.Ok);
@@ -310,6 +313,7 @@ internal sealed class Pipeline(
 
     private void Pong(in Waiter waiter, Effects effects)
     {
+        Invariant.Holds(touches.IsConfirmed(waiter.Round));
         var start = effects.Arena.Length;
         ReplyHeader.WriteFrame(effects.Writer, PingXid, context.Machine.Zxid, ErrorCode.Ok);
         connections.Reply(waiter.Connection, start, effects);
@@ -329,6 +333,7 @@ internal sealed class Pipeline(
         if (connection.IsGone)
             return;
         var isUnknown = Operations.IsUnknown(request.Op);
+        Invariant.Holds(connection.Ready > 0);
         connection.Ready--;
         Answered(connection, context.Machine.Zxid, effects);
         if (connection.IsReadOnly)
@@ -365,6 +370,7 @@ internal sealed class Pipeline(
         connection.Proposed = Math.Max(0, connection.Proposed - 1);
         if (request.Kind == RequestKind.Read)
             connection.AdmittedReads--;
+        Invariant.Holds(connection.AdmittedReads >= 0);
         if (!request.InBatch && request.Position != Request.Nowhere)
             connection.Records.DropTo(request.Position + request.Length);
         connections.CountServed(connection, request.Op, request.Xid, zxid, request.Received);

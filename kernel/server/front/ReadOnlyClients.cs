@@ -36,6 +36,7 @@ internal sealed class ReadOnlyClients(Incarnation incarnation, Connections conne
             connections.Refuse(connection, $"this server has no leader and does not know its session {connection.Session}", effects);
             return true;
         }
+        Invariant.Holds(connection.Session != SessionId.None);
         connection.State = ConnectionState.ReadOnly;
         connections.Renew(connection);
         Span<byte> password = stackalloc byte[ConnectResponse.PasswordLength];

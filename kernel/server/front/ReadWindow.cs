@@ -71,6 +71,7 @@ internal sealed class ReadWindow(Limits limits)
         if (_exhausted.Count == 0)
             return false;
         connection = _exhausted.Dequeue();
+        Invariant.Holds(connection.HasUsedReadBatch);
         connection.HasUsedReadBatch = false;
         return true;
     }

@@ -51,6 +51,7 @@ internal sealed class ReadyReads(Reads reads)
     /// </summary>
     public Span<ReadyRead> Take(int count)
     {
+        Invariant.Holds(count <= Count);
         _first += count;
         return _reads.AsSpan(_first - count, count);
     }

@@ -32,6 +32,7 @@ internal sealed class Throttle(Settings settings, Limits limits, Connections con
     public void Answered(Connection connection, int bytes, Effects effects)
     {
         connections.CountUnanswered(connection, -1, -bytes);
+        Invariant.Holds(connection.Unanswered >= 0 && connection.UnansweredBytes >= 0);
         if (connection.Unanswered <= limits.RequestsPerConnection / 2 && connection.UnansweredBytes <= limits.RequestBytesPerConnection / 2)
             Release(connection, HoldReasons.OwnUnanswered, effects);
     }
@@ -87,6 +88,7 @@ internal sealed class Throttle(Settings settings, Limits limits, Connections con
             return;
         if (reason == HoldReasons.TotalUnanswered)
             _heldForAll--;
+        Invariant.Holds(_heldForAll >= 0);
         connection.Held &= ~reason;
         if (connection.Held == HoldReasons.None && !connection.IsGone)
             effects.Throttle(connection.Id, hold: false);

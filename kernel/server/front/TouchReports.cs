@@ -71,6 +71,7 @@ internal sealed class TouchReports(Incarnation incarnation)
     public void Write(Arena to, ulong round, int atMost, Instant now)
     {
         Invariant.Holds(Number == 0);
+        Invariant.Holds(_underWay.Count == 0);
         Number = ++_lastNumber;
         SentAt = now;
         RemoveClosed(_heard);
@@ -79,6 +80,7 @@ internal sealed class TouchReports(Incarnation incarnation)
         Round = count == _heard.Count ? round : 0;
         for (var i = 0; i < count; i++)
         {
+            Invariant.Holds(_heard[i].HasTouchToReport);
             _heard[i].HasTouchToReport = false;
             _underWay.Add(_heard[i]);
         }
@@ -130,6 +132,7 @@ internal sealed class TouchReports(Incarnation incarnation)
     /// <summary>Ends the outstanding report, which was answered.</summary>
     public void Answered()
     {
+        Invariant.Holds(Number != 0);
         foreach (var connection in _underWay)
             connection.ReportsFirstRequest = false;
         _underWay.Clear();

@@ -211,6 +211,7 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     /// </summary>
     private bool Touch(int row, SessionId session, bool first, ClockReading now)
     {
+        Invariant.Holds(proposer.Leads);
         if (expiry.IsLogged(row) && !expiry.IsClosing(row))
         {
             if (!proposer.TryEndSilence(session))
@@ -236,6 +237,7 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
             return Unrecorded;
         }
         var round = proposer.RequestReadIndex();
+        Invariant.Holds(round > _confirmed);
         _waiters.Enqueue(waiter with { Round = round });
         return round;
     }

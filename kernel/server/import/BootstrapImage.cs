@@ -57,6 +57,7 @@ internal sealed class BootstrapImage
         if (!_snapshot.IsFinished || _isPointed)
             return;
         _isPointed = true;
+        Invariant.Holds(_snapshot.Failure is null);
         _superblock.Write(_state.WithSnapshot(_snapshot.Pointer, kept: 1), effects);
     }
 }

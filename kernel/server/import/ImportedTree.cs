@@ -170,6 +170,7 @@ internal sealed class ImportedTree
 
     private static void Link(ImportedNode node, ImportedNode parent)
     {
+        Invariant.Holds(node.Parent == parent);
         node.PreviousSibling = parent.LastChild;
         if (parent.LastChild is { } last)
             last.NextSibling = node;
@@ -180,6 +181,7 @@ internal sealed class ImportedTree
 
     private static void Unlink(ImportedNode node, ImportedNode parent)
     {
+        Invariant.Holds(parent.FirstChild is not null && parent.LastChild is not null);
         if (node.PreviousSibling is { } previous)
             previous.NextSibling = node.NextSibling;
         else

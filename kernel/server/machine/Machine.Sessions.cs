@@ -49,6 +49,7 @@ internal sealed partial class Machine
         var session = Sessions[row];
         session.TimeoutMilliseconds = asked.TimeoutMilliseconds;
         session.OwnerTimeoutMilliseconds = Math.Max(session.OwnerTimeoutMilliseconds, asked.TimeoutMilliseconds);
+        Invariant.Holds(session.OwnerTimeoutMilliseconds >= session.TimeoutMilliseconds);
         session.Attachment++;
         session.NextSequence = 1;
         Sessions.Update(row, session);
@@ -90,6 +91,7 @@ internal sealed partial class Machine
     /// </summary>
     private void EndSession(int row, Zxid zxid, Changes changes)
     {
+        Invariant.Holds(zxid == Zxid);
         var id = Sessions[row].Id;
         while (Tree.FirstEphemeral(id) is var slot && slot != Tree.None)
             Remove(slot, zxid, changes);

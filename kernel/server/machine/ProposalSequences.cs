@@ -49,6 +49,7 @@ internal sealed class ProposalSequences
     /// </summary>
     public int WriteNext(int member, Span<byte> record)
     {
+        Invariant.Holds(record.Length >= RecordLength);
         while (_members[member].Next == 0)
             member++;
         Encode(new((byte)member), _members[member], record);

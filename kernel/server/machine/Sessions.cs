@@ -85,6 +85,7 @@ internal sealed class Sessions
         if (2 * (Count + 1) > _index.Length)
             Reindex(Math.Max(16, _index.Length * 2));
         var row = _freeCount > 0 ? _free[--_freeCount] : Append();
+        Invariant.Holds(_rows[row].Id == SessionId.None);
         _rows[row] = session;
         Enter(row);
         Digest += Contribution(session);
@@ -106,6 +107,7 @@ internal sealed class Sessions
     public void Advance(int row)
     {
         ref var session = ref _rows[row];
+        Invariant.Holds(session.Id != SessionId.None);
         Digest -= Contribution(session);
         session.NextSequence++;
         session.OwnerTimeoutMilliseconds = session.TimeoutMilliseconds;
@@ -116,6 +118,7 @@ internal sealed class Sessions
     public void Silence(int row, int milliseconds)
     {
         ref var session = ref _rows[row];
+        Invariant.Holds(session.Id != SessionId.None);
         Digest -= Contribution(session);
         session.SilentMilliseconds = milliseconds;
         Digest += Contribution(session);
@@ -164,6 +167,7 @@ internal sealed class Sessions
 
     private void Enter(int row)
     {
+        Invariant.Holds(2 * Count <= _index.Length && int.IsPow2(_index.Length));
         var probe = Home(_rows[row].Id);
         while (_index[probe] != 0)
             probe = (probe + 1) & (_index.Length - 1);

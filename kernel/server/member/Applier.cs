@@ -56,6 +56,7 @@ internal sealed class Applier(
 
     private void Apply(in Entry entry, in Command command, Effects effects)
     {
+        Invariant.Holds(entry.Index <= _raft.Committed);
         var front = context.Front;
         var work = context.Machine.Work + front.Work;
         var outcome = Execute(entry, command);
@@ -69,6 +70,7 @@ internal sealed class Applier(
         front.Statistics.Commits++;
         if (command.Kind == CommandKind.Open && _raft.IsEstablishedLeader)
             upkeep.Begin();
+        Invariant.Holds(context.Machine.AppliedIndex == _raft.Applied);
     }
 
     /// <summary>Applies an entry of the journal during recovery. No client waits for its result.</summary>

@@ -94,6 +94,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     private void Begin()
     {
         var machine = context.Machine;
+        Invariant.Holds(machine.AppliedIndex <= _raft.Committed);
         IsRequested = false;
         _entries = _bytes = _entriesAtLastPart = 0;
         _digestAtStart = machine.Digest;
@@ -114,6 +115,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     /// </summary>
     private void WritePart()
     {
+        Invariant.Holds(_entries >= _entriesAtLastPart);
         var entries = _entries - _entriesAtLastPart;
         _entriesAtLastPart = _entries;
         var visits = _raft.Takes(Failpoint.SlowSnapshot) ? 2 : (int)Math.Min(VisitsPerBatch + entries * VisitsPerEntry, VisitsMax);

@@ -162,6 +162,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
 
     private bool BeginReading(CatchUp catchUp, Effects effects)
     {
+        Invariant.Holds(!catchUp.Reader.IsReading);
         (catchUp.Begun, catchUp.BegunAt) = (catchUp.From, context.Now.Instant);
         catchUp.Frame.Clear();
         return catchUp.Reader.Read(catchUp.From, effects);
@@ -223,6 +224,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
 
     private void BeginSending(CatchUp catchUp, in SnapshotPointer snapshot)
     {
+        Invariant.Holds(catchUp.Source is null && snapshot.Number > _unreadableSnapshot);
         catchUp.WantsSnapshot = false;
         catchUp.Source = new(snapshot, context.SnapshotFiles.BytesOf(snapshot.Number), context.Tickets);
         (catchUp.SnapshotAt, catchUp.Heard) = (0, default);

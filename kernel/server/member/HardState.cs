@@ -94,6 +94,7 @@ internal sealed class HardState
         var recovers = !State.RepairTarget.IsNone && raft.IsIntact && context.IsInEnsemble;
         if (!raft.HardStateChanged && !recovers)
             return;
+        Invariant.Holds(raft.Term >= State.Term);
         raft.HardStateSubmitted();
         var state = _unwritten ?? State;
         if (recovers)

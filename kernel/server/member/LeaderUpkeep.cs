@@ -16,6 +16,7 @@ internal sealed class LeaderUpkeep(ServerContext context, Proposer proposer)
     /// <summary>Begins to serve as the leader, after the first entry of its term was applied.</summary>
     public void Begin()
     {
+        Invariant.Holds(context.Machine.AppliedTerm == _raft.Term);
         context.Front.Expiry.Begin(context.Machine.Sessions, context.Now);
         context.ContainerCleaner.Begin(context.Now);
         if (context.State is ServerState.Stopping or ServerState.Stopped)

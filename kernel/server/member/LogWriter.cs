@@ -43,6 +43,7 @@ internal sealed class LogWriter(ServerContext context, ProposalForwarder forward
     /// <summary>Removes the entries after <paramref name="keep"/> from the journal, before consensus truncates its log.</summary>
     public void Truncate(in LogPosition keep)
     {
+        Invariant.Holds(keep.Index >= _raft.Committed);
         if (_written <= keep.Index)
             return;   // the truncated entries are from this batch and have not been passed to the journal
         context.Journal.TruncateAfter(keep);

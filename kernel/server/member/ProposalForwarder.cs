@@ -53,6 +53,7 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorNotes not
     /// <summary>Adds a proposal. It is sent at the end of the batch.</summary>
     public void Add(in Command command)
     {
+        Invariant.Holds(command.Origin == context.Settings.Id);
         var bytes = new byte[CommandCodec.Length(command)];
         CommandCodec.Write(bytes, command, ReplicatedSettings.None, _proposals.NextTicket());
         _proposals.Enqueue(bytes, context.Now.Instant);
@@ -116,6 +117,7 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorNotes not
     /// </summary>
     public void Truncating(LogIndex keep)
     {
+        Invariant.Holds(keep >= _raft.Applied);
         for (var index = keep.Next; index <= _raft.Log.Last; index = index.Next)
             if (CommandCodec.Read(_raft.Log[index].Body) is var command && IsOwn(command))
                 _proposals.TakeBack(CommandCodec.WithoutDecision(_raft.Log[index].Body));

@@ -98,6 +98,7 @@ internal sealed class Proposer(
     /// <summary>Appends a command to the leader's log.</summary>
     public void Propose(in Command command)
     {
+        Invariant.Holds(_openedTerm == _raft.Term);
         var body = _raft.BeginEntry(CommandCodec.Length(command), context.Now);
         CommandCodec.Write(body, command, Rules, command.Incarnation == context.Incarnation ? forwarder.NextTicket() : 0);
         Appended(body.Length);
@@ -114,6 +115,7 @@ internal sealed class Proposer(
     /// <param name="decision">The decision about a reconfig; empty for other commands.</param>
     public void Append(ReadOnlySpan<byte> command, ReadOnlySpan<byte> decision)
     {
+        Invariant.Holds(_raft.IsEstablishedLeader);
         var body = _raft.BeginEntry(command.Length + decision.Length, context.Now);
         CommandCodec.AddDecision(body, command, decision);
         CommandCodec.Stamp(body, Rules);
@@ -257,6 +259,7 @@ internal sealed class Proposer(
 
     private void ProposeEncoded(ReadOnlySpan<byte> bytes)
     {
+        Invariant.Holds(!reconfig.StopsProposals);
         if (CommandCodec.Read(bytes).Op != OpCode.Reconfig)
             Append(bytes, decision: []);
         else if (reconfig.Command is null)

@@ -74,6 +74,7 @@ internal sealed class ReadIndex(ServerContext context)
     /// <summary>Records that the last entry of the log ended a silence. Later confirmations wait until it is applied.</summary>
     public void WaitForLastEntry()
     {
+        Invariant.Holds(_raft.Role == Role.Leader);
         _touchedThrough = _raft.Log.Last;
         _raft.Failpoints?.Pass(Failpoint.SilenceEnded);
     }
@@ -113,6 +114,7 @@ internal sealed class ReadIndex(ServerContext context)
 
     private void Confirm(ulong request, Effects effects)
     {
+        Invariant.Holds(request <= _requested);
         Confirmed = Math.Max(Confirmed, request);
         context.Front.Confirmed(request, effects);
     }
@@ -142,6 +144,7 @@ internal sealed class ReadIndex(ServerContext context)
 
     private void Answer(in PendingReport report, Effects effects)
     {
+        Invariant.Holds(_raft.IsEstablishedLeader && report.Index <= _raft.Applied);
         context.PeerBody.Clear();
         TouchReports.WriteAnswer(context.PeerBody, report.Number, report.Index, report.Refused);
         context.SendPeer(report.From, PeerKind.Confirmed, context.PeerBody.Written, effects);
@@ -184,5 +187,6 @@ internal sealed class ReadIndex(ServerContext context)
         if (reports.Round != 0)
             Reported = reports.Round;
         context.SendPeer(context.Followed.Leader, PeerKind.TouchReport, context.PeerBody.Written, effects);
+        Invariant.Holds(Reported <= _requested);
     }
 }

@@ -127,6 +127,7 @@ internal sealed class SnapshotInstaller(
     /// </summary>
     private void NameInSuperblock(Effects effects)
     {
+        Invariant.Holds(_receiver is { Progress: SnapshotProgress.Finished } && !IsInstalling);
         var pointer = _receiver!.Pointer;
         if (!_raft.WantsSnapshot(pointer.Position))
         {

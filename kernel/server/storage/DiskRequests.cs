@@ -47,6 +47,7 @@ internal sealed class DiskRequests(DiskTickets tickets, DiskFileKind owner)
             _first++;
         _count--;
         BytesInFlight -= place.Length;
+        Invariant.Holds(_count >= 0 && BytesInFlight >= 0);
         // Deleting a file that does not exist is no failure.
         if (outcome != DiskOutcome.Done && !(kind == EffectKind.DiskDrop && outcome == DiskOutcome.Missing))
             Failure ??= Describe(kind, place, outcome);
@@ -88,6 +89,7 @@ internal sealed class DiskRequests(DiskTickets tickets, DiskFileKind owner)
         if (_end == _open.Length)
             MakeRoom();
         var ticket = tickets.Next(owner);
+        Invariant.Holds(_end == 0 || _open[_end - 1].Ticket.Value < ticket.Value);
         _open[_end++] = (ticket, kind, place, false);
         _count++;
         BytesInFlight += place.Length;

@@ -164,6 +164,7 @@ internal sealed class Journal
         Invariant.Holds(_batch.Completed(ticket, outcome));
         if (!_batch.IsIdle || Failure is not null)
             return;
+        Invariant.Holds(_inFlight.Index >= Flushed.Index);
         Flushed = _inFlight;
         _inFlightBytes = 0;
     }
@@ -221,6 +222,7 @@ internal sealed class Journal
         if (Failure is not null)
             return;
         var count = Droppable(index, pinned, bytes);
+        Invariant.Holds(count == 0 || count < _segments.Count);
         for (var i = 0; i < count; i++)
             _drops.Drop(effects, new(DiskFileKind.Journal, _segments[i].Number));
         _segments.RemoveRange(0, count);
@@ -276,6 +278,7 @@ internal sealed class Journal
 
     private void WritePending(Instant now, Effects effects)
     {
+        Invariant.Holds(_batch.IsIdle && Flushed.Index <= _written.Index);
         _markAt = Instant.Never;
         var start = 0;   // of the records for the open segment, in the pending bytes
         var at = 0;
@@ -303,6 +306,7 @@ internal sealed class Journal
         SubmittedAt = now;
         _inFlightBytes = at;
         KeepPending(at);
+        Invariant.Holds(_written.Index <= _last.Index && _inFlightBytes > 0);
     }
 
     // A record larger than a segment gets its own.
@@ -315,6 +319,7 @@ internal sealed class Journal
             return;
         if (now >= _nextSegmentMark)
             WriteSegmentMark(now, effects);
+        Invariant.Holds(_segmentIsOpen && _segments[^1].Number == _nextSegment - 1);
         var file = new DiskFile(DiskFileKind.Journal, _nextSegment - 1);
         _batch.Write(effects, file, _offset, _pending[new(start, end - start)]);
         _batch.Flush(effects, file);
@@ -324,6 +329,7 @@ internal sealed class Journal
 
     private void OpenSegment(Instant now, Effects effects)
     {
+        Invariant.Holds(_segments.Count == 0 || _segments[^1].Number < _nextSegment);
         var header = new SegmentHeader(_nextSegment++, _birth, _written, Flushed.Index);
         Span<byte> sector = stackalloc byte[SegmentHeader.Bytes];
         header.Write(sector);

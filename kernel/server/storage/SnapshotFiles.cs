@@ -78,6 +78,7 @@ internal sealed class SnapshotFiles(DiskTickets tickets, IEnumerable<SnapshotSpa
 
     private void Drop(ulong number, Effects effects)
     {
+        Invariant.Holds(!_pinned.Contains(number));
         _disk.Drop(effects, new(DiskFileKind.Snapshot, number));
         _present.RemoveAll(snapshot => snapshot.Number == number);
         _unwanted.Remove(number);

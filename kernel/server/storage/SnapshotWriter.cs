@@ -139,6 +139,7 @@ internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets
     // A write that completes after the deletion would create the file again.
     private void DropWhenIdle(Effects effects)
     {
+        Invariant.Holds(Progress == SnapshotProgress.Abandoned);
         if (!_disk.IsIdle || _dropRequested)
             return;
         _dropRequested = true;
@@ -147,6 +148,7 @@ internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets
 
     private void CloseChunk(SnapshotChunkKind kind)
     {
+        Invariant.Holds(Progress == SnapshotProgress.Writing);
         var payload = _chunks[new(_open + SnapshotChunk.HeaderBytes, _chunks.Length - _open - SnapshotChunk.HeaderBytes)];
         var chunk = new SnapshotChunk(kind, Pointer.Number, _number++, payload.Length, Crc32C.Of(payload));
         chunk.Write(_chunks[new(_open, SnapshotChunk.HeaderBytes)]);

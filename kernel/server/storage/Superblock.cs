@@ -270,6 +270,7 @@ internal sealed class Superblock
             WriteSlot(effects);
             return;
         }
+        Invariant.Holds(_slotsWritten == 2 && _writing > DurableGeneration);
         DurableGeneration = _writing;
         _writing = 0;
         if (_requested > DurableGeneration)
@@ -278,6 +279,7 @@ internal sealed class Superblock
 
     private void Begin(Effects effects)
     {
+        Invariant.Holds(Idle && _requested > DurableGeneration);
         _writing = _requested;
         _slotsWritten = 0;
         new SuperblockImage(0, _writing, State).Write(_slot);
@@ -286,6 +288,7 @@ internal sealed class Superblock
 
     private void WriteSlot(Effects effects)
     {
+        Invariant.Holds(_disk.IsIdle);
         _disk.Write(effects, File, (_newestSlot ^ 1) * SuperblockImage.SlotBytes, _slot);
         _disk.Flush(effects, File);
     }

@@ -36,6 +36,7 @@ public sealed class Cutover
         Term = new(FollowsClock
             ? Math.Max(clock + termsAwaited, newest.Value + 1)
             : (uint)Math.Min((long)newest.Value + termsLeftOut + elapsed + (clock > 0 ? termsAwaited : 0), BootstrapState.EpochMax));
+        Invariant.Holds(!FollowsClock || Term > newest);
         var terms = FollowsClock ? Term.Value - clock : termsAwaited;
         Wait = TimeSpan.FromMilliseconds(Math.Max(terms * BootstrapTerm.MillisecondsEach, ended.LongestTimeoutMilliseconds));
         (SessionsEnded, EphemeralsDeleted) = (ended.Count, ended.Ephemerals);

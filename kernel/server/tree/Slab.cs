@@ -48,6 +48,7 @@ internal sealed class Slab<T> where T : struct, ISlot
     /// <summary>Frees a slot.</summary>
     public void Return(int slot)
     {
+        Invariant.Holds(Live > 0 && slot < HighWater);
         this[slot].Next = _free;
         _free = slot;
         Live--;

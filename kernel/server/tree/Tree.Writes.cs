@@ -186,6 +186,7 @@ internal sealed partial class Tree
 
     private void Uncreate(int slot)
     {
+        Invariant.Holds(ChildCountOf(slot) == 0);
         var gone = _slots[slot];
         RemoveFromIndexes(slot);
         if (slot != Root)
@@ -197,6 +198,7 @@ internal sealed partial class Tree
 
     private void Undelete(in UndoLog.Entry entry)
     {
+        Invariant.Holds(_slots[entry.Before.Parent].Parent != Znode.Free);
         var slot = entry.Slot;
         _slots.TakeBack(slot);
         _slots[slot] = entry.Before;
@@ -214,6 +216,7 @@ internal sealed partial class Tree
     {
         _cursor?.BeforeChange(slot);
         ref readonly var znode = ref _slots[slot];
+        Invariant.Holds(znode.Parent != Znode.Free);
         var place = kind == UndoKind.Deleted && znode.IsEphemeral ? _ephemerals[slot] : default;
         _undo.Note(kind, slot, znode, place, kind is UndoKind.Data or UndoKind.Deleted ? SummaryOf(slot) : default);
         Digest -= Contribution(slot, kind);
@@ -278,12 +281,14 @@ internal sealed partial class Tree
         if (EphemeralType.IsDeletedByServer(znode.Owner))
             _containersAndTtls.Remove(slot);
         Bytes -= PathOf(slot).Length + znode.Data.Size;
+        Invariant.Holds(Bytes >= 0);
         _siblings.AddToTotalsAbove(slot, -1, -znode.Data.Size);
         Quotas.Left(PathOf(slot));
     }
 
     private void Free(int slot)
     {
+        Invariant.Holds(_slots[slot].Parent != Znode.Free);
         _slots[slot].Parent = Znode.Free;
         _slots.Return(slot);
     }
