@@ -104,6 +104,20 @@ public sealed class FolderImport
 
     private Term Epoch(ImportedTree tree) => new(Math.Max(_epoch, tree.LastZxid.Epoch.Value));
 
+    /// <summary>Notes the znode that needs the largest request, if that exceeds the default of jute.maxbuffer.</summary>
+    private void NoteLargestZnode(ImportedTree tree)
+    {
+        const int setDataOverhead = 5 * sizeof(int);   // xid, opcode, two lengths and the version
+        var (path, bytes) = (ReadOnlyMemory<byte>.Empty, new Limits().FrameBytes);
+        foreach (var node in tree.Nodes)
+            if (setDataOverhead + Math.Max(1, node.Path.Length) + node.Data.Length is var request && request > bytes)
+                (path, bytes) = (node.Path.IsEmpty ? "/"u8.ToArray() : node.Path, request);
+        if (!path.IsEmpty)
+            _notes.Add($"Writing {System.Text.Encoding.UTF8.GetString(path.Span)} takes {bytes} bytes, more than jute.maxbuffer allows by "
+                + "default. Quorate does not see the options of ZooKeeper's JVM: set jute.maxbuffer in every zoo.cfg to the value there, "
+                + $"at least {bytes}.");
+    }
+
     private void Conclude()
     {
         if (_import.Tree is not { } tree)
@@ -112,6 +126,7 @@ public sealed class FolderImport
         if (tree.Find(SystemNodes.Config) is { Data.IsEmpty: false })
             _notes.Add("The members in /zookeeper/config are not imported. The configuration of the new servers "
                 + "defines the new ensemble.");
+        NoteLargestZnode(tree);
         var unusable = UnusableAcls.In(tree);
         if (UnusableAcls.Note(unusable) is { } note)
             _notes.Add(note);

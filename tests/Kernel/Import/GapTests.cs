@@ -92,6 +92,21 @@ public sealed class GapTests
         Assert.Contains(import.Summary.Notes, static note => note.Contains("java.security.auth.login.config", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(1_048_551, null)]
+    [InlineData(1_048_552, "at least 1048576.")]
+    [InlineData(2_000_000, "at least 2000024.")]
+    public void A_znode_that_no_request_of_the_default_size_can_write_is_named(int bytes, string? advice)
+    {
+        var import = new FolderImport(["snapshot.0"], ["log.1"], new());
+        import.Give(Snapshot());
+        import.Give(new LogFile().Create(1, "/big", 1, data: new('d', bytes)).Create(2, "/small", 2).Bytes());
+        var note = import.Summary!.Notes.SingleOrDefault(static note => note.Contains("jute.maxbuffer", StringComparison.Ordinal));
+        Assert.Equal(advice is null, note is null);
+        if (advice is not null)
+            Assert.Matches($"^Writing /big .*{advice}$", note);
+    }
+
     private static ZooKeeperImport Import(params (string Name, byte[] Bytes)[] files) =>
         Vectors.Import(files.ToDictionary(static file => file.Name, static file => file.Bytes));
 
