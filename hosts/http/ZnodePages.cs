@@ -119,7 +119,7 @@ internal sealed class ZnodePages(ServerOptions options)
         var stat = tree.StatOf(slot);
         json.WriteStartObject();
         json.WriteString("path", tree.PathOf(slot));
-        json.WriteString("session", Hex(stat.EphemeralOwner.Value));
+        json.WriteString("session", stat.EphemeralOwner.ToString());
         json.WriteString("token", stat.Czxid.Value.ToString(CultureInfo.InvariantCulture));   // too large for a number of JavaScript
         json.WriteNumber("created", stat.Ctime);
         WriteData(json, tree.DataOf(slot, out _), SummaryBytesMax);
@@ -141,8 +141,8 @@ internal sealed class ZnodePages(ServerOptions options)
     private static void WriteStat(Utf8JsonWriter json, Stat stat)
     {
         json.WriteStartObject("stat");
-        json.WriteString("czxid", Hex(stat.Czxid.Value));
-        json.WriteString("mzxid", Hex(stat.Mzxid.Value));
+        json.WriteString("czxid", stat.Czxid.ToString());
+        json.WriteString("mzxid", stat.Mzxid.ToString());
         json.WriteNumber("created", stat.Ctime);
         json.WriteNumber("modified", stat.Mtime);
         json.WriteNumber("version", stat.Version);
@@ -150,7 +150,7 @@ internal sealed class ZnodePages(ServerOptions options)
         json.WriteNumber("aclVersion", stat.Aversion);
         json.WriteNumber("dataLength", stat.DataLength);
         if (stat.EphemeralOwner != SessionId.None)
-            json.WriteString("ephemeralOwner", Hex(stat.EphemeralOwner.Value));
+            json.WriteString("ephemeralOwner", stat.EphemeralOwner.ToString());
         json.WriteEndObject();
     }
 
@@ -176,8 +176,6 @@ internal sealed class ZnodePages(ServerOptions options)
 
     private static string Text(ReadOnlySpan<byte> utf8) => Encoding.UTF8.GetString(utf8);
 
-    private static string Hex(long value) => "0x" + value.ToString("x", CultureInfo.InvariantCulture);
-
     private static Page Json(Action<Utf8JsonWriter> write)
     {
         var body = new ArrayBufferWriter<byte>();
@@ -202,7 +200,7 @@ internal sealed class ZnodePages(ServerOptions options)
             if (connection.Session == SessionId.None || ++_written > max)
                 return;
             json.WriteStartObject();
-            json.WriteString("id", Hex(connection.Session.Value));
+            json.WriteString("id", connection.Session.ToString());
             json.WriteString("client", connection.Endpoint);
             json.WriteNumber("timeout", connection.TimeoutMilliseconds);
             json.WriteNumber("connected", connection.Established.Milliseconds);

@@ -58,25 +58,55 @@ async function members() {
 const contender = /(latch-|lock-|lease-|__READ__|__WRIT__|__lock__|__rlock__)-?\d{10,11}$/;
 const kinds = { 'latch-': 'election', 'lock-': 'lock', 'lease-': 'semaphore', '__lock__': 'lock' };
 
-/** Groups the ephemeral znodes into queues, each in the order of its tokens. The numbers in the names repeat at 2^31 - 1. */
-function queuesOf(znodes) {
-  const queues = new Map();
-  for (const znode of znodes) {
-    const match = nameOf(znode.path).match(contender);
-    if (!match)
-      continue;
-    const path = parentOf(znode.path);
-    if (!queues.has(path))
-      queues.set(path, { path, waiting: [] });
-    queues.get(path).waiting.push({ ...znode, marker: match[1] });
+/** Other programs name their sequential znodes as they like. A longer number, such as a time, counts only if zeros pad its end. */
+const sequential = /(^|\D)\d{10}$|0000\d{6}$/;
+
+/** The names of single ephemerals that elect: /controller of Kafka, /hbase/master, ActiveStandbyElectorLock of Hadoop. */
+const leaderName = /leader|master|controller|primary|elect/i;
+
+/**
+ * Returns the locks and elections in their three forms: queues of recipes, other queues of sequential znodes, and single ephemerals.
+ * A server cannot know what a znode means. So the last two leave out what looks like an entry in a list of members or instances.
+ */
+function locksOf(znodes) {
+  const recipes = queuesOf(znodes);
+  const taken = new Set(recipes.map(queue => queue.path));
+  const others = znodes.filter(znode => !taken.has(parentOf(znode.path)) || !sequential.test(znode.path) && !contender.test(znode.path));
+  const found = [...recipes];
+  for (const [parent, children] of groupsOf(others)) {
+    const waiting = children.filter(znode => sequential.test(znode.path) && addressOf(znode.data ?? '') === null).sort(byToken);
+    if (waiting.length > 0)
+      found.push({ path: parent, kind: 'election', holders: 1, waiting, showsNames: true });
+    for (const znode of children.filter(child => !sequential.test(child.path))) {
+      const name = nameOf(znode.path);
+      const isAlone = children.length === 1 && !/^\d+$|:\d|,\d/.test(name) && addressOf(znode.data ?? '') === null;
+      const leads = leaderName.test(name) && !/\d/.test(name);
+      if (leads || isAlone || /lock$/i.test(name) || /\/locks?$/i.test(parent))
+        found.push({ path: znode.path, kind: leads ? 'election' : 'single ephemeral', holders: 1, waiting: [znode] });
+    }
   }
-  return [...queues.values()].map(queue => {
-    queue.waiting.sort((a, b) => Number(BigInt(a.token) - BigInt(b.token)));
-    const shared = queue.waiting[0].marker !== 'lease-' && queue.waiting.some(one => /READ|WRIT|rlock/.test(one.marker));
-    queue.kind = shared ? 'read-write lock' : kinds[queue.waiting[0].marker];
-    queue.holders = shared ? leadingReaders(queue.waiting) : queue.kind === 'semaphore' ? 0 : 1;
-    return queue;
-  }).sort((a, b) => a.path < b.path ? -1 : 1);
+  return found.sort((a, b) => a.path < b.path ? -1 : 1);
+}
+
+const byToken = (a, b) => Number(BigInt(a.token) - BigInt(b.token));
+
+/** Groups znodes by their parents. */
+function groupsOf(znodes) {
+  const groups = new Map(znodes.map(znode => [parentOf(znode.path), []]));
+  for (const znode of znodes)
+    groups.get(parentOf(znode.path)).push(znode);
+  return groups;
+}
+
+/** Groups the znodes of recipes into queues, each in the order of its tokens. The numbers in the names repeat at 2^31 - 1. */
+function queuesOf(znodes) {
+  const contenders = znodes.map(znode => ({ ...znode, marker: nameOf(znode.path).match(contender)?.[1] })).filter(znode => znode.marker);
+  return [...groupsOf(contenders)].map(([path, waiting]) => {
+    waiting.sort(byToken);
+    const shared = waiting[0].marker !== 'lease-' && waiting.some(one => /READ|WRIT|rlock/.test(one.marker));
+    const kind = shared ? 'read-write lock' : kinds[waiting[0].marker];
+    return { path, kind, waiting, holders: shared ? leadingReaders(waiting) : kind === 'semaphore' ? 0 : 1 };
+  });
 }
 
 function leadingReaders(waiting) {
@@ -87,16 +117,17 @@ function leadingReaders(waiting) {
 
 async function locks() {
   const { znodes, isComplete } = await read('ephemerals');
-  const queues = queuesOf(znodes);
+  const queues = locksOf(znodes);
   const place = (queue, at) => queue.kind === 'semaphore' ? `${at + 1}` : at < queue.holders
     ? element('span', { className: 'good' }, queue.kind === 'election' ? 'leads' : 'holds') : `waits, ${at + 1 - queue.holders}`;
   return [
     element('h2', {}, 'Locks and leaders'),
     isComplete ? null : element('p', { className: 'problem' }, 'There are more ephemeral znodes than this page reads. Some queues may be missing.'),
-    queues.length === 0 ? element('p', { className: 'muted' }, 'No client holds a lock or leads.') : queues.map(queue => [
+    queues.length === 0 ? element('p', { className: 'muted' }, 'The znodes that every client may read show no lock and no leader.') : queues.map(queue => [
       element('h2', {}, linkTo(queue.path), ` ${queue.kind}`),
       table(['place', 'data', 'token', 'since', 'session'], queue.waiting.map((one, at) => [
-        place(queue, at), element('code', {}, one.data ?? ''), one.token, dateOf(one.created), one.session]), ''),
+        place(queue, at), element('code', {}, one.data || (queue.showsNames ? nameOf(one.path) : '')), one.token, dateOf(one.created),
+        one.session]), ''),
     ]).flat(),
   ];
 }

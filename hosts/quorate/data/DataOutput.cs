@@ -75,9 +75,9 @@ internal sealed class DataOutput(bool isJson) : IDisposable
     public static void StatMember(Utf8JsonWriter json, Stat stat)
     {
         json.WriteStartObject("stat");
-        json.WriteString("czxid", Hex(stat.Czxid));
-        json.WriteString("mzxid", Hex(stat.Mzxid));
-        json.WriteString("pzxid", Hex(stat.Pzxid));
+        json.WriteString("czxid", stat.Czxid.ToString());
+        json.WriteString("mzxid", stat.Mzxid.ToString());
+        json.WriteString("pzxid", stat.Pzxid.ToString());
         json.WriteString("created", ReportRows.Time(stat.Ctime));
         json.WriteString("modified", ReportRows.Time(stat.Mtime));
         json.WriteNumber("version", stat.Version);
@@ -93,20 +93,18 @@ internal sealed class DataOutput(bool isJson) : IDisposable
     /// <summary>Writes a Stat as lines of text.</summary>
     public void StatLines(Stat stat)
     {
-        Line($"created    {ReportRows.Time(stat.Ctime)}  zxid {Hex(stat.Czxid)}");
-        Line($"modified   {ReportRows.Time(stat.Mtime)}  zxid {Hex(stat.Mzxid)}");
+        Line($"created    {ReportRows.Time(stat.Ctime)}  zxid {stat.Czxid}");
+        Line($"modified   {ReportRows.Time(stat.Mtime)}  zxid {stat.Mzxid}");
         Line(string.Create(CultureInfo.InvariantCulture, $"version    {stat.Version}  of the ACL {stat.Aversion}"));
         Line(string.Create(CultureInfo.InvariantCulture, $"data       {stat.DataLength} bytes"));
         Line(string.Create(
-            CultureInfo.InvariantCulture, $"children   {stat.NumChildren}  version {stat.Cversion}  zxid {Hex(stat.Pzxid)}"));
+            CultureInfo.InvariantCulture, $"children   {stat.NumChildren}  version {stat.Cversion}  zxid {stat.Pzxid}"));
         if (stat.EphemeralOwner.Value != 0)
             Line($"owner      session {Owner(stat)}");
     }
 
     /// <summary>Returns the session that owns an ephemeral, as servers log it.</summary>
     public static string Owner(Stat stat) => "0x" + stat.EphemeralOwner.Value.ToString("x", CultureInfo.InvariantCulture);
-
-    private static string Hex(Zxid zxid) => "0x" + zxid.Value.ToString("x", CultureInfo.InvariantCulture);
 
     private void Write(ReadOnlySpan<byte> bytes) => _stream.Write(bytes);
 }

@@ -20,7 +20,7 @@ internal static class History
 
     public static Command Command()
     {
-        var path = new Argument<string>("PATH") { Description = "The path of a znode, for example of a lock or an election." };
+        var path = new Argument<string>("PATH") { Description = "The path of a znode: a lock, an election, a leader's ephemeral." };
         var folder = new Option<string?>("--dir")
         {
             Description = $"The data folder of a member, or its zoo.cfg. The member may be running. {MemberFolder.DefaultHelp}",
@@ -58,14 +58,9 @@ internal static class History
                     Print(output, history.Events, parsed.GetValue(at));
                 return 0;
             }
-            catch (StartRefusedException e)
+            catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)
             {
-                Console.Error.WriteLine($"quorate: {e.Message}");
-                return Refused;
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                Console.Error.WriteLine($"quorate: the data folder cannot be read: {e.Message}");
+                Console.Error.WriteLine($"quorate: {(e is StartRefusedException ? "" : "the data folder cannot be read: ")}{e.Message}");
                 return Refused;
             }
         });
@@ -106,11 +101,11 @@ internal static class History
         foreach (var holder in holders)
         {
             var until = holder.Until is { } end ? ReportRows.Time(end.Milliseconds) : "";
+            var label = holder.Data.Length > 0 ? holder.Data : Encoding.UTF8.GetBytes(Path.GetFileName(holder.Znode));
             if (!output.IsJson)
                 output.Line(Row(
                     ReportRows.Time(holder.From.Milliseconds), until, holder.Token.Value.ToString(CultureInfo.InvariantCulture),
-                    Hex(holder.Session.Value),
-                    $"{holder.End}{(holder.Data.Length == 0 ? "" : $"  ({Text(holder.Data)})")}"));
+                    holder.Session.ToString(), $"{holder.End}  ({Text(label)})"));
             else
                 output.Json(json =>
                 {
@@ -118,7 +113,7 @@ internal static class History
                     if (until.Length > 0)
                         json.WriteString("until", until);
                     json.WriteString("token", holder.Token.Value.ToString(CultureInfo.InvariantCulture));
-                    json.WriteString("session", Hex(holder.Session.Value));
+                    json.WriteString("session", holder.Session.ToString());
                     json.WriteString("path", holder.Znode);
                     DataOutput.DataMember(json, holder.Data);
                     if (until.Length > 0)
@@ -135,19 +130,19 @@ internal static class History
                 continue;
             if (!output.IsJson)
                 output.Line(
-                    $"{ReportRows.Time(change.Time.Milliseconds)}  {Hex(change.Zxid.Value),-16} {NameOf(change.Kind),-9}{change.Path}"
+                    $"{ReportRows.Time(change.Time.Milliseconds)}  {change.Zxid,-16} {NameOf(change.Kind),-9}{change.Path}"
                     + $"{CauseOf(change)}{(change.Data.Length == 0 ? "" : $"  ({Text(change.Data)})")}");
             else
                 output.Json(json =>
                 {
                     json.WriteString("time", ReportRows.Time(change.Time.Milliseconds));
-                    json.WriteString("zxid", Hex(change.Zxid.Value));
+                    json.WriteString("zxid", change.Zxid.ToString());
                     json.WriteString("event", NameOf(change.Kind));
                     json.WriteString("path", change.Path);
                     if (change.Session != SessionId.None)
-                        json.WriteString("session", Hex(change.Session.Value));
+                        json.WriteString("session", change.Session.ToString());
                     if (change.Owner != SessionId.None)
-                        json.WriteString("ephemeralOwner", Hex(change.Owner.Value));
+                        json.WriteString("ephemeralOwner", change.Owner.ToString());
                     if (change.Kind != HistoryEventKind.Deleted)
                         DataOutput.DataMember(json, change.Data);
                 });
@@ -167,14 +162,12 @@ internal static class History
 
     private static string CauseOf(HistoryEvent change) => change.Cause switch
     {
-        CommandKind.ExpireSession => $"  session {Hex(change.Session.Value)} expired",
-        CommandKind.CloseSession => $"  session {Hex(change.Session.Value)} was closed",
+        CommandKind.ExpireSession => $"  session {change.Session} expired",
+        CommandKind.CloseSession => $"  session {change.Session} was closed",
         CommandKind.DeleteContainer => "  by the server",
-        _ when change.Session != SessionId.None => $"  by session {Hex(change.Session.Value)}",
+        _ when change.Session != SessionId.None => $"  by session {change.Session}",
         _ => "",
     };
-
-    private static string Hex(long value) => "0x" + value.ToString("x", CultureInfo.InvariantCulture);
 
     /// <summary>Returns the beginning of data as text, without characters that could change the terminal.</summary>
     private static string Text(byte[] data)

@@ -18,39 +18,41 @@ internal sealed record LockHolder(
 /// <summary>The present and former holders of a lock or a leadership, derived from the history of its queue.</summary>
 /// <remarks>
 /// Locks and elections of this project, of Curator and of kazoo are queues of sequential znodes; the oldest of them holds the lock. The
-/// holders of semaphores and read-write locks are not listed.
+/// holders of semaphores and read-write locks are not listed. Other programs name their sequential ephemerals as they like, as Solr does,
+/// or they all try to create the same ephemeral, as Kafka does. hosts/http/page/page.js recognizes the same three forms.
 /// </remarks>
 internal static class LockHolders
 {
-    /// <summary>Returns the holders in the order in which they held the lock; an empty list if the znode is no such queue.</summary>
-    /// <param name="queue">The path of the queue.</param>
-    /// <param name="events">Its history.</param>
-    public static List<LockHolder> Of(string queue, IEnumerable<HistoryEvent> events)
+    /// <summary>Returns the holders in the order in which they held the lock; an empty list if the znode has none of these forms.</summary>
+    /// <param name="queue">The path of the queue, or of the single ephemeral.</param>
+    /// <param name="events">Its history, by zxid. The zxids order a queue, since numbers repeat at the end of the counter.</param>
+    public static List<LockHolder> Of(string queue, List<HistoryEvent> events)
     {
+        // Recipes ignore znodes with other names.
+        var isRecipe = events.Exists(change => LockMode.TryParseNumber(NameIn(queue, change.Path), out _));
         var holders = new List<LockHolder>();
         var waiting = new List<HistoryEvent>();
         foreach (var change in events)
         {
-            if (change.Kind == HistoryEventKind.DataSet || !LockMode.TryParseNumber(NameIn(queue, change.Path), out _))
+            var name = NameIn(queue, change.Path);
+            var contends = isRecipe ? LockMode.TryParseNumber(name, out _)
+                : change.Owner != SessionId.None && (change.Path == queue || IsSequential(name));
+            if (change.Kind == HistoryEventKind.DataSet || !contends)
                 continue;
             if (change.Kind != HistoryEventKind.Deleted)
                 waiting.Add(change);
             else
                 waiting.RemoveAll(contender => contender.Path == change.Path);
-            Update(holders, Holder(queue, waiting), change);
+            var first = waiting.Count > 0 ? waiting[0] : null;
+            Update(holders, isRecipe && first is not null && !LockMode.IsLockOrElection(NameIn(queue, first.Path)) ? null : first, change);
         }
         return holders;
     }
 
-    /// <summary>Returns the znode that holds the lock. The zxid decides, since numbers repeat at the end of the counter.</summary>
-    private static HistoryEvent? Holder(string queue, List<HistoryEvent> waiting)
-    {
-        HistoryEvent? first = null;
-        foreach (var created in waiting)
-            if (first is null || created.Zxid < first.Zxid)
-                first = created;
-        return first is not null && LockMode.IsLockOrElection(NameIn(queue, first.Path)) ? first : null;
-    }
+    /// <summary>Whether a name ends with a sequence number. A longer number, such as a time, is none unless zeros pad its end.</summary>
+    private static bool IsSequential(ReadOnlySpan<byte> name) =>
+        name.Length - 1 - name.LastIndexOfAnyExceptInRange((byte)'0', (byte)'9') is var digits
+        && (digits == 10 || (digits > 10 && name[^10..].StartsWith("0000"u8)));
 
     private static void Update(List<LockHolder> holders, HistoryEvent? first, HistoryEvent change)
     {
@@ -63,7 +65,6 @@ internal static class LockHolders
 
     private static string EndOf(HistoryEvent change, LockHolder holder) => change.Cause switch
     {
-        _ when change.Path != holder.Znode => "an earlier znode appeared",
         CommandKind.ExpireSession => "its session expired",
         CommandKind.CloseSession => "its session was closed",
         _ when change.Session == holder.Session => "released",

@@ -54,6 +54,8 @@ internal sealed class ZnodeHistory(string path)
             Add(machine, HistoryEventKind.Present, machine.Tree.PathOf(slot), new(stat.Ctime), stat.Czxid, SessionId.None,
                 CommandKind.Write);
         }
+        // An import keeps the children in ZooKeeper's order, which is not that of their creation.
+        Events.Sort(static (a, b) => a.Zxid != b.Zxid ? a.Zxid.Value.CompareTo(b.Zxid.Value) : string.CompareOrdinal(a.Path, b.Path));
     }
 
     /// <summary>Drops all events, because the snapshot with which the history began is damaged.</summary>

@@ -51,6 +51,23 @@ public sealed partial class BrowserTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task The_page_shows_the_leaders_of_other_programs_and_not_their_members()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        foreach (var path in (string[])["/brokers", "/live_nodes", "/overseer", "/app"])
+            await _client!.CreateAsync(path, cancellationToken: cancel);
+        foreach (var path in (string[])["/controller", "/master", "/app/boss", "/brokers/1", "/live_nodes/a_solr", "/live_nodes/b_solr"])
+            await _client!.CreateAsync(path, "me"u8.ToArray(), ZnodeKind.Ephemeral, cancellationToken: cancel);
+        foreach (var path in (string[])["/overseer/z-n_", "/overseer/a-n_"])
+            await _client!.CreateAsync(path, kind: ZnodeKind.EphemeralSequential, cancellationToken: cancel);
+        var locks = await Text("#/locks");
+        Assert.Matches(
+            "/app/boss single ephemeral .*holds me .*/controller election .*leads me .*/master election .*leads me "
+            + ".*/overseer election .*leads z-n_0000000000 .*waits, 1 a-n_0000000001 ", locks);
+        Assert.DoesNotMatch("/brokers|/live_nodes", locks);
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task The_page_reads_the_layouts_of_kazoo_and_Curator()
     {
         var cancel = TestContext.Current.CancellationToken;
