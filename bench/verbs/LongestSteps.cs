@@ -9,7 +9,7 @@ namespace Quorate.Bench;
 /// <summary>
 /// Measures how long the most expensive requests hold the kernel thread: the longest time from an input to the next chance to take another.
 /// </summary>
-/// <remarks>Each request uses up a limit with its default value. The time is the CPU time of the best of several rounds.</remarks>
+/// <remarks>Most requests use up a limit with its default value. The time is the CPU time of the best of several rounds.</remarks>
 internal sealed partial class LongestSteps
 {
     private const int Rounds = 3;
@@ -22,6 +22,12 @@ internal sealed partial class LongestSteps
             world.Connect(1);
             world.Create(1, "/a");
             return world.Measure(1, Sets("/a", 10_000));
+        },
+        ["a multi of 45,000 sets, which fills a frame"] = static world =>
+        {
+            world.Connect(1);
+            world.Create(1, "/a");
+            return world.Measure(1, Sets("/a", 45_000));
         },
         ["a multi of 10,000 sets, with 50 recursive watchers"] = static world =>
         {

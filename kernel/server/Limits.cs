@@ -236,8 +236,8 @@ public sealed record Limits
     /// </summary>
     public long AclBytes { get; init; } = 64L << 20;
 
-    /// <summary>Operations per multi, which are applied in one step. A longer multi is treated as malformed. Replicated.</summary>
-    public int MultiOperations { get; init; } = 10_000;
+    /// <summary>Operations per multi; by default as many as fit into a frame. A longer multi is treated as malformed. Replicated.</summary>
+    public int MultiOperations { get; init; } = int.MaxValue;
 
     /// <summary>Bytes of snapshot chunks whose write has not completed. At the limit, the snapshot cursor waits.</summary>
     public int SnapshotBytesInFlight { get; init; } = 4 << 20;

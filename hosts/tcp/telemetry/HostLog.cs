@@ -12,7 +12,8 @@ internal static partial class HostLog
     [LoggerMessage(2, LogLevel.Information, "Closed the connection of {Client}: {Fault}.")]
     public static partial void ClientRefused(ILogger log, EndPoint client, string fault);
 
-    [LoggerMessage(3, LogLevel.Warning, "Closed the connection of {Client}: it does not read its input, and {Unsent} bytes are unsent.")]
+    [LoggerMessage(3, LogLevel.Warning, "Closed the connection of {Client}: it does not read its input, and {Unsent} bytes are unsent "
+        + "(quorate.maxUnreadBytesPerConnection, quorate.maxUnreadBytes).")]
     public static partial void SlowReader(ILogger log, EndPoint client, long unsent);
 
     [LoggerMessage(4, LogLevel.Warning, "Refused a connection from {Client}: {Reason}.")]

@@ -8,6 +8,9 @@ internal readonly struct AdminText(Arena arena)
     private const int NumberMax = 40;
     private const long LastMillisecond = 253402300799999;   // in the year 9999
 
+    /// <summary>Is told the limit because of which a list is not complete.</summary>
+    public Action<Machines.ExceededLimit>? Cut { get; init; }
+
     /// <summary>Appends text.</summary>
     public AdminText Add(ReadOnlySpan<byte> utf8)
     {

@@ -57,6 +57,9 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
 
     public ConnectionState State { get; set; }
 
+    /// <summary>The last limit that the log has named for this connection.</summary>
+    public Machines.ExceededLimit ReportedLimit { get; set; }
+
     public bool IsGone => State == ConnectionState.Gone;
 
     public bool IsReadOnly => State == ConnectionState.ReadOnly;

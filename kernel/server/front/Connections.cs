@@ -1,4 +1,5 @@
 using System.Text;
+using Quorate.Kernel.Machines;
 
 namespace Quorate.Kernel.Fronts;
 
@@ -56,6 +57,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         if (Count == limits.Connections)
         {
             statistics.ConnectionsRejected++;
+            trace.Note(NoteLevel.Warning, id.Value, $"Refused a connection: the limit of {Count} connections is reached (maxCnxns).");
             return null;
         }
         var slot = _freeCount > 0 ? _freeSlots[--_freeCount] : AppendSlot();
@@ -113,6 +115,17 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
 
     /// <summary>Logs a text about a connection.</summary>
     public void Report(Connection connection, string text) => trace.Note(NoteLevel.Information, connection.Id.Value, text);
+
+    /// <summary>Logs the limit that has refused a request, if any. A client that repeats the request causes no further line.</summary>
+    public void Report(Connection connection, ExceededLimit limit)
+    {
+        if (limit == default || limit == connection.ReportedLimit)
+            return;
+        connection.ReportedLimit = limit;
+        trace.Note(NoteLevel.Warning, connection.Id.Value,
+            $"A request of {Encoding.UTF8.GetString(connection.Endpoint)} exceeds {limit.Name} ({limit.Value}), and is refused "
+            + "in whole or in part (hosts/docs/operating/install.md, Limits).");
+    }
 
     /// <summary>Removes a connection that is closed, by the client or by the server.</summary>
     public void Closed(ConnectionId id)

@@ -30,15 +30,14 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
     /// <summary>Writes the answer to a four-letter word.</summary>
     /// <param name="bytes">The four-letter word and its argument: stmk has a mask, and mntr the lines that only the host knows.</param>
     /// <param name="view">The state of the server.</param>
-    /// <param name="into">Receives the text.</param>
+    /// <param name="text">Receives the answer.</param>
     /// <param name="maySee">Returns whether the caller may see a path; null if the server would refuse the caller's requests.</param>
     /// <returns>False if the word is unknown; then the connection is closed without an answer.</returns>
-    public bool TryAnswer(ReadOnlySpan<byte> bytes, IAdminView view, Arena into, Predicate<ReadOnlySpan<byte>>? maySee)
+    public bool TryAnswer(ReadOnlySpan<byte> bytes, IAdminView view, AdminText text, Predicate<ReadOnlySpan<byte>>? maySee)
     {
         var word = bytes.Length < WordLength ? "" : Encoding.ASCII.GetString(bytes[..WordLength]);
         if (Array.IndexOf(Words, word) < 0)
             return false;
-        var text = new AdminText(into);
         if (!IsAllowed(word))
             text.Add(word).Add(" is not executed because it is not in the whitelist."u8).Line();
         else if (maySee is null && Array.IndexOf(Listings, word) >= 0)

@@ -43,7 +43,7 @@ internal sealed class Front
         _waitingConnections = new(replication, _throttle);
         _handshake = new(context, random, _connections, _touches, _waitingConnections);
         _watches = new(_watchTable, _connections, machine, settings, limits);
-        _ready = new(new(machine, settings, limits));
+        _ready = new(new(machine, settings, limits, _connections));
         var watchRequests = new WatchRequests(_watches, _watchTable, new(_watches, _connections, machine), _connections, machine);
         _pipeline = new(context, _connections, _touches, _throttle, _waitingConnections, _ready, watchRequests);
         _readOnly = new(incarnation, _connections, machine);
@@ -174,7 +174,8 @@ internal sealed class Front
             return;
         var start = effects.Arena.Length;
         var caller = new CallerAccess(_context.Machine.Tree, connection.Identities.ToArray(), _settings.SkipAcl);
-        if (_fourLetterWords.TryAnswer(word, view, effects.Arena, _authentication.IsAdmitted(connection) ? caller.MaySee : null))
+        var text = new AdminText(effects.Arena) { Cut = limit => _connections.Report(connection, limit) };
+        if (_fourLetterWords.TryAnswer(word, view, text, _authentication.IsAdmitted(connection) ? caller.MaySee : null))
             effects.Reply(id, start);
         _connections.HangUp(connection, effects);
     }

@@ -100,6 +100,7 @@ internal sealed class Handshake(
             return null;
         if (outcome.Error != ErrorCode.Ok)
         {
+            connections.Report(connection, context.Machine.Exceeded);
             Refuse(connection, effects);
             return null;
         }

@@ -74,6 +74,7 @@ internal sealed class Pipeline(
     /// <summary>Replies to a write or close that was applied, and continues with the requests behind it.</summary>
     public void Applied(Connection connection, in Command command, in Outcome outcome, ReadOnlySpan<byte> body, Effects effects)
     {
+        connections.Report(connection, context.Machine.Exceeded);
         Invariant.Holds(connection.Ready == 0);
         ref readonly var request = ref connection.Requests[0];
         Invariant.Holds(request.Kind == RequestKind.Write && request.Number == command.Sequence);

@@ -16,9 +16,11 @@ internal enum ReadWatch : byte
 /// The answers to reads. An answer depends only on the machine's state and the request. The order of the checks is ZooKeeper's
 /// (docs/semantics.md#order-of-checks).
 /// </summary>
-internal sealed class Reads(Machine machine, Settings settings, Limits limits)
+internal sealed class Reads(Machine machine, Settings settings, Limits limits, Connections connections)
 {
     private const int ErrorOffset = sizeof(int) + ReplyHeader.Length - sizeof(int);
+
+    private ExceededLimit ListLimit => new("quorate.maxListBytes", limits.ListBytes);
 
     /// <summary>Appends the complete reply frame.</summary>
     /// <param name="connection">The client's connection.</param>
@@ -121,7 +123,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
         if (error != ErrorCode.Ok)
             return error;
         if (HasLongList(slot))
-            return ErrorCode.SystemError;
+            return Refuse(connection, ListLimit);
         WriteChildren(slot, writer, access.Work);
         if (op == OpCode.GetChildren2)
             machine.Tree.StatOf(slot).Write(writer);
@@ -161,7 +163,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
         if (IsBlank(prefix))
             prefix = "/"u8;
         if (!TryCountEphemerals(connection.Session, prefix, work, out var count))
-            return ErrorCode.SystemError;
+            return Refuse(connection, ListLimit);
         writer.Int(count);
         var tree = machine.Tree;
         for (var slot = tree.FirstEphemeral(connection.Session); count > 0; slot = tree.NextEphemeral(slot))
@@ -251,9 +253,10 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
         {
             var path = ReadRequest.Read(ref reader).Path;
             var error = FindPermitted(connection, access, path, malformed: false, Permissions.Read, out var slot);
-            if (writer.Position - start > limits.MultiReadBytes
-                || (error == ErrorCode.Ok && header.Op == OpCode.GetChildren && HasLongList(slot)))
-                error = ErrorCode.SystemError;
+            if (writer.Position - start > limits.MultiReadBytes)
+                error = Refuse(connection, new("quorate.maxMultiReadBytes", limits.MultiReadBytes));
+            else if (error == ErrorCode.Ok && header.Op == OpCode.GetChildren && HasLongList(slot))
+                error = Refuse(connection, ListLimit);
             if (error != ErrorCode.Ok)
             {
                 MultiHeader.WriteError(writer, error);
@@ -265,6 +268,12 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits)
             else
                 WriteChildren(slot, writer, access.Work);
         }
+    }
+
+    private ErrorCode Refuse(Connection connection, ExceededLimit limit)
+    {
+        connections.Report(connection, limit);
+        return ErrorCode.SystemError;
     }
 
     /// <summary>Finds a znode and checks the permission, in the order that most reads share.</summary>

@@ -18,20 +18,15 @@ internal static class AclRules
     /// <param name="rules">The replicated settings; they decide whether x509 and sasl entries are accepted.</param>
     /// <param name="limits">The limits on the entries and bytes of a list.</param>
     /// <param name="into">Receives the list.</param>
+    /// <param name="exceeded">The limit that makes the list invalid; default if none does.</param>
     /// <returns><see cref="ErrorCode.Ok"/> or <see cref="ErrorCode.InvalidAcl"/>.</returns>
-    public static ErrorCode Fix(
-        AclList given, ReadOnlySpan<byte> identities, ReplicatedSettings rules, in ReplicatedLimits limits, JuteWriter into)
+    public static ErrorCode Fix(AclList given, ReadOnlySpan<byte> identities, ReplicatedSettings rules, in ReplicatedLimits limits,
+        JuteWriter into, out ExceededLimit exceeded)
     {
+        exceeded = Exceeded(given.Count, bytes: 0, limits);
+        if (given.Count <= 0 || exceeded != default)
+            return ErrorCode.InvalidAcl;
         var start = into.Position;
-        if (given.Count > 0 && given.Count <= limits.AclEntries && TryStore(given, identities, rules, limits, into))
-            return ErrorCode.Ok;
-        into.Arena.CutTo(start);
-        return ErrorCode.InvalidAcl;
-    }
-
-    private static bool TryStore(
-        AclList given, ReadOnlySpan<byte> identities, ReplicatedSettings rules, in ReplicatedLimits limits, JuteWriter into)
-    {
         var gap = into.Gap();
         var stored = 0;
         var tableLength = (int)System.Numerics.BitOperations.RoundUpToPowerOf2((uint)given.Count * 2);
@@ -48,12 +43,19 @@ internal static class AclRules
                 continue;
             var added = Store(entry, identities, rules, into);
             stored += added;
-            if (added == 0 || stored > limits.AclEntries || into.Position - gap > limits.BytesPerAcl)
-                return false;
+            exceeded = Exceeded(stored, into.Position - gap, limits);
+            if (added > 0 && exceeded == default)
+                continue;
+            into.Arena.CutTo(start);
+            return ErrorCode.InvalidAcl;
         }
         into.Patch(gap, stored);
-        return true;
+        return ErrorCode.Ok;
     }
+
+    private static ExceededLimit Exceeded(int entries, int bytes, in ReplicatedLimits limits) =>
+        entries > limits.AclEntries ? new("quorate.maxAclEntries", limits.AclEntries)
+        : bytes > limits.BytesPerAcl ? new("quorate.maxBytesPerAcl", limits.BytesPerAcl) : default;
 
     /// <summary>Appends the entries that replace an entry. Returns their number; 0 means that the entry is invalid.</summary>
     private static int Store(in AclEntry entry, ReadOnlySpan<byte> identities, ReplicatedSettings rules, JuteWriter into)

@@ -12,7 +12,8 @@ internal sealed partial class Machine
     /// </summary>
     private ErrorCode Multi(in RequestContext requester, ReadOnlySpan<byte> body, Changes changes, JuteWriter reply)
     {
-        if (WriteRecords.ValidateMulti(body, _limits.MultiOperations, out var count) != OperationFault.None)
+        if (WriteRecords.ValidateMulti(body, out var count) != OperationFault.None
+            || Exceeds(count, _limits.MultiOperations, "quorate.maxMultiOperations"))
             return ErrorCode.MarshallingError;
         var start = reply.Position;
         var reader = new JuteReader(body);

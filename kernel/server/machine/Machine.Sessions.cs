@@ -12,7 +12,7 @@ internal sealed partial class Machine
         if (verdict != ApplyStatus.Applied)
             return Skipped(verdict, SessionId.None);
         // The id of an imported session is no zxid of this ensemble, so it can be the next one. The client tries again.
-        if (Sessions.Count >= _limits.Sessions || Sessions.Find(new(Zxid.Value + 1)) != Sessions.None)
+        if (Exceeds(Sessions.Count + 1L, _limits.Sessions, "quorate.maxSessions") || Sessions.Find(new(Zxid.Value + 1)) != Sessions.None)
             return new(ApplyStatus.Applied, ErrorCode.SessionExpired, TakeZxid(), SessionId.None, 0, default);
         var asked = SessionCommand.Read(command.Body);
         var zxid = TakeZxid();

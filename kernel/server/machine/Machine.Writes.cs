@@ -135,30 +135,35 @@ internal sealed partial class Machine
 
     private bool Fits(in RequestContext requester, ReadOnlySpan<byte> path, int dataLength, bool ephemeral)
     {
-        if (path.Length > 2 * _limits.PathDepth && path.Count((byte)'/') > _limits.PathDepth)
+        if (path.Length > 2 * _limits.PathDepth && Exceeds(path.Count((byte)'/'), _limits.PathDepth, "quorate.maxPathLevels"))
             return false;
-        if (Tree.Count >= _limits.Znodes || Tree.Bytes + path.Length + dataLength > _limits.DataBytes)
+        if (Exceeds(Tree.Count + 1L, _limits.Znodes, "quorate.maxZnodes") || ExceedsDataBytes(path.Length + dataLength))
             return false;
-        if (ephemeral && Tree.EphemeralCountOf(requester.Session) >= _limits.EphemeralsPerSession)
+        if (ephemeral
+            && Exceeds(Tree.EphemeralCountOf(requester.Session) + 1L, _limits.EphemeralsPerSession, "quorate.maxEphemeralsPerSession"))
             return false;
         return !requester.Has(ReplicatedSettings.EnforceQuota) || Tree.Quotas.Allows(path, 1, dataLength);
     }
 
+    private bool ExceedsDataBytes(int growth) => Exceeds(Tree.Bytes + growth, _limits.DataBytes, "quorate.maxDataBytes");
+
     /// <summary>Validates the ACL of the current operation, and converts it for storage.</summary>
     private bool TryFix(in RequestContext requester, AclList given)
     {
-        if (_expansion > ExpansionBytesMax)
+        if (Exceeds(_expansion, ExpansionBytesMax, "the limit on the bytes that auth entries add to the ACLs of one multi"))
             return false;
         _fixed.Clear();
         var before = _fixed.Appended;
-        var error = AclRules.Fix(given, requester.Identities, requester.ReplicatedSettings, _limits, new(_fixed));
+        var error = AclRules.Fix(given, requester.Identities, requester.ReplicatedSettings, _limits, new(_fixed), out var exceeded);
+        Exceeded = exceeded;
         Tree.Work.Visit(given.Bytes.Length + _fixed.Appended - before);
         _expansion += Math.Max(0, _fixed.Length - given.Bytes.Length);
         return error == ErrorCode.Ok;
     }
 
     /// <summary>Whether the ACL of the current operation can be stored. A list that another znode has takes no extra space.</summary>
-    private bool HasRoomForList() => Tree.Acls.Bytes + _fixed.Length <= _limits.AclBytes || Tree.Acls.Has(_fixed.Written);
+    private bool HasRoomForList() => Tree.Acls.Bytes + _fixed.Length <= _limits.AclBytes || Tree.Acls.Has(_fixed.Written)
+        || !Exceeds(Tree.Acls.Bytes + _fixed.Length, _limits.AclBytes, "quorate.maxAclBytes");
 
     private ReadOnlySpan<byte> Numbered(ReadOnlySpan<byte> prefix, int number)
     {
@@ -204,7 +209,7 @@ internal sealed partial class Machine
         if (!Allowed(requester, slot, Permissions.Write))
             return ErrorCode.NoAuth;
         var growth = request.Data.Length - Tree.DataOf(slot, out _).Length;
-        if (growth > 0 && Tree.Bytes + growth > _limits.DataBytes)
+        if (growth > 0 && ExceedsDataBytes(growth))
             return ErrorCode.QuotaExceeded;
         if (growth != 0 && requester.Has(ReplicatedSettings.EnforceQuota) && !Tree.Quotas.Allows(request.Path, 0, growth))
             return ErrorCode.QuotaExceeded;

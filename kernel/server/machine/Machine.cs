@@ -51,6 +51,9 @@ internal sealed partial class Machine
     /// <summary>The current replicated limits.</summary>
     public ReplicatedLimits Limits => _limits;
 
+    /// <summary>The limit that has refused the last applied entry; default if none has. No later entry depends on it.</summary>
+    public ExceededLimit Exceeded { get; private set; }
+
     /// <summary>The digest of the whole state. It is equal on all members that have applied the same entries.</summary>
     public Digest Digest
     {
@@ -76,6 +79,7 @@ internal sealed partial class Machine
         Invariant.Holds(entry.Term >= AppliedTerm);
         Tree.Sweep();
         changes.Clear();
+        Exceeded = default;
         var replied = reply.Arena.Appended;
         var outcome = command.Kind switch
         {
@@ -111,6 +115,14 @@ internal sealed partial class Machine
     }
 
     private void StoreLimits(in ReplicatedLimits level) => (_limits, _limitsDigest) = (level, level.Digest);
+
+    /// <summary>Returns whether an amount exceeds a limit, which then refuses the entry.</summary>
+    private bool Exceeds(long amount, long limit, string name)
+    {
+        if (amount > limit)
+            Exceeded = new(name, limit);
+        return amount > limit;
+    }
 
     private Zxid TakeZxid()
     {

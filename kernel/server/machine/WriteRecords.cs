@@ -29,7 +29,7 @@ internal static class WriteRecords
         switch (op)
         {
             case OpCode.Multi:
-                return ValidateMulti(record, int.MaxValue, out _) != OperationFault.NullAcl;
+                return ValidateMulti(record, out _) != OperationFault.NullAcl;
             case OpCode.SetAcl:
                 SetAclRequest.Read(ref reader);
                 break;
@@ -46,10 +46,8 @@ internal static class WriteRecords
         return !reader.Failed;
     }
 
-    /// <summary>
-    /// Finds the first fault of a multi, or the number of its operations if there is none. Too many operations are a fault.
-    /// </summary>
-    public static OperationFault ValidateMulti(ReadOnlySpan<byte> record, int operationsMax, out int operations)
+    /// <summary>Finds the first fault of a multi, or the number of its operations if there is none.</summary>
+    public static OperationFault ValidateMulti(ReadOnlySpan<byte> record, out int operations)
     {
         var reader = new JuteReader(record);
         for (operations = 0; ; operations++)
@@ -59,8 +57,6 @@ internal static class WriteRecords
                 return OperationFault.Malformed;
             if (header.Done)
                 return OperationFault.None;
-            if (operations == operationsMax)
-                return OperationFault.Malformed;
             if (Skip(header.Op, ref reader) is var fault and not OperationFault.None)
                 return fault;
         }

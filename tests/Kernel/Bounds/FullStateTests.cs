@@ -4,34 +4,40 @@ using Quorate.Tests.Servers;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>A server at a limit of the replicated state refuses growth and nothing else, also after a restart.</summary>
+/// <summary>A server at a limit of the replicated state refuses growth and nothing else, also after a restart. Its log says why.</summary>
 public class FullStateTests
 {
     private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
 
-    /// <summary>A limit, requests that reach it, a request that would exceed it, and its answer.</summary>
-    private sealed record Case(Limits Limits, Action<WorldClient> Fill, Func<World, WorldClient, WorldClient> Grow, string Refusal);
+    /// <summary>A limit with its key, requests that reach it, a request that would exceed it, and its answer.</summary>
+    private sealed record Case(
+        string Key, Limits Limits, Action<WorldClient> Fill, Func<World, WorldClient, WorldClient> Grow, string Refusal);
 
     private static readonly Dictionary<string, Case> Cases = new()
     {
         ["znodes"] = new(
+            "quorate.maxZnodes",
             Base with { Znodes = 16 },
             static client => Creates(client, 20, ""),
             static (_, client) => client.Create("/more"),
             "create QuotaExceeded"),
         ["bytes of data"] = new(
+            "quorate.maxDataBytes",
             Base with { DataBytes = 2000 },
             static client => Creates(client, 20, new string('d', 100)),
             static (_, client) => client.Create("/more", new string('d', 200)),
             "create QuotaExceeded"),
         ["bytes of data, by setData"] = new(
+            "quorate.maxDataBytes",
             Base with { DataBytes = 2000 },
             static client => Creates(client, 20, new string('d', 100)),
             static (_, client) => client.Set("/kept", new string('d', 200)),
             "set QuotaExceeded"),
         ["entries of an ACL"] = new(
+            "quorate.maxAclEntries",
             Base with { AclEntries = 10 }, static _ => { }, static (_, client) => SetAcl(client, "/kept", 10), "setACL InvalidAcl"),
         ["bytes of an ACL"] = new(
+            "quorate.maxBytesPerAcl",
             Base with { BytesPerAcl = 2000 },
             static _ => { },
             static (_, client) => client.Request("setACL", OpCode.SetAcl, static w =>
@@ -42,11 +48,13 @@ public class FullStateTests
             }),
             "setACL InvalidAcl"),
         ["bytes of ACLs"] = new(
+            "quorate.maxAclBytes",
             Base with { AclBytes = 500 },
             static client => SetAcl(client, "/gone", 15),
             static (_, client) => SetAcl(client, "/kept", 14),
             "setACL QuotaExceeded"),
         ["levels of a path"] = new(
+            "quorate.maxPathLevels",
             Base with { PathDepth = 8 },
             static client =>
             {
@@ -56,16 +64,19 @@ public class FullStateTests
             static (_, client) => client.Create(string.Concat(Enumerable.Repeat("/l", 9))),
             "create QuotaExceeded"),
         ["ephemerals of a session"] = new(
+            "quorate.maxEphemeralsPerSession",
             Base with { EphemeralsPerSession = 2 },
             static client => client.Ephemeral("/e1").Ephemeral("/e2"),
             static (_, client) => client.Ephemeral("/e3"),
             "create QuotaExceeded"),
         ["operations of a multi"] = new(
+            "quorate.maxMultiOperations",
             Base with { MultiOperations = 3 },
             static _ => { },
             static (_, client) => client.Multi([.. Enumerable.Range(1, 4).Select(static i => MultiOperations.Create($"/{i}"))]),
             "multi MarshallingError"),
         ["sessions"] = new(
+            "quorate.maxSessions",
             Base with { Sessions = 1 },
             static _ => { },
             static (world, _) => world.Open().Handshake(0, new byte[16], 8000),
@@ -86,6 +97,7 @@ public class FullStateTests
         client.SendAll().Take();
         limit.Grow(world, client).SendAll().Expect(limit.Refusal);
         client.Get("/kept").Ping().SendAll().Expect("pong", "get data");
+        Assert.Single(world.Notes, note => note.Contains($" exceeds {limit.Key} (", StringComparison.Ordinal));
 
         world.KillAndRestart();
         client = client.Reattach().Expect("granted");

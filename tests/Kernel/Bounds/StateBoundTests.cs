@@ -70,6 +70,19 @@ public class StateBoundTests
     }
 
     [Fact]
+    public void By_default_a_multi_has_as_many_operations_as_fit_into_a_frame()
+    {
+        var world = World.Serving(limits: Base);
+        var client = world.Client();
+        string[] paths = [.. Enumerable.Range(0, 18_000).Select(static i => $"/{i}")];
+        client.Multi([.. paths.Select(static path => MultiOperations.Create(path))]).SendAll().Expect("multi");
+        client.Multi([.. Enumerable.Repeat(MultiOperations.Set("/0", ""), 45_000)]).SendAll().Expect("multi");
+        client.Exists("/0").Exists(paths[^1]).SendAll().Expect("exists v45000", "exists v0");
+        client.Multi([.. paths.Select(static path => MultiOperations.Delete(path))]).SendAll().Expect("multi");
+        client.Exists(paths[^1]).SendAll().Expect("exists NoNode");
+    }
+
+    [Fact]
     public void PathLevels_refuses_deeper_creates()
     {
         var world = World.Serving(limits: Base with { PathDepth = 9 });

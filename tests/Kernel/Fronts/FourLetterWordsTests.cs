@@ -232,13 +232,13 @@ public class FourLetterWordsTests
     {
         var words = new FourLetterWords(new(), new());
         var arena = new Arena();
-        Assert.True(words.TryAnswer("stat"u8, _view, arena, static _ => true));
+        Assert.True(words.TryAnswer("stat"u8, _view, new(arena), static _ => true));
         Assert.Equal("stat is not executed because it is not in the whitelist.\n", Encoding.UTF8.GetString(arena.Written));
         arena.Clear();
-        Assert.True(words.TryAnswer("crst"u8, _view, arena, static _ => true));
+        Assert.True(words.TryAnswer("crst"u8, _view, new(arena), static _ => true));
         Assert.False(_view.WasReset);
         arena.Clear();
-        Assert.True(words.TryAnswer("srvr"u8, _view, arena, static _ => true));
+        Assert.True(words.TryAnswer("srvr"u8, _view, new(arena), static _ => true));
         Assert.StartsWith("Zookeeper version: ", Encoding.UTF8.GetString(arena.Written));
     }
 
@@ -250,7 +250,7 @@ public class FourLetterWordsTests
     public void Unknown_words_are_not_answered(string word)
     {
         var arena = new Arena();
-        Assert.False(new FourLetterWords(_settings, _limits).TryAnswer(Encoding.ASCII.GetBytes(word), _view, arena, static _ => true));
+        Assert.False(new FourLetterWords(_settings, _limits).TryAnswer(Encoding.ASCII.GetBytes(word), _view, new(arena), static _ => true));
         Assert.Equal(0, arena.Length);
     }
 
@@ -296,7 +296,7 @@ public class FourLetterWordsTests
     private string Answer(ReadOnlySpan<byte> word)
     {
         var arena = new Arena();
-        Assert.True(new FourLetterWords(_settings, _limits).TryAnswer(word, _view, arena, static _ => true));
+        Assert.True(new FourLetterWords(_settings, _limits).TryAnswer(word, _view, new(arena), static _ => true));
         return Encoding.UTF8.GetString(arena.Written);
     }
 }

@@ -111,7 +111,7 @@ public class MetricTableTests
         var arena = new Arena();
         Assert.True(
             new FourLetterWords(new() { FourLetterWordsAllowed = ["mntr"], Version = "3.9.4" }, new())
-                .TryAnswer("mntr"u8, _view, arena, static _ => true));
+                .TryAnswer("mntr"u8, _view, new(arena), static _ => true));
         var lines = Encoding.UTF8.GetString(arena.Written).TrimEnd('\n').Split('\n');
         Assert.All(lines, static line => Assert.StartsWith("zk_", line));
         return [.. lines.Select(static line => line[3..].Replace('\t', '='))];

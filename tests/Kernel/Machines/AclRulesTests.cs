@@ -56,7 +56,8 @@ public class AclRulesTests
         Assert.Empty(Fix([], Bob));
         var arena = new Arena();
         var reader = new JuteReader([0xFF, 0xFF, 0xFF, 0xFF]);
-        Assert.Equal(ErrorCode.InvalidAcl, AclRules.Fix(AclList.Read(ref reader), Bob, ReplicatedSettings.None, Defaults, new(arena)));
+        Assert.Equal(
+            ErrorCode.InvalidAcl, AclRules.Fix(AclList.Read(ref reader), Bob, ReplicatedSettings.None, Defaults, new(arena), out _));
     }
 
     [Theory]
@@ -97,7 +98,7 @@ public class AclRulesTests
         var arena = new Arena();
         arena.Append("kept"u8);
         var list = AclBytes.Read(AclBytes.List((31, "world", "anyone"), (31, "auth", ""), (31, "nosuch", "x")));
-        Assert.Equal(ErrorCode.InvalidAcl, AclRules.Fix(list, Bob, ReplicatedSettings.None, Defaults, new(arena)));
+        Assert.Equal(ErrorCode.InvalidAcl, AclRules.Fix(list, Bob, ReplicatedSettings.None, Defaults, new(arena), out _));
         Assert.Equal("kept"u8, arena.Written);
     }
 
@@ -167,7 +168,7 @@ public class AclRulesTests
         {
             arena.Clear();
             var reader = new JuteReader(list);
-            error |= AclRules.Fix(AclList.Read(ref reader), Bob, ReplicatedSettings.None, Defaults, new(arena));
+            error |= AclRules.Fix(AclList.Read(ref reader), Bob, ReplicatedSettings.None, Defaults, new(arena), out _);
         }
         Fix();
         Assert.Equal(0, Allocated.By(Fix));
@@ -179,7 +180,8 @@ public class AclRulesTests
     {
         var arena = new Arena();
         var error =
-            AclRules.Fix(AclBytes.Read(AclBytes.List(entries)), identities, rules, Defaults with { AclEntries = int.MaxValue }, new(arena));
+            AclRules.Fix(
+                AclBytes.Read(AclBytes.List(entries)), identities, rules, Defaults with { AclEntries = int.MaxValue }, new(arena), out _);
         if (error == ErrorCode.Ok)
             return AclBytes.Entries(arena.Written);
         Assert.Equal(ErrorCode.InvalidAcl, error);

@@ -1,0 +1,72 @@
+using Quorate.Kernel;
+using Quorate.Tests.Servers;
+
+namespace Quorate.Tests.Bounds;
+
+/// <summary>A limit that ZooKeeper does not have names itself in the log. <see cref="FullStateTests"/> has those of the state.</summary>
+public class LoggedLimitTests
+{
+    private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
+
+    [Fact]
+    public void A_list_that_is_too_long_is_logged_once_for_each_connection()
+    {
+        var world = World.Serving(limits: Base with { ListBytes = 100 });
+        var (owner, other) = (world.Client(), world.Client());
+        owner.Ephemeral("/" + new string('a', 100)).SendAll().Take();
+        other.Children("/").Children("/").SendAll().Take();
+        Assert.Equal(1, Lines(world, "quorate.maxListBytes (100)"));
+        owner.Request("ephemerals", OpCode.GetEphemerals, static w => RequestFrames.Text(w, "/")).SendAll().Take();
+        Assert.Equal(2, Lines(world, "quorate.maxListBytes (100)"));
+    }
+
+    [Fact]
+    public void A_multiRead_that_is_too_long_is_logged()
+    {
+        var world = World.Serving(limits: Base with { MultiReadBytes = 1000 });
+        var client = world.Client().Create("/a", new string('d', 600));
+        client.Request("multiRead", OpCode.MultiRead, static w => MultiOperations.Write(w, [.. Enumerable.Repeat(Get("/a"), 5)]));
+        client.SendAll().Take();
+        Assert.Equal(1, Lines(world, "quorate.maxMultiReadBytes (1000)"));
+    }
+
+    [Fact]
+    public void A_limit_is_logged_for_the_request_that_it_refuses_and_for_no_later_one()
+    {
+        var world = World.Serving(limits: Base with { DataBytes = 1000 });
+        var (refused, other) = (world.Client(), world.Client());
+        refused.Multi(MultiOperations.Create("/a"), MultiOperations.Create("/b", new string('d', 1000))).SendAll().Take();
+        other.Delete("/a").SendAll().Expect("delete NoNode");
+        Assert.Equal(1, Lines(world, "quorate.maxDataBytes (1000)"));
+    }
+
+    [Fact]
+    public void A_four_letter_word_whose_list_is_cut_is_logged()
+    {
+        var world = World.Serving(limits: Base with { ListingLines = 1 }, settings: new() { FourLetterWordsAllowed = ["cons"] });
+        world.Client();
+        world.Client();
+        var caller = world.Open();
+        caller.IgnoresReplies = true;
+        world.Deliver(InputKind.ClientFourLetterWord, caller.Id.Value, "cons"u8);
+        Assert.Equal(1, Lines(world, "quorate.maxListingLines (1)"));
+    }
+
+    [Fact]
+    public void A_connection_too_many_is_logged()
+    {
+        var world = World.Serving(limits: Base with { Connections = 1 });
+        world.Client();
+        world.Open().ExpectHangUp();
+        Assert.Equal(1, Lines(world, "(maxCnxns)"));
+    }
+
+    private static (OpCode Op, Action<Quorate.Kernel.Wire.JuteWriter> Record) Get(string path) => (OpCode.GetData, w =>
+    {
+        RequestFrames.Text(w, path);
+        w.Bool(false);
+    }
+    );
+
+    private static int Lines(World world, string text) => world.Notes.Count(note => note.Contains(text, StringComparison.Ordinal));
+}
