@@ -92,7 +92,7 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
     }
 
     [Theory(Timeout = 300_000)]
-    [InlineData("kill -TERM -- -$!")]
+    [InlineData("kill -STOP $!; kill -TERM -- -$!; listed; listed; kill -CONT $!")]   // a signal that reaches the program wins the race
     [InlineData("kill -KILL -- -$!")]
     [InlineData("kill -KILL $!")]
     public async Task An_instance_is_removed_before_SIGTERM_also_if_quorate_is_killed_or_its_group_is_signalled(string stop)
