@@ -267,8 +267,10 @@ internal sealed class ServerOptionsBuilder
     /// <summary>Returns the address for clients, from the server line of this member or from the keys.</summary>
     private ListenAddress? ClientAddress()
     {
+        // The container image sets an address, and its user must be able to close the port.
         if (Ensemble.Own is not { ClientPort: { } port } own)
-            return Address(ClientPort ?? (File is null && Ensemble.Own is null ? 2181 : 0), ClientPortAddress, "clientPort");
+            return Address(
+                ClientPort ?? (File is null && Ensemble.Own is null ? 2181 : 0), ClientPort == 0 ? null : ClientPortAddress, "clientPort");
         if ((ClientPort ?? port) != port || (ClientPortAddress is { } host && !own.ServesClientsAt(host)))
             throw own.Source.Refused(
                 "its client address differs from clientPort and clientPortAddress. Remove those, or set the same values");
