@@ -146,6 +146,14 @@ internal static class Tools
         Need(Candidates("xfs_io", "/usr/sbin/xfs_io").Any(), "xfsprogs");
     }
 
+    /// <summary>Returns the path of a program that .ci/tools installs, unless it is on the PATH.</summary>
+    public static string NeedFromCondaForge(string program)
+    {
+        var path = Candidates(Path.Combine(Path.GetDirectoryName(ZooKeeper39Folder)!, "tools", "bin", program), program).FirstOrDefault();
+        Need(path is not null, $"{program} (run .ci/tools)");
+        return path!;
+    }
+
     private static void Need(bool present, string package)
     {
         if (Environment.GetEnvironmentVariable("CI") == "true")

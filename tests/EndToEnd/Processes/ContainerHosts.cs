@@ -5,12 +5,11 @@ using System.Text;
 namespace Quorate.Tests.Processes;
 
 /// <summary>
-/// Up to three containers without a container engine: processes with their own network, host name and volumes, which find each other by
-/// name.
+/// Containers without a container engine: processes with their own network, host name and volumes, which find each other by name.
 /// </summary>
-internal sealed class ContainerHosts : IDisposable
+internal sealed class ContainerHosts(int count) : IDisposable
 {
-    private readonly NamespaceLinks _links = NamespaceLinks.Create(new int[MemberLinks.Members]);
+    private readonly NamespaceLinks _links = NamespaceLinks.Create(new int[count]);
     private readonly string _folder = Directory.CreateTempSubdirectory("quorate-test-").FullName;
     private readonly List<ContainerHost> _all = [];
     private readonly StringBuilder _names = new("127.0.0.1 localhost\n");
@@ -50,7 +49,7 @@ internal sealed class ContainerHosts : IDisposable
     /// <summary>Writes a file that all containers have at this path.</summary>
     public void Write(string path, string content)
     {
-        for (var number = 0; number < MemberLinks.Members; number++)
+        for (var number = 0; number < count; number++)
         {
             var file = Place(path, number);
             Directory.CreateDirectory(Path.GetDirectoryName(file)!);

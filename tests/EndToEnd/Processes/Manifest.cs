@@ -13,12 +13,21 @@ internal static partial class Manifest
     public static (IReadOnlyList<(string Name, string Value)> Variables, string Command, string[] HealthCheck) Image { get; } = ReadImage();
 
     /// <summary>Reads the documents of a YAML file.</summary>
-    public static IReadOnlyList<YamlNode> Read(string file)
+    public static IReadOnlyList<YamlNode> Read(string file) => Parse(File.ReadAllText(Path.Combine(Folder, file)));
+
+    /// <summary>Checks the Helm chart with these values, and returns the documents that it renders.</summary>
+    public static async Task<IReadOnlyList<YamlNode>> Render(string release, string values, CancellationToken cancel)
     {
-        using var text = File.OpenText(Path.Combine(Folder, file));
-        var stream = new YamlStream();
-        stream.Load(new MergingParser(new Parser(text)));
-        return [.. stream.Documents.Select(static document => document.RootNode)];
+        await Helm("lint", "--strict");
+        return Parse(await Helm("template", release));
+
+        async Task<string> Helm(params string[] arguments)
+        {
+            var start = DotnetCommand.Of(Folder, Tools.NeedFromCondaForge("helm"), [.. arguments, "chart", "--set", values]);
+            var (code, output) = await Script.Run(start, cancel);
+            Assert.True(code == 0, output);
+            return output;
+        }
     }
 
     /// <summary>Returns the text at a path of keys.</summary>
@@ -30,6 +39,13 @@ internal static partial class Manifest
     /// <summary>Returns the names and values at a path of keys.</summary>
     public static IEnumerable<(string Name, YamlNode Value)> Entries(this YamlNode node, params string[] path) =>
         ((YamlMappingNode)node.At(path)).Children.Select(static entry => (entry.Key.Text(), entry.Value));
+
+    private static IReadOnlyList<YamlNode> Parse(string text)
+    {
+        var stream = new YamlStream();
+        stream.Load(new MergingParser(new Parser(new StringReader(text))));
+        return [.. stream.Documents.Select(static document => document.RootNode)];
+    }
 
     private static YamlNode At(this YamlNode node, string[] path) => path.Aggregate(node, static (at, key) => at[key]);
 

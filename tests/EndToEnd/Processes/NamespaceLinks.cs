@@ -20,7 +20,7 @@ internal sealed class NamespaceLinks : MemberLinks
     /// <summary>Creates the namespaces. Skips the test if that is not permitted.</summary>
     public static NamespaceLinks Create(int[] ports)
     {
-        var links = TryCreate(ports, out var problem);
+        var links = TryCreate(ports, out var problem, ports.Length);
         Assert.SkipWhen(links is null, $"network namespaces are not allowed here: {problem}");
         return links!;
     }

@@ -82,7 +82,7 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
 
     private static string[] SidecarArguments()
     {
-        var deployment = Assert.Single(Manifest.Read("kubernetes/witness.yaml"));
+        var deployment = Assert.Single(Manifest.Read("witness-sidecar.yaml"));
         Assert.Equal("true", deployment.Text("spec", "template", "spec", "shareProcessNamespace"));
         var sidecar = Assert.Single(deployment.Nodes("spec", "template", "spec", "initContainers"));
         return [.. sidecar.Nodes("args").Select(static word => word.Text())];

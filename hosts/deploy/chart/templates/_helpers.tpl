@@ -1,0 +1,30 @@
+{{/* The name of all objects. Kubernetes adds up to 11 characters to it in labels, which may have 63. */}}
+{{- define "quorate.name" -}}
+{{ contains "quorate" .Release.Name | ternary .Release.Name (print .Release.Name "-quorate") | trunc 52 | trimSuffix "-" }}
+{{- end }}
+
+{{- define "quorate.labels" -}}
+{ app.kubernetes.io/name: quorate, app.kubernetes.io/instance: {{ quote .Release.Name }} }
+{{- end }}
+
+{{/* The host name of a member. The argument is a list of the chart's context and the number of the pod. */}}
+{{- define "quorate.host" -}}
+{{ $name := include "quorate.name" (first .) }}{{ $name }}-{{ last . }}.{{ $name }}-members
+{{- end }}
+
+{{/* The server line of a member, for the same argument. */}}
+{{- define "quorate.line" -}}
+{{ include "quorate.host" . }}:2888:3888{{ if not (first .).Values.clientTls.only }};2181{{ end }}
+{{- end }}
+
+{{- define "quorate.clientPorts" -}}
+{{- if and .Values.clientTls.only (not .Values.clientTls.existingSecret) }}
+{{- fail "clientTls.only needs clientTls.existingSecret, or no client could connect." }}
+{{- end }}
+{{- if not .Values.clientTls.only }}
+- { name: client, port: 2181 }
+{{- end }}
+{{- if .Values.clientTls.existingSecret }}
+- { name: client-tls, port: 2281 }
+{{- end }}
+{{- end }}

@@ -1,0 +1,24 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "quorate.name" . }}
+  labels: {{ include "quorate.labels" . }}
+spec:
+  selector: {{ include "quorate.labels" . }}
+  ports:
+    {{- include "quorate.clientPorts" . | trim | nindent 4 }}
+---
+# The names of the members. They must be known before a member is ready: members find each other first.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "quorate.name" . }}-members
+  labels: {{ include "quorate.labels" . }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{ include "quorate.labels" . }}
+  ports:
+    - { name: peer, port: 2888 }
+    - { name: http, port: 8080 }
+    {{- include "quorate.clientPorts" . | trim | nindent 4 }}
