@@ -67,6 +67,20 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
         }
     }
 
+    [Theory]
+    [InlineData(1366, 650)]
+    [InlineData(Phone, 667)]
+    [InlineData(Phone, Height)]
+    public async Task The_ledgers_and_their_captions_are_seen_without_scrolling(int width, int height)
+    {
+        await _browser.Emulate(width, height, isDark: false, reducesMotion: false, Cancel);
+        await Navigate("#leader@0");
+        Assert.Equal("true", await Evaluate("""
+            scrollY + document.querySelector('.group.naive').getBoundingClientRect().bottom
+                <= Math.min(innerHeight, document.querySelector('footer').getBoundingClientRect().top)
+            """));
+    }
+
     [Fact]
     public async Task Time_runs_backward_and_a_link_repeats_what_was_then_done_differently()
     {

@@ -26,6 +26,6 @@ public sealed partial class PlayLinkTests
     private static int FrameOf(Capture seconds) =>
         (int)Math.Round(double.Parse(seconds.Value, CultureInfo.InvariantCulture) / Playthrough.FrameTime.TotalSeconds);
 
-    [GeneratedRegex(@":2180/#(?<story>\w+)(/(?<time>[\d.]+):(?<move>[\w-]+))*@(?<at>[\d.]+)")]
+    [GeneratedRegex(@":2180/(\?lang=zh)?#(?<story>\w+)(/(?<time>[\d.]+):(?<move>[\w-]+))*@(?<at>[\d.]+)")]
     private static partial Regex Link();
 }
