@@ -191,9 +191,18 @@ public sealed record Limits
 
     /// <summary>
     /// Bytes of the notifications for one transaction. Beyond it, the connections of further watchers are closed, as for
-    /// <see cref="NotificationsPerTransaction"/>.
+    /// <see cref="NotificationsPerTransaction"/>. It also limits all held events together: further ones are sent at once.
     /// </summary>
     public long NotificationBytesPerTransaction { get; init; } = 32 << 20;
+
+    /// <summary>Bytes of a list of children from which its events may be held for up to a second (docs/design.md#held-events).</summary>
+    public int PacedListBytes { get; init; } = 4096;
+
+    /// <summary>The one-shot child watches on a directory from which its events may be held. Only the simulator sets it.</summary>
+    internal int PacedWatchers { get; init; } = 4;
+
+    /// <summary>The rate at which these watchers together should have to read the list. Only the simulator sets it.</summary>
+    internal int PacedBytesPerSecond { get; init; } = 256 << 10;
 
     /// <summary>
     /// Entries of long access control lists that are compared with identities to notify the watchers of one transaction. Each watcher with

@@ -93,7 +93,9 @@ internal sealed partial class RequestGenerator
         if (step < (_workload.KeepsToOneIsland ? 1 : _workload.Islands))
             return new Request.Create(
                 OpCode.Create, _workload.KeepsToOneIsland ? Island(random) : IslandOf(_client + step), Data(random), Acl.Open);
-        if (_workload.KeepsEphemerals)
+        if (_workload.Lists && !One(random, 3))
+            return One(random, 4) ? Read(OpCode.Exists, random) : new Request.Read(OpCode.GetChildren2, Island(random), Watch: true);
+        if (_workload.KeepsEphemerals || _workload.Lists)
             return One(random, 32)
                 ? new Request.Read(OpCode.GetEphemerals, "/")
                 : new Request.Create(OpCode.Create, $"{Island(random)}/s-", Data(random), Acl.Open, (int)ZnodeKind.EphemeralSequential);

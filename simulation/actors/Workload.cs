@@ -33,6 +33,9 @@ internal sealed record Workload
     /// <summary>Whether each read sets a watch.</summary>
     public bool WatchesReads { get; init; }
 
+    /// <summary>Whether the client adds ephemeral znodes to one directory and watches its list, as clients of a registry do.</summary>
+    public bool Lists { get; init; }
+
     /// <summary>Whether the client creates one ephemeral znode after the other and keeps them all.</summary>
     public bool KeepsEphemerals { get; init; }
 
@@ -80,7 +83,7 @@ internal sealed record Workload
 
     /// <summary>Workloads for a single purpose.</summary>
     public static IReadOnlyList<string> Special { get; } =
-        ["readers", "syncers", "sleepers", "hoarders", "acls", "quotas", "extremes", "bulk", "registers"];
+        ["readers", "syncers", "sleepers", "listers", "hoarders", "acls", "quotas", "extremes", "bulk", "registers"];
 
     /// <summary>The factor by which the clients that only wait for watch events are slower than others.</summary>
     private const int SleepFactor = 50;
@@ -113,6 +116,16 @@ internal sealed record Workload
                 Reconnects = 0,
                 Closes = 0,
                 Vanishings = 0,
+            },
+            // A long session has few pings, which would end the holding of events.
+            "listers" => workload with
+            {
+                Lists = true,
+                Islands = 1,
+                ThinkTime = 4 * plan.ThinkTime,
+                SessionTimeout = 4 * plan.SessionTimeout,
+                Reconnects = 40,
+                Closes = 20,
             },
             "hoarders" => workload with { KeepsEphemerals = true, Reconnects = 0, Closes = 0, Vanishings = 5 },
             "acls" => workload with { Islands = 1, Schemes = true, Closes = 10 },

@@ -5,8 +5,8 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of watch events. Each watch yields exactly one event, for the first matching change in the committed history. On the same
-/// connection the event precedes all replies at or after that change. Watches survive the connection and move to the next one of the
-/// session.
+/// connection the event precedes all replies at or after that change, and an orderly close by the member. Watches survive the connection
+/// and move to the next one of the session.
 /// </summary>
 /// <remarks>
 /// The watch table of a server depends only on the committed history and the requests of a connection. So the checker keeps a table for
@@ -59,11 +59,8 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
         if (_identities.Apply(operation) is not null || answer.Zxid < Zxid.Zero)
             return;
         var connection = ConnectionOf(operation.Client, operation.Session, operation.Connection);
-        Advance(operation.Client, connection, answer.Zxid);
-        DropOptional(connection, connection.DueEvents.Count);
-        if (connection.DueEvents.Count > 0)
-            Report($"The reply to {operation} at zxid {answer.Zxid} came before the event "
-                + $"{connection.DueEvents[0].What} {connection.DueEvents[0].Path} at {connection.DueEvents[0].Zxid}.");
+        if (FindMissing(operation.Client, connection, answer.Zxid) is { } due)
+            Report($"The reply to {operation} at zxid {answer.Zxid} came before the event {due.What} {due.Path} at {due.Zxid}.");
         if (operation.Request is Request.SetWatches replay && answer.Error == ErrorCode.Ok)
             Replay(connection, operation, replay, answer.Zxid);
         else if (!connection.Inherited.IsEmpty && operation.Request.Op is not OpCode.Ping)
@@ -114,6 +111,18 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
     {
         if (seen.What == SessionChange.Connected)
             ConnectionOf(seen.Client, seen.Session, seen.Connection);
+        else if (seen.CompleteThrough != default
+            && FindMissing(seen.Client, ConnectionOf(seen.Client, seen.Session, seen.Connection), seen.CompleteThrough) is { } due
+            && due.Zxid <= seen.CompleteThrough)
+            Report($"{seen}: the member closed it without the event {due.What} {due.Path} at {due.Zxid}.");
+    }
+
+    /// <summary>Returns the first event that is still due when the changes up to a zxid are applied, or null.</summary>
+    private DueEvent? FindMissing(int client, WatchingConnection connection, Zxid through)
+    {
+        Advance(client, connection, through);
+        DropOptional(connection, connection.DueEvents.Count);
+        return connection.DueEvents.Count > 0 ? connection.DueEvents[0] : null;
     }
 
     /// <summary>

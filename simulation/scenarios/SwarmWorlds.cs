@@ -17,6 +17,16 @@ internal static class SwarmWorlds
         {
             scenario = WithClients(scenario, LatePinger.Name, Pick(ref chance, 0, 0, 1, 3));
             scenario = WithClients(scenario, Pick(ref chance, TtlRenewer.Name, Intruder.Name), chance.Below(8) == 0 ? 1 : 0);
+            if (scenario.Choice("swarm held events") is var pace && pace.Below(4) == 0)
+                scenario = WithClients(scenario, "listers", 3) with
+                {
+                    Limits = scenario.Limits with
+                    {
+                        PacedListBytes = Pick(ref pace, 1, 40),
+                        PacedWatchers = Pick(ref pace, 1, 1, 2),
+                        PacedBytesPerSecond = Pick(ref pace, 1, 1, 300),
+                    },
+                };
         }
         if (chance.Below(3) > 0 && scenario.ChangesMembers)
             scenario = scenario with { Settings = scenario.Settings with { StandaloneEnabled = false } };

@@ -156,9 +156,9 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
                 TakeIn(_link, message.Bytes.Span);
                 break;
             case Kind.Closed:
+                _tap.Closed(_unread.NextAt == Instant.Never ? _link.CompleteThrough : default);
                 _link = null;
                 _unread.Clear();
-                _tap.Closed();
                 _actor!.Closed();
                 break;
         }

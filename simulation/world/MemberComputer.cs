@@ -118,6 +118,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>The error of the last server that failed, or null.</summary>
     public string? Failure { get; private set; }
 
+    /// <summary>The deadline that the server had asked for before the present batch, and the zxid that it had applied.</summary>
+    public (Instant Deadline, Zxid Zxid) BeforeBatch { get; private set; }
+
     protected override bool HasWork => base.HasWork || _scheduler!.HasWork;
 
     protected override Instant NextDeadline => _driver!.Server.NextDeadline;
@@ -228,6 +231,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public void Reply(ConnectionId to, ReadOnlySpan<byte> frames)
     {
         World.Digest.Add(Node, (int)EffectKind.Reply, to.Value, 0, frames);
+        World.EventDelay?.Sends(this, frames);
         if (!_connections.TryGetValue(to.Value, out var link))
             return;
         link.Reply(frames);
@@ -240,7 +244,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         if (!_connections.TryGetValue(connection.Value, out var link))
             return;
         World.HistoryCheckers.Expiry.HungUp(link.Session, connection);
-        link.HangUp();
+        link.HangUp(BeforeBatch.Zxid);
         _scheduler!.HungUp(link);
     }
 
@@ -332,6 +336,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     {
         var server = _driver!.Server;
         Switches.Apply(server.Raft);
+        BeforeBatch = (server.NextDeadline, server.Machine.Zxid);
         // Deadlines come first: one that passed while the process was busy is handled before the inbox.
         var isDue = server.NextDeadline <= now.Instant;
         if (InboxCount == 0 || isDue)

@@ -63,6 +63,7 @@ internal sealed class World : IEventTarget
         QuorumRule = DiskFirst is null ? null : new(this, DiskFirst);
         RecoveryRule = checkers is null ? new(scenario.Servers) : null;
         LastCopy = checkers is null ? new(this, _logAgreement) : null;
+        EventDelay = checkers is null ? new(this) : null;
         FaultAtlas = new(this);
         ReconfigQueue = new(this);
         LockHistory = new(this);
@@ -130,6 +131,9 @@ internal sealed class World : IEventTarget
 
     /// <summary>The checker of deletions, or null if other checkers were given.</summary>
     public LastCopy? LastCopy { get; }
+
+    /// <summary>The checker of held events, or null if other checkers were given.</summary>
+    public EventDelay? EventDelay { get; }
 
     public Network Network { get; }
 
@@ -452,7 +456,7 @@ internal sealed class World : IEventTarget
         new ElectionSafety(), new CommitRule(), _logAgreement, new TreeAgreement(), new ZxidOrder(Scenario.Limits.ZxidCounter),
         new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), DiskFirst!, new LeaderProgress(this),
         new LeaderlessClients(this), QuorumRule!, RecoveryRule!, LastCopy!, new OrderlyStop(this), new Rest(this),
-        .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, new Expectations(this), new FinalTree(this),
+        .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, new Expectations(this), new FinalTree(this), EventDelay!,
     ];
 
     private ActorComputer NewActor(ClientPlan plan, int node)

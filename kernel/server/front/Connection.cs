@@ -147,6 +147,9 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
     /// <summary>The number of the last watch event checked for this connection, so that one change sends one event.</summary>
     public ulong LastEvent { get; set; }
 
+    /// <summary>The frames of the events that are held, oldest first, and when the first of them is due; or null.</summary>
+    public (List<byte[]> Frames, Instant Due)? HeldEvents { get; set; }
+
     /// <summary>The position of the connection's last reply among the effects of the batch.</summary>
     public int LastReply { get; set; }
 

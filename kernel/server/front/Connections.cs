@@ -12,9 +12,12 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     /// </summary>
     private const int WatchesPerBatch = 1 << 14;
 
+    /// <summary>The memory that a held event takes besides its frame, in bytes.</summary>
+    private const int HeldEventOverhead = 128;
+
     private readonly Dictionary<ConnectionId, Connection> _byId = [];
     private readonly Dictionary<SessionId, Connection> _bySession = [];
-    private readonly Deadlines _handshakes = new();
+    private readonly Deadlines _handshakes = new(), _heldEvents = new();
     private Connection?[] _slots = [];
     private int[] _freeSlots = [];
     private int _freeCount, _usedSlots;
@@ -42,8 +45,14 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     /// <summary>The connection in a slot; null if the slot is free.</summary>
     public Connection? this[int slot] => _slots[slot];
 
-    /// <summary>The earliest <see cref="Connection.HandshakeDeadline"/>.</summary>
-    public Instant NextHandshake => _handshakes.Earliest;
+    /// <summary>The earliest <see cref="Connection.HandshakeDeadline"/>, or the time at which a held event is due.</summary>
+    public Instant NextDeadline => Instant.Earlier(_handshakes.Earliest, _heldEvents.Earliest);
+
+    /// <summary>The memory of all held events, in bytes.</summary>
+    public long HeldEventBytes { get; private set; }
+
+    /// <summary>Whether there is room for another held event. One step can send them all, so the limit of a transaction applies.</summary>
+    public bool MayHoldEvent => HeldEventBytes < limits.NotificationBytesPerTransaction;
 
     /// <summary>Finds a connection by id; null if it was refused or is closed.</summary>
     public Connection? Find(ConnectionId id) => _byId.GetValueOrDefault(id);
@@ -77,9 +86,11 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     /// <summary>Clears the deadline of a connection that has sent its ConnectRequest.</summary>
     public void HandshakeReceived(Connection connection) => _handshakes.Clear(connection.Slot);
 
-    /// <summary>Closes the connections whose deadline has passed.</summary>
+    /// <summary>Sends the held events that are due, and closes the connections whose deadline has passed.</summary>
     public void Tick(Effects effects)
     {
+        while (_heldEvents.TryTake(Now.Instant, out var due))
+            SendHeldEvents(_slots[due]!, effects);
         while (_handshakes.TryTake(Now.Instant, out var slot))
         {
             if (_slots[slot]!.State == ConnectionState.ReadOnly)
@@ -100,6 +111,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     {
         if (connection.IsGone)
             return;
+        SendHeldEvents(connection, effects);
         effects.HangUp(connection.Id);
         Remove(connection);
     }
@@ -198,9 +210,21 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         Unanswered += stalled ? -connection.Unanswered : connection.Unanswered;
     }
 
-    /// <summary>Appends frames to a connection's output.</summary>
+    /// <summary>Keeps an event until a time, or until anything else is sent on its connection.</summary>
+    public void HoldEvent(Connection connection, byte[] frame, Instant until)
+    {
+        var (frames, due) = connection.HeldEvents ?? ([], until);
+        frames.Add(frame);
+        due = Instant.Earlier(due, until);
+        connection.HeldEvents = (frames, due);
+        _heldEvents.Set(connection.Slot, due);
+        HeldEventBytes += frame.Length + HeldEventOverhead;
+    }
+
+    /// <summary>Appends frames to a connection's output, behind its held events. Every frame of a session passes here.</summary>
     public void Reply(Connection connection, Slice frame, Effects effects)
     {
+        SendHeldEvents(connection, effects);
         connection.LastReply = effects.Reply(connection.Id, frame, connection.LastReply);
         connection.Statistics.Sent++;
         statistics.PacketsSent++;
@@ -227,6 +251,24 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         var latency = Now.Instant - received;
         connection.Statistics.Count(op, xid, zxid, Now.Instant, latency.Ticks / TimeSpan.TicksPerMillisecond);
         statistics.Requests.Add(latency);
+    }
+
+    private void SendHeldEvents(Connection connection, Effects effects)
+    {
+        if (TakeHeldEvents(connection) is { } frames)
+            foreach (var frame in frames)
+                Reply(connection, effects.Arena.Append(frame), effects);
+    }
+
+    private List<byte[]>? TakeHeldEvents(Connection connection)
+    {
+        if (connection.HeldEvents is not var (frames, _))
+            return null;
+        connection.HeldEvents = null;
+        _heldEvents.Clear(connection.Slot);
+        foreach (var frame in frames)
+            HeldEventBytes -= frame.Length + HeldEventOverhead;
+        return frames;
     }
 
     private void Recount(Connection connection)
@@ -262,6 +304,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         BufferBytes -= connection.CountedBufferBytes;
         connection.State = ConnectionState.Gone;
         connection.DropRecords();
+        TakeHeldEvents(connection);   // the client has seen no later zxid, so its setWatches gets them
         if (!connection.IsStalled)
             Unanswered -= connection.Unanswered;
         _handshakes.Clear(connection.Slot);

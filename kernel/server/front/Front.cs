@@ -66,8 +66,8 @@ internal sealed class Front
     /// <summary>The number of unanswered requests.</summary>
     public int OutstandingRequests => _connections.Unanswered;
 
-    /// <summary>The memory of watches and unanswered requests, in bytes.</summary>
-    public long HeldBytes => _watchTable.HeldBytes + _connections.BufferBytes;
+    /// <summary>The memory of watches, held events and unanswered requests, in bytes.</summary>
+    public long HeldBytes => _watchTable.HeldBytes + _connections.HeldEventBytes + _connections.BufferBytes;
 
     /// <summary>The number of data watches and child watches. A persistent watch counts as both.</summary>
     public int WatchCount => _watchTable.DataCount + _watchTable.ChildCount;
@@ -83,7 +83,7 @@ internal sealed class Front
         (_watchTable.ConnectionsWithData, _watchTable.PathsWithData, _watchTable.DataCount);
 
     /// <summary>The time of the next <see cref="Tick"/>. Session timers are not included.</summary>
-    public Instant NextDeadline => Instant.Earlier(_connections.NextHandshake, _throttle.NextDeadline);
+    public Instant NextDeadline => Instant.Earlier(_connections.NextDeadline, _throttle.NextDeadline);
 
     /// <summary>Adds a connection.</summary>
     public void Opened(ConnectionId id, ReadOnlySpan<byte> origin, ClockReading now, Effects effects)
@@ -213,7 +213,7 @@ internal sealed class Front
         _connections.Closed(id);
     }
 
-    /// <summary>Closes connections whose handshake timed out, and touches sessions of connections that are not being read.</summary>
+    /// <summary>Sends held events, ends handshakes that timed out, and touches sessions of connections that are not being read.</summary>
     public void Tick(ClockReading now, Effects effects)
     {
         _connections.Now = now;

@@ -301,9 +301,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
     }
 
     /// <summary>Whether the names of the children exceed the limit. No child is visited, since the error would not pay for it.</summary>
-    private bool HasLongList(int slot) =>
-        machine.Tree.ChildCountOf(slot) is > 0 and var count
-        && sizeof(int) * (count + 1L) + machine.Tree.NameBytesOf(slot) > limits.ListBytes;
+    private bool HasLongList(int slot) => machine.Tree.ChildCountOf(slot) > 0 && machine.Tree.ListBytesOf(slot) > limits.ListBytes;
 
     private void WriteChildren(int slot, JuteWriter writer, WorkMeter work)
     {

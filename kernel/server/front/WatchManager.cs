@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Fronts;
 
 /// <summary>
 /// The notifications for the changes of an applied entry. They are appended to the output when the entry is applied, so before any reply
-/// that could reveal the change. Clients rely on this order.
+/// that could reveal the change. Clients rely on this order. It also holds for the events that <see cref="EventPacer"/> delays.
 /// </summary>
 /// <remarks>
 /// As in ZooKeeper 3.9 (docs/protocol.md#watch-events), kinds of watches on one path coexist, and the header has the zxid of the change. A
@@ -29,13 +29,15 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
     /// </summary>
     internal const long WorkMax = 128 << 20;
 
-    private readonly record struct TriggeredEvent(WatchEvent What, Blob Path, int Acl);
+    private readonly record struct TriggeredEvent(WatchEvent What, Blob Path, int Acl, Instant? HeldUntil = null);
 
+    private readonly EventPacer _pacer = new(limits);
     private ulong _event;
     private long _aclEntriesUntil, _workUntil;
     private int _notifications;   // of the present transaction
     private long _notificationBytes;
     private Slice _frame;
+    private byte[]? _heldFrame;
 
     private long Work => table.Work.Bytes + machine.Access.Work.Bytes;
 
@@ -84,21 +86,21 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
     {
         _aclEntriesUntil = machine.Access.EntriesRead + limits.AclEntriesPerTransaction;
         (_notifications, _notificationBytes, _workUntil) = (0, 0, Work + WorkMax);
-        for (var i = 0; i < changes.Count && table.Count > 0; i++)
+        for (var i = 0; i < changes.Count && (table.Count > 0 || connections.Now.Instant < _pacer.BusyUntil); i++)
         {
             ref readonly var change = ref changes[i];
             switch (change.Kind)
             {
                 case ChangeKind.Created:
                     Notify(new(WatchEvent.NodeCreated, change.Path, change.Acl), ForData, changes, effects);
-                    Notify(new(WatchEvent.NodeChildrenChanged, ParentOf(change.Path), change.ParentAcl), ForChildren, changes, effects);
+                    Notify(ChildEventOf(change), ForChildren, changes, effects);
                     break;
                 case ChangeKind.DataSet:
                     Notify(new(WatchEvent.NodeDataChanged, change.Path, change.Acl), ForData, changes, effects);
                     break;
                 case ChangeKind.Deleted:
                     Notify(new(WatchEvent.NodeDeleted, change.Path, change.Acl), ForData | ForChildren, changes, effects);
-                    Notify(new(WatchEvent.NodeChildrenChanged, ParentOf(change.Path), change.ParentAcl), ForChildren, changes, effects);
+                    Notify(ChildEventOf(change), ForChildren, changes, effects);
                     break;
                 default:
                     Invariant.Broken("unknown kind of change");
@@ -120,10 +122,22 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
                 effects);
     }
 
+    /// <summary>Returns the event of the parent of a created or deleted znode, with the time until which it may be held.</summary>
+    private TriggeredEvent ChildEventOf(in Change change)
+    {
+        var (tree, now, parent) = (machine.Tree, connections.Now.Instant, ParentOf(change.Path));
+        var path = tree.PathAt(parent);
+        table.Work.Touch(path.Length);
+        var due = tree.Find(path) is var slot and not Tree.None && tree.ListBytesOf(slot) >= limits.PacedListBytes
+            ? _pacer.Changed(slot, tree.ListBytesOf(slot), table.OneShotChildWatchesOn(path), now)
+            : now;
+        return new(WatchEvent.NodeChildrenChanged, parent, change.ParentAcl, due > now ? due : null);
+    }
+
     private void Notify(in TriggeredEvent triggered, WatchKinds kinds, Changes changes, Effects effects)
     {
         _event++;
-        _frame = default;
+        (_frame, _heldFrame) = (default, null);
         var path = machine.Tree.PathAt(triggered.Path);
         var first = table.FirstFor(path, kinds, out var onlyLasting);
         Notify(triggered, first, onlyLasting, kinds, changes, effects);
@@ -182,7 +196,10 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
             {
                 var frame = Frame(triggered, changes, effects);
                 (_notifications, _notificationBytes) = (_notifications + 1, _notificationBytes + frame.Length);
-                connections.Reply(connection, frame, effects);
+                if (triggered.HeldUntil is { } until && matching == WatchKinds.Child && connections.MayHoldEvent)
+                    connections.HoldEvent(connection, _heldFrame ??= effects.Arena[frame].ToArray(), until);
+                else
+                    connections.Reply(connection, frame, effects);
             }
         }
     }

@@ -107,7 +107,7 @@ internal struct WatchedPath : IHashed
     public uint Hash;
     public Blob Bytes;
     public int First, Last;
-    public int DataWatches, RecursiveWatches;
+    public int DataWatches, RecursiveWatches, OneShotChildWatches;
     public int Next;
     public WatchKinds OneShots;   // the kinds of one-shot watches that may be in the list; there are none of other kinds
 

@@ -101,6 +101,10 @@ internal sealed class WatchTable
         return watch == None ? WatchKinds.None : _watches[watch].Kinds;
     }
 
+    /// <summary>Returns the number of connections that have a one-shot child watch on a path.</summary>
+    public int OneShotChildWatchesOn(ReadOnlySpan<byte> path) =>
+        _paths.Find(path) is var number and not WatchPaths.None ? _paths[number].OneShotChildWatches : 0;
+
     /// <summary>Removes kinds from the watches of a connection on a path; returns false if it had none of them.</summary>
     public bool TryRemove(int connection, ReadOnlySpan<byte> path, WatchKinds kinds)
     {
@@ -182,6 +186,7 @@ internal sealed class WatchTable
         var recursive = Has(kinds, WatchKinds.Recursive) - Has(old, WatchKinds.Recursive);
         RecursiveCount += recursive;
         _paths[_watches[watch].Path].RecursiveWatches += recursive;
+        _paths[_watches[watch].Path].OneShotChildWatches += Has(kinds, WatchKinds.Child) - Has(old, WatchKinds.Child);
         Work.Visit();
         _watches[watch].Kinds = kinds;
         if (Has(kinds, WatchKinds.Lasting) != Has(old, WatchKinds.Lasting))

@@ -117,6 +117,9 @@ internal sealed partial class Tree : IBlobOwners
     /// <summary>Returns the size of the names of all children, without visiting them.</summary>
     public long NameBytesOf(int slot) => _siblings.NameBytesOf(slot);
 
+    /// <summary>Returns the size of the list of children in a reply, without visiting them.</summary>
+    public long ListBytesOf(int slot) => sizeof(int) * (ChildCountOf(slot) + 1L) + NameBytesOf(slot);
+
     public int VersionOf(int slot) => _slots[slot].Version;
 
     public int AversionOf(int slot) => _slots[slot].Aversion;

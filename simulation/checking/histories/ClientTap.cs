@@ -55,8 +55,8 @@ internal sealed class ClientTap(History history, int client, Func<TrueTime> now,
                 Receive(frame);
     }
 
-    /// <summary>Records the end of the connection, whichever side closed it.</summary>
-    public void Closed()
+    /// <summary>Records the end of the connection, whichever side closed it. See <see cref="ObservedSession.CompleteThrough"/>.</summary>
+    public void Closed(Zxid completeThrough = default)
     {
         if (!_isOpen)
             return;
@@ -64,12 +64,12 @@ internal sealed class ClientTap(History history, int client, Func<TrueTime> now,
             history.Lose(now(), operation);
         _waiting.Clear();
         if (_isUp)
-            Observe(SessionChange.Disconnected, _session);
+            Observe(SessionChange.Disconnected, _session, completeThrough: completeThrough);
         (_isOpen, _isUp) = (false, false);
     }
 
-    private void Observe(SessionChange what, SessionId session, TimeSpan timeout = default) =>
-        history.Observe(new ObservedSession(client, what, session, _connection, _server, timeout, _asked, now()));
+    private void Observe(SessionChange what, SessionId session, TimeSpan timeout = default, Zxid completeThrough = default) =>
+        history.Observe(new ObservedSession(client, what, session, _connection, _server, timeout, _asked, now(), completeThrough));
 
     private void Ask(ReadOnlySpan<byte> frame)
     {

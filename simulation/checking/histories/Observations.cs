@@ -44,8 +44,10 @@ internal enum SessionChange : byte
 /// <param name="Timeout">The negotiated timeout, for <see cref="SessionChange.Connected"/>.</param>
 /// <param name="Asked">When the ConnectRequest was sent, for <see cref="SessionChange.Connected"/>.</param>
 /// <param name="At">When the client noticed the change.</param>
+/// <param name="CompleteThrough">If the server closed the connection and no byte was lost: a zxid that it had applied before.</param>
 internal sealed record ObservedSession(
-    int Client, SessionChange What, SessionId Session, int Connection, ServerId Server, TimeSpan Timeout, TrueTime Asked, TrueTime At)
+    int Client, SessionChange What, SessionId Session, int Connection, ServerId Server, TimeSpan Timeout, TrueTime Asked, TrueTime At,
+    Zxid CompleteThrough = default)
 {
     /// <inheritdoc/>
     public override string ToString() => $"session {Session} of client {Client} {What}, connection {Connection} to member {Server}";

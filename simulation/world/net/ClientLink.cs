@@ -47,6 +47,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private bool _stalls;
     private bool _hasClosedSession;
     private uint _processNumber;
+    private Zxid _appliedAtHangUp;
 
     public ClientComputer Client => client;
 
@@ -75,6 +76,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     /// <summary>The number of bytes that the member's host has received but not delivered.</summary>
     public int Unread => _unreadLength;
+
+    /// <summary>A zxid up to which the client must have got all events, since the server has closed the connection in order.</summary>
+    public Zxid CompleteThrough { get; private set; }
 
     public void Dial() => Send(0, Segment.Dial, default);
 
@@ -124,11 +128,12 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     }
 
     /// <summary>Closes the connection on the server's side, after the bytes already sent. The server is notified, too.</summary>
-    public void HangUp()
+    public void HangUp(Zxid applied = default)
     {
         _isHungUp = true;
         if (!_open[1])
             return;
+        _appliedAtHangUp = applied;
         Send(1, Segment.Close, default);
         CloseServer();
     }
@@ -259,6 +264,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
                 client.Received(this, bytes);
                 break;
             default:
+                CompleteThrough = kind == Segment.Close ? _appliedAtHangUp : default;
                 CloseClient(notifies: true);
                 break;
         }

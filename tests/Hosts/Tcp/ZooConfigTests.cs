@@ -46,6 +46,7 @@ public class ZooConfigTests
         { "quorate.maxReadWindow", "74", o => o.Limits.ReadWindowMax, 74 },
         { "quorate.maxListBytes", "5006", o => o.Limits.ListBytes, 5006 },
         { "quorate.maxNotificationBytesPerTransaction", "5007", o => o.Limits.NotificationBytesPerTransaction, 5007L },
+        { "quorate.pacedListBytes", "5008", o => o.Limits.PacedListBytes, 5008 },
         { "quorate.maxMultiReadBytes", "5005", o => o.Limits.MultiReadBytes, 5005 },
         { "quorate.maxListingLines", "80", o => o.Limits.ListingLines, 80 },
         { "quorate.maxListingBytes", "5006", o => o.Limits.ListingBytes, 5006 },
