@@ -90,5 +90,6 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
             }
         }
         _effects.Clear();
+        server.EffectsPerformed();
     }
 }

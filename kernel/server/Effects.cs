@@ -35,7 +35,30 @@ public enum EffectKind : byte
 /// <summary>
 /// An action that the host must perform. No effect depends on the result of another: the server emits the dependent effect later.
 /// </summary>
-public readonly record struct Effect(EffectKind Kind, ulong Subject, Slice Bytes, DiskPlace Place, DiskTicket Ticket);
+public readonly record struct Effect(EffectKind Kind, ulong Subject, Slice Bytes, DiskPlace Place, DiskTicket Ticket)
+{
+    /// <summary>For a reply whose body is not in <see cref="Bytes"/>: the number of its <see cref="CachedBody"/>, from 1.</summary>
+    internal int Body { get; init; }
+}
+
+/// <summary>The body of a reply that lies in a cache, with room before it for the header and behind it for a Stat.</summary>
+internal readonly record struct CachedBody(Arena Cache, Slice Place)
+{
+    public const int HeadBytes = sizeof(int) + ReplyHeader.Length, TailBytes = 68;
+
+    public int Length => Place.Length;
+
+    public bool IsEmpty => Length == 0;
+
+    /// <summary>Writes the rest of a frame around the body. Returns the whole frame, which is valid until the next call.</summary>
+    public ReadOnlySpan<byte> Within(ReadOnlySpan<byte> rest)
+    {
+        var frame = Cache[new(Place.Offset - HeadBytes, Length + rest.Length)];
+        rest[..HeadBytes].CopyTo(frame);
+        rest[HeadBytes..].CopyTo(frame[(HeadBytes + Length)..]);
+        return frame;
+    }
+}
 
 /// <summary>
 /// The effects of a batch of steps, in order, and the arena that holds their bytes. Effects on one subject are performed in order; effects
@@ -45,6 +68,7 @@ public sealed class Effects
 {
     private const int RetainedMax = 1 << 16;   // a larger array is freed after the batch
 
+    private readonly List<CachedBody> _bodies = [];
     private Effect[] _effects = new Effect[64];
 
     /// <summary>The number of effects.</summary>
@@ -59,8 +83,9 @@ public sealed class Effects
     /// <summary>A writer at the end of the arena; <see cref="Reply(ConnectionId, int)"/> turns the written bytes into an effect.</summary>
     internal JuteWriter Writer => new(Arena);
 
-    /// <summary>The bytes of an effect.</summary>
-    public ReadOnlySpan<byte> Bytes(in Effect effect) => Arena[effect.Bytes];
+    /// <summary>The bytes of an effect. They are valid until the next call, since large replies share their memory.</summary>
+    public ReadOnlySpan<byte> Bytes(in Effect effect) =>
+        effect.Body == 0 ? Arena[effect.Bytes] : _bodies[effect.Body - 1].Within(Arena[effect.Bytes]);
 
     /// <summary>Sends a frame to another member.</summary>
     internal void Send(ServerId to, ReadOnlySpan<byte> frame) => Add(EffectKind.Send, to.Value, Arena.Append(frame));
@@ -78,9 +103,17 @@ public sealed class Effects
     /// <param name="bytes">Whole frames.</param>
     /// <param name="previous">The position of the last reply to this connection, if known. If the new bytes directly follow it, that reply
     /// is extended: one transaction can notify a thousand watchers of ten thousand changes.</param>
-    /// <returns>The position of the reply.</returns>
-    internal int Reply(ConnectionId to, Slice bytes, int previous = -1)
+    /// <param name="body">The body that belongs behind the header, if the bytes are one frame that lacks it.</param>
+    /// <returns>The position of the reply, or −1 if it cannot be extended.</returns>
+    internal int Reply(ConnectionId to, Slice bytes, int previous = -1, CachedBody body = default)
     {
+        if (!body.IsEmpty)
+        {
+            _bodies.Add(body);
+            Add(EffectKind.Reply, to.Value, bytes);
+            _effects[Count - 1] = _effects[Count - 1] with { Body = _bodies.Count };
+            return -1;
+        }
         if ((uint)previous < (uint)Count)
         {
             ref var last = ref _effects[previous];
@@ -126,6 +159,7 @@ public sealed class Effects
     public void Clear()
     {
         Count = 0;
+        _bodies.Clear();
         if (_effects.Length > RetainedMax)
             _effects = new Effect[RetainedMax];
         Arena.Clear();

@@ -117,9 +117,12 @@ public sealed record Limits
 
     /// <summary>
     /// Bytes of the names in the reply to getChildren or getEphemerals. A longer list fails with SystemError, since a few requests for it
-    /// would use up the memory.
+    /// would use up the memory. The cache of large replies is emptied when it exceeds these bytes, or 16 MiB.
     /// </summary>
     public int ListBytes { get; init; } = 16 << 20;
+
+    /// <summary>Bytes of a list of children from which it is cached. Only the simulator sets it.</summary>
+    internal int CachedListBytes { get; init; } = 1024;
 
     /// <summary>
     /// Lines of the answer to a four-letter word that lists connections, sessions or watches. Further lines are left out. The last line

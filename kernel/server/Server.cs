@@ -171,7 +171,7 @@ public sealed class Server : IReplica
     internal (long Visits, long Count) Items =>
         (_raft.Log.Visits + _forwarder.Visits + Machine.Sessions.Visits, _raft.Log.Count + _forwarder.Count + Machine.Sessions.Rows);
 
-    /// <summary>The memory of znodes, watches and unanswered requests, in bytes, with its free parts (docs/design.md#memory).</summary>
+    /// <summary>The memory of znodes, watches, requests and cached replies, in bytes, with free parts (docs/design.md#memory).</summary>
     internal long HeldBytes => Machine.Tree.HeldBytes + (_context.Front?.HeldBytes ?? 0);
 
     /// <summary>Processes an input: advances the time, then handles the input.</summary>
@@ -328,7 +328,7 @@ public sealed class Server : IReplica
             _context.Fail(failure, effects);
     }
 
-    /// <summary>Answers a ready read. Changes only <paramref name="reply"/>.</summary>
+    /// <summary>Answers a ready read. Changes only <paramref name="reply"/> and the cache of large replies.</summary>
     /// <param name="read">The number of the read, from 0 to <see cref="ReadyReads"/> − 1. Answer each read exactly once.</param>
     /// <param name="reply">Receives the reply. Clear it after <see cref="FinishReads"/>.</param>
     internal void Answer(int read, ReplyWriter reply) => _context.Front.Answer(read, reply);
@@ -350,6 +350,9 @@ public sealed class Server : IReplica
         _context.Front.FinishReads(answered, _context.Now, effects);
         Advance(effects);
     }
+
+    /// <summary>Tells the server that no effect refers to its cache of large replies any more.</summary>
+    internal void EffectsPerformed() => _context.Front?.Replies.Trim();
 
     /// <summary>Writes the records appended in this batch to the disk in one request. Call it once at the end of a batch.</summary>
     public void EndBatch(Effects effects)

@@ -99,6 +99,7 @@ internal static class Knobs
         Knob<Limits>.Of("watchBytes", l => l.WatchBytes, (l, v) => l with { WatchBytes = v }),
         Knob<Limits>.Of("events", l => l.NotificationsPerTransaction, (l, v) => l with { NotificationsPerTransaction = v }),
         Knob<Limits>.Of("eventBytes", l => l.NotificationBytesPerTransaction, (l, v) => l with { NotificationBytesPerTransaction = v }),
+        Knob<Limits>.Of("cachedList", l => l.CachedListBytes, (l, v) => l with { CachedListBytes = v }),
         Knob<Limits>.Of("pacedList", l => l.PacedListBytes, (l, v) => l with { PacedListBytes = v }),
         Knob<Limits>.Of("pacedWatchers", l => l.PacedWatchers, (l, v) => l with { PacedWatchers = v }),
         Knob<Limits>.Of("pacedRate", l => l.PacedBytesPerSecond, (l, v) => l with { PacedBytesPerSecond = v }),

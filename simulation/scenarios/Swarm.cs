@@ -215,6 +215,7 @@ internal static class Swarm
             RequestsPerConnection = Pick(ref chance, 2, 50, 1000),
             SnapshotBytesInFlight = Pick(ref chance, 1, 4096, 262_144),
             ZxidCounter = Pick(ref chance, 60u, 255u, uint.MaxValue, uint.MaxValue),
+            CachedListBytes = Pick(ref chance, 1, 16, 1024),
         };
     }
 

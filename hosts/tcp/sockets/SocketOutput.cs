@@ -16,6 +16,9 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
     private const int FirstBytes = 1 << 10;
     private const int FullBytes = 64 << 10;
 
+    /// <summary>The size from which a send of its own costs less than copying the bytes.</summary>
+    private const int DirectBytes = 32 << 10;
+
     private readonly object _gate = new();
     private readonly Queue<byte[]> _full = new(0);
     private byte[] _filling = [];
@@ -57,7 +60,8 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
     }
 
     /// <summary>Appends complete frames. Returns false if the peer reads so slowly that the connection must be closed.</summary>
-    public bool Append(ReadOnlySpan<byte> frames) => Append([], frames);
+    /// <remarks>Large frames are sent at once. Only what the socket does not take is copied.</remarks>
+    public bool Append(ReadOnlySpan<byte> frames) => Append([], frames.Length < DirectBytes ? frames : frames[SendDirectly(frames)..]);
 
     /// <summary>
     /// Appends a header and its body without anything in between. Returns false if the peer reads so slowly that the connection must be
@@ -142,6 +146,23 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
             Forget();
         }
         Evicted?.Invoke(dropped);
+    }
+
+    /// <summary>Sends bytes without a copy, if all earlier ones can be sent before. Returns how many the socket has taken.</summary>
+    private int SendDirectly(ReadOnlySpan<byte> bytes)
+    {
+        Flush();
+        lock (_gate)
+            try
+            {
+                var sent = _sending || _over || _ending ? 0 : transport.TrySend(bytes);
+                HostMeters.BytesSent.Add(sent);
+                return sent;
+            }
+            catch (Exception e) when (Transport.IsEnd(e))
+            {
+                return 0;   // the next flush fails as well, and ends the output
+            }
     }
 
     private async Task SendRest(byte[] buffer, int sent, int length)

@@ -28,6 +28,9 @@ public sealed class Arena
     /// <summary>The number of bytes appended since the last <see cref="Clear"/>.</summary>
     public int Length { get; private set; }
 
+    /// <summary>The size of the array, in bytes.</summary>
+    internal int Capacity => _bytes.Length;
+
     /// <summary>The number of bytes ever appended, including those that were removed again.</summary>
     internal long Appended => _removed + Length;
 

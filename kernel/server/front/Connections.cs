@@ -222,13 +222,13 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     }
 
     /// <summary>Appends frames to a connection's output, behind its held events. Every frame of a session passes here.</summary>
-    public void Reply(Connection connection, Slice frame, Effects effects)
+    public void Reply(Connection connection, Slice frame, Effects effects, CachedBody body = default)
     {
         SendHeldEvents(connection, effects);
-        connection.LastReply = effects.Reply(connection.Id, frame, connection.LastReply);
+        connection.LastReply = effects.Reply(connection.Id, frame, connection.LastReply, body);
         connection.Statistics.Sent++;
         statistics.PacketsSent++;
-        statistics.BytesSent += frame.Length;
+        statistics.BytesSent += frame.Length + body.Length;
         Work.Visit(frame.Length);
     }
 

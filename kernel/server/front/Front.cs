@@ -43,7 +43,8 @@ internal sealed class Front
         _waitingConnections = new(replication, _throttle);
         _handshake = new(context, random, _connections, _touches, _waitingConnections);
         _watches = new(_watchTable, _connections, machine, settings, limits);
-        _ready = new(new(machine, settings, limits, _connections));
+        Replies = new(machine.Tree, limits);
+        _ready = new(new(machine, settings, limits, _connections, Replies));
         var watchRequests = new WatchRequests(_watches, _watchTable, new(_watches, _connections, machine), _connections, machine);
         _pipeline = new(context, _connections, _touches, _throttle, _waitingConnections, _ready, watchRequests);
         _readOnly = new(incarnation, _connections, machine);
@@ -57,6 +58,9 @@ internal sealed class Front
     /// <summary>The touches to report to the leader, if it is another member.</summary>
     public TouchReports TouchReports { get; }
 
+    /// <summary>The bodies of large replies.</summary>
+    public ReplyCache Replies { get; }
+
     /// <summary>The counters.</summary>
     public ServerStatistics Statistics { get; }
 
@@ -66,8 +70,8 @@ internal sealed class Front
     /// <summary>The number of unanswered requests.</summary>
     public int OutstandingRequests => _connections.Unanswered;
 
-    /// <summary>The memory of watches, held events and unanswered requests, in bytes.</summary>
-    public long HeldBytes => _watchTable.HeldBytes + _connections.HeldEventBytes + _connections.BufferBytes;
+    /// <summary>The memory of watches, held events, unanswered requests and cached replies, in bytes.</summary>
+    public long HeldBytes => _watchTable.HeldBytes + _connections.HeldEventBytes + _connections.BufferBytes + Replies.HeldBytes;
 
     /// <summary>The number of data watches and child watches. A persistent watch counts as both.</summary>
     public int WatchCount => _watchTable.DataCount + _watchTable.ChildCount;
@@ -341,7 +345,7 @@ internal sealed class Front
         _pipeline.BeginReadBatch(effects);
     }
 
-    /// <summary>Computes the answer to a ready read. It has no side effects.</summary>
+    /// <summary>Computes the answer to a ready read. It changes nothing that clients can see.</summary>
     public void Answer(int read, ReplyWriter reply) => _ready.Answer(read, reply);
 
     /// <summary>Appends the answers to the first ready reads to the output, in the order of the reads.</summary>

@@ -326,7 +326,7 @@ internal sealed class Pipeline(
     {
         var connection = read.Connection;
         ref readonly var request = ref read.Request;
-        _readWindow.Answered(connection, read.Answer.Length, read.Work);
+        _readWindow.Answered(connection, read.Answer.Length + read.Body.Length, read.Work);
         if (WatchRequests.Covers(request.Op))
             watchRequests.Execute(connection, request.Xid, request.Op, ready.Record(read), effects);
         else
@@ -353,10 +353,10 @@ internal sealed class Pipeline(
     private void SendAnswer(in ReadyRead read, Effects effects)
     {
         Invariant.Holds(read.Writer is not null);
-        context.Statistics.ResponseSize.Add(read.Answer.Length - sizeof(int) - ReplyHeader.Length);
+        context.Statistics.ResponseSize.Add(read.Answer.Length + read.Body.Length - CachedBody.HeadBytes);
         context.Audit.Read(read.Connection, read.Request.Op, ready.Record(read), read.Writer.Arena[read.Answer]);
         ReadWork += read.Work;
-        connections.Reply(read.Connection, effects.Arena.Append(read.Writer.Arena[read.Answer]), effects);
+        connections.Reply(read.Connection, effects.Arena.Append(read.Writer.Arena[read.Answer]), effects, read.Body);
         if (read.ReadWatch == ReadWatch.None)
             return;
         var reader = new JuteReader(ready.Record(read));

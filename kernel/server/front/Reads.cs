@@ -16,44 +16,44 @@ internal enum ReadWatch : byte
 /// The answers to reads. An answer depends only on the machine's state and the request. The order of the checks is ZooKeeper's
 /// (docs/semantics.md#order-of-checks).
 /// </summary>
-internal sealed class Reads(Machine machine, Settings settings, Limits limits, Connections connections)
+internal sealed class Reads(Machine machine, Settings settings, Limits limits, Connections connections, ReplyCache cache)
 {
     private const int ErrorOffset = sizeof(int) + ReplyHeader.Length - sizeof(int);
 
     private ExceededLimit ListLimit => new("quorate.maxListBytes", limits.ListBytes);
 
-    /// <summary>Appends the complete reply frame.</summary>
+    /// <summary>Appends the reply frame, without its body if that is cached.</summary>
     /// <param name="connection">The client's connection.</param>
     /// <param name="xid">The xid of the request.</param>
     /// <param name="op">The operation.</param>
     /// <param name="record">The request's record.</param>
     /// <param name="writer">Receives the frame.</param>
     /// <param name="access">The access decisions for reads. Its meter receives the work.</param>
-    /// <returns>The watch to set when the reply is sent.</returns>
-    public ReadWatch Answer(Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, JuteWriter writer, Access access)
+    /// <returns>The watch to set when the reply is sent, and the cached body.</returns>
+    public (ReadWatch Watch, CachedBody Body) Answer(
+        Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, JuteWriter writer, Access access)
     {
-        var before = writer.Arena.Appended;
-        var arming = Write(connection, xid, op, record, writer, access);
-        access.Work.Visit(record.Length + writer.Arena.Appended - before);
-        return arming;
+        var (before, arming, body) = (writer.Arena.Appended, ReadWatch.None, default(CachedBody));
+        if (op == OpCode.MultiRead)
+            AnswerMulti(connection, xid, record, writer, access);
+        else
+            (arming, body) = Write(connection, xid, op, record, writer, access);
+        access.Work.Visit(record.Length + writer.Arena.Appended - before + body.Length);
+        return (arming, body);
     }
 
-    private ReadWatch Write(Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, JuteWriter writer, Access access)
+    private (ReadWatch, CachedBody) Write(
+        Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, JuteWriter writer, Access access)
     {
-        if (op == OpCode.MultiRead)
-        {
-            AnswerMulti(connection, xid, record, writer, access);
-            return ReadWatch.None;
-        }
         var start = writer.BeginFrame();
         ReplyHeader.Write(writer, xid, machine.Zxid, ErrorCode.Ok);
-        var arming = ReadWatch.None;
+        var (arming, body) = (ReadWatch.None, default(CachedBody));
         var reader = new JuteReader(record);
         var error = op switch
         {
             OpCode.Exists => Exists(connection, access, ref reader, writer, ref arming),
-            OpCode.GetData => GetData(connection, access, ref reader, writer, ref arming),
-            OpCode.GetChildren or OpCode.GetChildren2 => GetChildren(connection, access, op, ref reader, writer, ref arming),
+            OpCode.GetData or OpCode.GetChildren or OpCode.GetChildren2 =>
+                Get(connection, access, op, ref reader, writer, ref arming, ref body),
             OpCode.GetAcl => GetAcl(connection, access, ref reader, writer),
             OpCode.GetAllChildrenNumber => GetAllChildrenNumber(connection, access, ref reader, writer),
             OpCode.GetEphemerals => GetEphemerals(connection, access.Work, ref reader, writer),
@@ -67,12 +67,12 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
         };
         if (error == ErrorCode.Ok)
         {
-            writer.EndFrame(start);
-            return arming;
+            writer.Patch(start, writer.Position - start - sizeof(int) + body.Length);
+            return (arming, body);
         }
         writer.Arena.CutTo(start);
         ReplyHeader.WriteFrame(writer, xid, error == ErrorCode.Unimplemented ? new Zxid(-1) : machine.Zxid, error);
-        return arming;
+        return (arming, default);
     }
 
     /// <summary>Writes the body of the reply to a sync that is confirmed: its path.</summary>
@@ -104,30 +104,23 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
         return error;
     }
 
-    private ErrorCode GetData(Connection connection, Access access, ref JuteReader reader, JuteWriter writer, ref ReadWatch arming)
+    /// <summary>Answers getData, getChildren or getChildren2.</summary>
+    private ErrorCode Get(
+        Connection connection, Access access, OpCode op, ref JuteReader reader, JuteWriter writer, ref ReadWatch arming,
+        ref CachedBody body)
     {
         var request = ReadRequest.Read(ref reader);
         var error = FindPermitted(connection, access, request.Path, reader.Failed || request.PathIsNull, Permissions.Read, out var slot);
         if (error != ErrorCode.Ok)
             return error;
-        WriteData(slot, writer);
-        arming = request.Watch ? ReadWatch.Data : ReadWatch.None;
-        return ErrorCode.Ok;
-    }
-
-    private ErrorCode GetChildren(
-        Connection connection, Access access, OpCode op, ref JuteReader reader, JuteWriter writer, ref ReadWatch arming)
-    {
-        var request = ReadRequest.Read(ref reader);
-        var error = FindPermitted(connection, access, request.Path, reader.Failed || request.PathIsNull, Permissions.Read, out var slot);
-        if (error != ErrorCode.Ok)
-            return error;
-        if (HasLongList(slot))
+        var isList = op != OpCode.GetData;
+        if (isList && HasLongList(slot))
             return Refuse(connection, ListLimit);
-        WriteChildren(slot, writer, access.Work);
-        if (op == OpCode.GetChildren2)
+        body = isList ? cache.Children(slot, writer, access.Work) : cache.Data(slot, writer);
+        if (op != OpCode.GetChildren)
             machine.Tree.StatOf(slot).Write(writer);
-        arming = request.Watch ? ReadWatch.Child : ReadWatch.None;
+        if (request.Watch)
+            arming = isList ? ReadWatch.Child : ReadWatch.Data;
         return ErrorCode.Ok;
     }
 
@@ -264,9 +257,12 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
             }
             MultiHeader.Write(writer, header.Op, ErrorCode.Ok);
             if (header.Op == OpCode.GetData)
-                WriteData(slot, writer);
-            else
-                WriteChildren(slot, writer, access.Work);
+            {
+                writer.Buffer(machine.Tree.DataOf(slot, out var isNull), isNull);
+                machine.Tree.StatOf(slot).Write(writer);
+            }
+            else if (cache.Children(slot, writer, access.Work) is { IsEmpty: false } list)
+                writer.Raw(list.Cache[list.Place]);
         }
     }
 
@@ -293,26 +289,8 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
     private bool MayDo(Connection connection, Access access, int slot, Permissions any) =>
         access.Allows(machine.Tree.Acls, machine.Tree.AclOf(slot), any, connection.Identities, settings.SkipAcl);
 
-    private void WriteData(int slot, JuteWriter writer)
-    {
-        var data = machine.Tree.DataOf(slot, out var isNull);
-        writer.Buffer(data, isNull);
-        machine.Tree.StatOf(slot).Write(writer);
-    }
-
     /// <summary>Whether the names of the children exceed the limit. No child is visited, since the error would not pay for it.</summary>
     private bool HasLongList(int slot) => machine.Tree.ChildCountOf(slot) > 0 && machine.Tree.ListBytesOf(slot) > limits.ListBytes;
-
-    private void WriteChildren(int slot, JuteWriter writer, WorkMeter work)
-    {
-        var tree = machine.Tree;
-        writer.Int(tree.ChildCountOf(slot));
-        for (var child = tree.FirstChild(slot); child != Tree.None; child = tree.NextSibling(child))
-        {
-            work.Visit();
-            writer.Buffer(tree.NameOf(child));
-        }
-    }
 
     /// <summary>Writes an ACL for a client that may read but not administer the znode: the hashes of digest entries are hidden.</summary>
     private static void WriteMasked(AclList list, JuteWriter writer)

@@ -26,7 +26,7 @@ internal sealed class ReadyReads(Reads reads)
         _reads[_end++] = new() { Connection = connection, Request = request };
     }
 
-    /// <summary>Computes the answer to a read. Changes only the read's element and the caller's writer.</summary>
+    /// <summary>Computes the answer to a read. Changes only the read's element, the caller's writer and the cache.</summary>
     public void Answer(int read, ReplyWriter reply)
     {
         ref var ready = ref _reads[_first + read];
@@ -40,7 +40,9 @@ internal sealed class ReadyReads(Reads reads)
             return;
         }
         var (start, work) = (reply.Arena.Length, reply.Work);
-        ready.ReadWatch = reads.Answer(ready.Connection, ready.Request.Xid, ready.Request.Op, Record(ready), reply.Writer, reply.Access);
+        (ready.ReadWatch, ready.Body) =
+            reads.Answer(ready.Connection, ready.Request.Xid, ready.Request.Op, Record(ready), reply.Writer, reply.Access);
+        reply.CachedBytes += ready.Body.Length;
         ready.Answer = new(start, reply.Arena.Length - start);
         (ready.Writer, ready.Work) = (reply, reply.Work - work);
     }
@@ -98,7 +100,9 @@ internal struct ReadyRead
     public Connection Connection;
     public Request Request;
     public ReplyWriter? Writer;
+    /// <summary>The frame, without its body if that is cached.</summary>
     public Slice Answer;
+    public CachedBody Body;
     public long Work;
     public ReadWatch ReadWatch;
 }

@@ -19,8 +19,15 @@ internal sealed class ReplyWriter
     public long Work => Access.Work.Bytes;
 
     /// <summary>The size of the answers, in bytes.</summary>
-    public int Length => Arena.Length;
+    public int Length => Arena.Length + CachedBytes;
+
+    /// <summary>The bytes of the answers that are in the cache, and not in the arena.</summary>
+    public int CachedBytes { get; set; }
 
     /// <summary>Removes the answers, which are in the output now.</summary>
-    public void Clear() => Arena.Clear();
+    public void Clear()
+    {
+        Arena.Clear();
+        CachedBytes = 0;
+    }
 }

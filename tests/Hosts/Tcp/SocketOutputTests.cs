@@ -67,6 +67,26 @@ public sealed class SocketOutputTests : IDisposable
         Assert.Equal((0, 0L, 1), (output.UnsentBytes, budget.UnsentBytes, _drained));
     }
 
+    [Theory]
+    [InlineData(200_000), InlineData(40_000), InlineData(7), InlineData(0)]
+    public void Of_a_large_reply_only_what_the_socket_does_not_take_is_copied_and_counted(int room)
+    {
+        var budget = new OutputBudget(congestion: 1000, each: 1 << 20, all: 1 << 20);
+        var output = new SocketOutput(_transport, budget) { Drained = () => _drained++, Ended = () => _ended++ };
+        _transport.Room = room;
+        var large = Bytes(10, 100_000);
+        Assert.True(output.Append(Bytes(0, 10)) && output.Append(large));
+        Array.Clear(large);   // the kernel uses its memory again
+        Assert.Equal(Math.Min(room, 100_010), _transport.Sent.Length);
+        Assert.InRange(budget.UnsentBytes, Math.Max(0, 100_010 - room), Math.Max(0, 100_020 - room));
+        Assert.True(output.Append(Bytes(100_010, 50_000)));
+        output.Flush();
+        while (_transport.IsWaiting)
+            _transport.MakeRoom(30_000);
+        Assert.Equal(Bytes(0, 150_010), _transport.Sent);
+        Assert.Equal(0, budget.UnsentBytes);
+    }
+
     [Fact]
     public void A_client_that_does_not_read_is_congested_and_reported_once_when_it_has_read()
     {

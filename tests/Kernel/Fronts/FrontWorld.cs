@@ -234,6 +234,7 @@ internal sealed class FrontWorld : IProposer
             }
         }
         _effects.Clear();
+        Front.Replies.Trim();
     }
 }
 
