@@ -32,6 +32,8 @@ switch (args.FirstOrDefault())
         return LongestSteps.Run(args[1..]);
     case "work":
         return WorstCases.Run(args[1..]);
+    case "calibrate":
+        return Calibration.Run();
     case "chaos":
         return ChaosSpeed.Run(args[1..]);
 }

@@ -67,6 +67,7 @@ internal sealed class Expectations(World world) : Checker
         Count(RunEvent.GuardedWrites, world.HistoryCheckers.Guarded.Done);
         Count(RunEvent.GuardRefusals, world.HistoryCheckers.Guarded.Refused);
         Count(RunEvent.Evictions, world.LockHistory.Revocation.Evictions);
+        Count(RunEvent.Busy, (long)world.Members.Max(static member => member.Processor.Busy).TotalMilliseconds);
         foreach (var member in world.Members)
         {
             Count(RunEvent.Failures, member.Failures);

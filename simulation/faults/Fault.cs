@@ -60,6 +60,8 @@ public enum FaultKind
     FailReads,
     /// <summary>Takes a backup, which is restored twice after the run. It has no effect in a world with programs.</summary>
     Restore,
+    /// <summary>Delays each connection that a computer opens by an amount in milliseconds, as a slow name server does.</summary>
+    Lookup,
 }
 
 /// <summary>The flush that a crash or a kill waits for after its start time.</summary>
@@ -109,11 +111,13 @@ public enum FaultTargetKind
     Clients,
     /// <summary>The client that leads or holds a lock, if there is one. Leaders come first.</summary>
     Holder,
+    /// <summary>All members and clients of a zone, by number.</summary>
+    Zone,
 }
 
 /// <summary>A target of a fault.</summary>
 /// <param name="Kind">The kind of target.</param>
-/// <param name="Number">The id of the member or the number of the client.</param>
+/// <param name="Number">The id of the member, or the number of the client or zone.</param>
 public readonly record struct FaultTarget(FaultTargetKind Kind, int Number = 0)
 {
     /// <summary>The current leader.</summary>
@@ -145,6 +149,7 @@ public readonly record struct FaultTarget(FaultTargetKind Kind, int Number = 0)
     {
         FaultTargetKind.Member => Number.ToString(CultureInfo.InvariantCulture),
         FaultTargetKind.Client => string.Create(CultureInfo.InvariantCulture, $"c{Number}"),
+        FaultTargetKind.Zone => string.Create(CultureInfo.InvariantCulture, $"z{Number}"),
         FaultTargetKind.Leader => "leader",
         FaultTargetKind.FormerLeader => "former",
         FaultTargetKind.Follower => "follower",
@@ -175,7 +180,7 @@ public sealed record Fault
     /// <summary>Whether a fault of links affects both directions.</summary>
     public bool BothWays { get; init; }
 
-    /// <summary>The amount, for kinds that have one: a factor, parts per million, or the milliseconds of a clock jump.</summary>
+    /// <summary>The amount, for kinds that have one: a factor, parts per million, or the milliseconds of a jump or a lookup.</summary>
     public int Amount { get; init; }
 
     /// <summary>What a crash does to unflushed writes.</summary>

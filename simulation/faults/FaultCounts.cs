@@ -63,6 +63,8 @@ internal enum FaultClass
     MemberChange,
     /// <summary>A server took a branch that a fault had enabled.</summary>
     RareBranch,
+    /// <summary>A new connection waited for a name server.</summary>
+    SlowLookup,
 }
 
 /// <summary>

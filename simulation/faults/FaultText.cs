@@ -29,7 +29,7 @@ internal static class FaultText
             FaultKind.Slow => string.Create(CultureInfo.InvariantCulture, $" x{fault.Amount}"),
             FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes or FaultKind.FailReads =>
                 " " + ScenarioValueText.PerMillion(fault.Amount),
-            FaultKind.Jump => " by " + ScenarioValueText.Span(TimeSpan.FromMilliseconds(fault.Amount)),
+            FaultKind.Jump or FaultKind.Lookup => " by " + ScenarioValueText.Span(TimeSpan.FromMilliseconds(fault.Amount)),
             FaultKind.Crash => " " + ScenarioValueText.Name(fault.Mode),
             FaultKind.Rot or FaultKind.Misdirect => " " + ScenarioValueText.Name(fault.FileKind) + (fault.IsAtEnd ? " end" : ""),
             FaultKind.Reconfig => " " + ScenarioValueText.Name(fault.Change),
@@ -42,6 +42,8 @@ internal static class FaultText
             text.Append(" on ").Append(ScenarioValueText.Name(trigger));
         return text.ToString();
     }
+
+    public static Fault Parse(string line) => Parse(line.Split(' '));
 
     /// <param name="words">The words of the line, beginning with "at".</param>
     public static Fault Parse(string[] words)
@@ -76,7 +78,7 @@ internal static class FaultText
         {
             case "for" when fault.Lasts:
                 return fault with { Duration = ScenarioValueText.ParseSpan(Next(words, ref at)) };
-            case "by" when fault.Kind == FaultKind.Jump:
+            case "by" when fault.Kind is FaultKind.Jump or FaultKind.Lookup:
                 return fault with { Amount = (int)ScenarioValueText.ParseSpan(Next(words, ref at)).TotalMilliseconds };
             case "end" when fault.Kind == FaultKind.Rot:
                 return fault with { IsAtEnd = true };
@@ -117,6 +119,7 @@ internal static class FaultText
         "clients" => FaultTarget.Clients,
         "holder" => FaultTarget.Holder,
         ['c', .. var number] => FaultTarget.Client(ScenarioValueText.ParseInt(number)),
+        ['z', .. var number] => new(FaultTargetKind.Zone, ScenarioValueText.ParseInt(number)),
         _ => FaultTarget.Member(new(checked((byte)ScenarioValueText.ParseInt(word)))),
     })];
 }

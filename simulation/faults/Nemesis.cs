@@ -174,6 +174,7 @@ internal sealed class Nemesis : IEventTarget
         FaultKind.Drop => _world.Counts[FaultClass.Loss],
         FaultKind.Hold => _world.Counts[FaultClass.Reorder],
         FaultKind.Enable => _world.Counts[FaultClass.RareBranch],
+        FaultKind.Lookup => _world.Counts[FaultClass.SlowLookup],
         _ => _operatorRequests,
     };
 
@@ -213,6 +214,9 @@ internal sealed class Nemesis : IEventTarget
                 lasting.FormerDrifts.Add(computer.Clock.Drift);
                 computer.Clock.SetDrift(_world.Now, fault.Amount);
                 computer.ClockChanged();
+                break;
+            case FaultKind.Lookup:
+                computer.LookupTime += TimeSpan.FromMilliseconds(fault.Amount);
                 break;
             case FaultKind.Crash or FaultKind.Kill when computer is ClientComputer client:
                 client.ForceDown();
@@ -259,22 +263,6 @@ internal sealed class Nemesis : IEventTarget
             case FaultKind.Enable:
                 member.Switches.Enable(fault.Branch);
                 break;
-            case FaultKind.Slow:
-                _world.Counts.Fired(FaultClass.SlowDisk);
-                member.Disk.Slowness = fault.Amount;
-                break;
-            case FaultKind.Full:
-                member.Disk.IsFull = true;
-                break;
-            case FaultKind.FailWrites:
-                member.Disk.FailingWrites = fault.Amount;
-                break;
-            case FaultKind.FailFlushes:
-                member.Disk.FailingFlushes = fault.Amount;
-                break;
-            case FaultKind.FailReads:
-                member.Disk.FailingReads = fault.Amount;
-                break;
             case FaultKind.Rot:
                 member.Disk.Damage.Rot(
                     member.Disk.Files, fault.FileKind, (file, sector) => _world.FaultAtlas.MayRot(member, file, sector), fault.IsAtEnd);
@@ -282,16 +270,35 @@ internal sealed class Nemesis : IEventTarget
             case FaultKind.Misdirect:
                 member.Disk.Damage.MisdirectNext(fault.FileKind);
                 break;
-            case FaultKind.Lie:
-                member.Disk.Damage.IsLying = true;
-                break;
             case FaultKind.Wipe:
                 member.Wipe();
                 break;
             case FaultKind.Revert:
                 member.Disk.Copy();
                 break;
+            default:
+                SwitchDisk(fault, member.Disk, isOn: true);
+                break;
         }
+    }
+
+    private void SwitchDisk(Fault fault, SimDisk disk, bool isOn)
+    {
+        var amount = isOn ? fault.Amount : 0;
+        if (fault.Kind == FaultKind.Slow && isOn)
+            _world.Counts.Fired(FaultClass.SlowDisk);
+        if (fault.Kind == FaultKind.Slow)
+            disk.Slowness = Math.Max(1, amount);
+        else if (fault.Kind == FaultKind.Full)
+            disk.IsFull = isOn;
+        else if (fault.Kind == FaultKind.FailWrites)
+            disk.FailingWrites = amount;
+        else if (fault.Kind == FaultKind.FailFlushes)
+            disk.FailingFlushes = amount;
+        else if (fault.Kind == FaultKind.FailReads)
+            disk.FailingReads = amount;
+        else if (fault.Kind == FaultKind.Lie)
+            disk.Damage.IsLying = isOn;
     }
 
     private void Undo(ActiveFault lasting, int position)
@@ -302,6 +309,9 @@ internal sealed class Nemesis : IEventTarget
             case FaultKind.Rate:
                 computer.Clock.SetDrift(_world.Now, lasting.FormerDrifts[position]);
                 computer.ClockChanged();
+                break;
+            case FaultKind.Lookup:
+                computer.LookupTime -= TimeSpan.FromMilliseconds(lasting.Fault.Amount);
                 break;
             case FaultKind.Crash or FaultKind.Kill when computer is ClientComputer client:
                 if (lasting.Fault.Kind == FaultKind.Crash)
@@ -314,26 +324,11 @@ internal sealed class Nemesis : IEventTarget
             case FaultKind.Revert when computer is MemberComputer member:
                 member.Revert();
                 break;
-            case FaultKind.Slow when computer is MemberComputer member:
-                member.Disk.Slowness = 1;
-                break;
-            case FaultKind.Full when computer is MemberComputer member:
-                member.Disk.IsFull = false;
-                break;
-            case FaultKind.FailWrites when computer is MemberComputer member:
-                member.Disk.FailingWrites = 0;
-                break;
-            case FaultKind.FailFlushes when computer is MemberComputer member:
-                member.Disk.FailingFlushes = 0;
-                break;
-            case FaultKind.FailReads when computer is MemberComputer member:
-                member.Disk.FailingReads = 0;
-                break;
             case FaultKind.Enable when computer is MemberComputer member:
                 member.Switches.Disable(lasting.Fault.Branch);
                 break;
-            case FaultKind.Lie when computer is MemberComputer member:
-                member.Disk.Damage.IsLying = false;
+            case var _ when computer is MemberComputer member:
+                SwitchDisk(lasting.Fault, member.Disk, isOn: false);
                 break;
         }
     }
@@ -398,13 +393,11 @@ internal sealed class Nemesis : IEventTarget
                 case FaultTargetKind.Holder when _world.LockHistory.Holder is { } holder:
                     Include(holder);
                     break;
-                case FaultTargetKind.Others:
-                    foreach (var member in _world.Members)
-                        Include(member.Node);
-                    break;
-                case FaultTargetKind.Clients:
-                    foreach (var actor in _world.Actors)
-                        Include(actor.Node);
+                case FaultTargetKind.Others or FaultTargetKind.Clients or FaultTargetKind.Zone:
+                    for (var node = 0; node < _world.Computers.Count; node++)
+                        if (target.Kind == FaultTargetKind.Zone ? _world.Scenario.ZoneOf(node) == target.Number
+                            : node < _world.Members.Length == (target.Kind == FaultTargetKind.Others))
+                            Include(node);
                     break;
             }
         return nodes;

@@ -47,6 +47,6 @@ internal static class DiscoveryWorld
         return scenario with { Faults = [.. faults.OrderBy(static fault => fault.At)] };
 
         void Add(int at, string what, int duration) =>
-            faults.Add(FaultText.Parse($"at {(int)scenario.WarmUp.TotalMilliseconds + at}ms {what} for {duration}ms".Split(' ')));
+            faults.Add(FaultText.Parse($"at {(int)scenario.WarmUp.TotalMilliseconds + at}ms {what} for {duration}ms"));
     }
 }

@@ -51,6 +51,8 @@ internal enum RunEvent
     GuardRefusals,
     /// <summary>Znodes of contenders deleted by another client.</summary>
     Evictions,
+    /// <summary>Milliseconds in which the processor of the busiest member worked.</summary>
+    Busy,
 }
 
 /// <summary>

@@ -113,6 +113,9 @@ internal static class Knobs
         Knob<Scenario>.Of("late", s => s.TimerLateness, (s, v) => s with { TimerLateness = v }),
         Knob<Scenario>.Of("batch", s => s.BatchTime, (s, v) => s with { BatchTime = v }),
         Knob<Scenario>.Of("input", s => s.InputTime, (s, v) => s with { InputTime = v }),
+        Knob<Scenario>.Of("send", s => s.SendTime, (s, v) => s with { SendTime = v }),
+        Knob<Scenario>.Of("work", s => s.WorkTime, (s, v) => s with { WorkTime = v }),
+        Knob<Scenario>.Of("slowdown", s => s.Slowdown, (s, v) => s with { Slowdown = v }),
         Knob<Scenario>.Of("inputs", s => s.BatchInputs, (s, v) => s with { BatchInputs = v }),
         Knob<Scenario>.Of("vainStarts", s => s.FailedStartsMax, (s, v) => s with { FailedStartsMax = v }),
     ];
@@ -131,6 +134,8 @@ internal static class Knobs
         Knob<NetworkPlan>.Of("eventBreaks", n => n.EventBreaks, (n, v) => n with { EventBreaks = v }),
     ];
 
+    public static readonly Knob<NetworkPlan>[] Link = Array.FindAll(Network, static knob => knob.Name is "floor" or "tail" or "bandwidth");
+
     public static readonly Knob<DiskPlan>[] Disk =
     [
         Knob<DiskPlan>.Of("access", d => d.Access, (d, v) => d with { Access = v }),
@@ -145,6 +150,7 @@ internal static class Knobs
     [
         new("program", c => c.Program ?? "", (c, v) => c with { Program = v }),
         new("workload", c => c.Workload, (c, v) => c with { Workload = v }),
+        Knob<ClientPlan>.Of("zone", c => c.Zone, (c, v) => c with { Zone = v }),
         Knob<ClientPlan>.Of("operations", c => c.Operations, (c, v) => c with { Operations = v }),
         Knob<ClientPlan>.Of("names", c => c.NameCount, (c, v) => c with { NameCount = v }),
         Knob<ClientPlan>.Of("outstanding", c => c.OutstandingMax, (c, v) => c with { OutstandingMax = v }),

@@ -55,11 +55,20 @@ internal sealed record Scenario
     /// <summary>The average delay of a process after its own deadlines.</summary>
     public TimeSpan TimerLateness { get; init; } = TimeSpan.FromMicroseconds(100);
 
-    /// <summary>The time that a process needs for a batch.</summary>
-    public TimeSpan BatchTime { get; init; } = TimeSpan.FromMicroseconds(20);
+    /// <summary>The time that a process needs for an empty batch. This and the next three come from bench/docs/simulator.md.</summary>
+    public TimeSpan BatchTime { get; init; } = TimeSpan.FromMicroseconds(16);
 
     /// <summary>The additional time for each input of a batch.</summary>
-    public TimeSpan InputTime { get; init; } = TimeSpan.FromMicroseconds(2);
+    public TimeSpan InputTime { get; init; } = TimeSpan.FromTicks(14);
+
+    /// <summary>The additional time for each client or member that a batch sends to: the system calls on its socket.</summary>
+    public TimeSpan SendTime { get; init; } = TimeSpan.FromMicroseconds(9);
+
+    /// <summary>The additional time for 1,000 bytes of counted work (kernel/docs/design.md#work).</summary>
+    public TimeSpan WorkTime { get; init; } = TimeSpan.FromTicks(2);
+
+    /// <summary>The factor by which the processors of members need longer than these times.</summary>
+    public int Slowdown { get; init; } = 1;
 
     /// <summary>The maximum number of inputs in a batch.</summary>
     public int BatchInputs { get; init; } = 256;
@@ -69,6 +78,15 @@ internal sealed record Scenario
 
     /// <summary>The properties of the network.</summary>
     public NetworkPlan Network { get; init; } = new();
+
+    /// <summary>The zone of each server, by id. Further servers are in zone 1.</summary>
+    public IReadOnlyList<int> Zones { get; init; } = [];
+
+    /// <summary>The links between zones that differ from <see cref="Network"/>.</summary>
+    public IReadOnlyList<ZoneLink> Links { get; init; } = [];
+
+    /// <summary>The mean latency of the slowest link, in one direction.</summary>
+    public TimeSpan Latency => Links.Select(static link => link.Plan).Append(Network).Max(static plan => plan.Floor + plan.Tail);
 
     /// <summary>The properties of the members' disks.</summary>
     public DiskPlan Disk { get; init; } = new();
@@ -144,6 +162,9 @@ internal sealed record Scenario
     /// <summary>Returns the random stream for a choice of the swarm.</summary>
     public RandomStream Choice(string name) => new(Seed, name);
 
+    /// <summary>Returns the zone of a node of the network.</summary>
+    public int ZoneOf(int node) => node >= Servers ? Clients[node - Servers].Zone : node < Zones.Count ? Zones[node] : 1;
+
     /// <summary>Returns why the scenario cannot run, or null if it can.</summary>
     public string? Check()
     {
@@ -175,6 +196,8 @@ internal sealed record Scenario
             if (client.WritesGuarded && LockWorkload.Of(client.Workload) is null)
                 return $"client {client.Number} cannot write guarded, because only these workloads hold locks: "
                     + $"{string.Join(", ", LockWorkload.Names)}";
+        if (Slowdown < 1 || Links.Any(static link => link.Plan.BytesPerSecond < 1))
+            return "slowdown and bandwidth must be at least 1";
         foreach (var expectation in Expectations)
             if (!Expectation.Names.Contains(expectation.What))
                 return $"unknown expectation {expectation.What}. Known ones: {string.Join(", ", Expectation.Names)}";
@@ -233,6 +256,9 @@ internal sealed record ClientPlan
 
     /// <summary>The name of the workload: probe, or one of <see cref="Actors.Workload.Names"/>.</summary>
     public string Workload { get; init; } = "probe";
+
+    /// <summary>The zone of the client's computer.</summary>
+    public int Zone { get; init; } = 1;
 
     /// <summary>The name of a computer with user code, or null for a client with a workload.</summary>
     public string? Program { get; init; }

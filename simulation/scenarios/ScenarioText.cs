@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Quorate.Kernel;
+using Quorate.Simulation.Net;
 
 namespace Quorate.Simulation;
 
@@ -41,6 +42,10 @@ internal static class ScenarioText
         Group("next-limits", Knobs.Limits, scenario.NextLimits ?? scenario.Limits, scenario.Limits);
         Group("process", Knobs.Process, scenario, Plain);
         Group("network", Knobs.Network, scenario.Network, Plain.Network);
+        if (scenario.Zones.Count > 0)
+            Line($"zones {string.Join(',', scenario.Zones)}");
+        foreach (var link in scenario.Links)
+            Line($"link {link.A} {link.B}{Values(Knobs.Link, link.Plan, scenario.Network)}");
         Group("disk", Knobs.Disk, scenario.Disk, Plain.Disk);
         foreach (var client in scenario.Clients)
             Line($"client {client.Number}{Values(Knobs.Client, client, new() { Number = client.Number })}");
@@ -123,6 +128,8 @@ internal static class ScenarioText
                 "next-limits" => _scenario with { NextLimits = Set(Knobs.Limits, _scenario.Limits, rest) },
                 "process" => Set(Knobs.Process, _scenario, rest),
                 "network" => _scenario with { Network = Set(Knobs.Network, _scenario.Network, rest) },
+                "zones" => _scenario with { Zones = [.. Only(rest).Split(',').Select(ScenarioValueText.ParseInt)] },
+                "link" => _scenario with { Links = [.. _scenario.Links, Link(rest)] },
                 "disk" => _scenario with { Disk = Set(Knobs.Disk, _scenario.Disk, rest) },
                 "client" => Client(rest),
                 "warm-up" => _scenario with { WarmUp = ScenarioValueText.ParseSpan(Only(rest)) },
@@ -150,6 +157,10 @@ internal static class ScenarioText
             _clients.Add(Set(Knobs.Client, new() { Number = _clients.Count + 1 }, words[1..]));
             return _scenario;
         }
+
+        private ZoneLink Link(ReadOnlySpan<string> words) => words is [var a, var b, .. var values]
+            ? new(ScenarioValueText.ParseInt(a), ScenarioValueText.ParseInt(b), Set(Knobs.Link, _scenario.Network, values))
+            : throw new FormatException("a link needs two zones, as in: link 1 2 floor=30ms");
 
         private Scenario Calm(ReadOnlySpan<string> words)
         {

@@ -1,5 +1,6 @@
 using Quorate.Kernel;
 using Quorate.Simulation.Actors;
+using static Quorate.Simulation.FaultText;
 using static Quorate.Simulation.Swarm;
 using static Quorate.Simulation.SwarmWorlds;
 
@@ -34,6 +35,8 @@ internal static class SpecialWorlds
         <= 450 => WithDamageOfFormerLeader(Quiet(scenario)),
         <= 480 => WithSnapshotsUnderListeners(Quiet(scenario)),
         <= 510 => WithInterruptedRemovalOfLeader(Quiet(scenario)),
+        >= 2400 and < 2410 => Deployments.BusyProcessors(scenario.Seed),
+        >= 2410 and < 2430 => Deployments.FarZone(scenario.Seed),
         >= 2895 and < 2920 => WithOnlyVoterAndRival(Quiet(scenario)),
         _ => null,
     };
@@ -399,6 +402,4 @@ internal static class SpecialWorlds
             ],
         }, LatePinger.Name, 8);
     }
-
-    private static Fault Parse(string line) => FaultText.Parse(line.Split(' '));
 }

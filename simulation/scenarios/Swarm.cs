@@ -21,7 +21,8 @@ internal static class Swarm
         if (SpecialWorlds.Draw(scenario) is { } special)
             return special;
         var regular = SwarmClients.Vary(WithFaults(scenario));
-        return SwarmWorlds.WithWitnesses(scenario.Choice("swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular));
+        var varied = scenario.Choice("swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular);
+        return Deployments.Vary(SwarmWorlds.WithWitnesses(varied));
     }
 
     /// <summary>Returns the members, settings and ordinary clients of a seed, without faults.</summary>

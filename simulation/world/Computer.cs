@@ -49,6 +49,9 @@ internal abstract class Computer : IEventTarget
     /// <summary>The earliest time at which a paused process continues.</summary>
     public TrueTime PausedUntil { get; private set; }
 
+    /// <summary>How long the computer waits for its name server before it opens a connection.</summary>
+    public TimeSpan LookupTime { get; set; }
+
     /// <summary>The number of messages that have left the inbox, and so the position of the oldest one in it.</summary>
     public long Taken { get; private set; }
 

@@ -28,7 +28,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
 
     public MemberComputer(World world, ServerId id, int node, DriftingClock clock) : base(world, $"member {id}", node, clock)
     {
-        Id = id;
+        (Id, Processor) = (id, new(world.Scenario));
         (Settings, Limits, Switches) = (world.Scenario.SettingsOf(id), world.Scenario.Limits, new(this));
         _seeds = new(world.Seed, $"server {id}");
         _crashChance = new(world.Seed, $"fate {id}");
@@ -41,6 +41,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public ServerId Id { get; }
 
     public SimDisk Disk { get; }
+
+    public Processor Processor { get; }
 
     /// <summary>The settings of the current server.</summary>
     public Settings Settings { get; private set; }
@@ -225,6 +227,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.DiskFirst?.Sends(Id, to, frame);
         World.QuorumRule?.Sends(this, to, frame);
         World.RecoveryRule?.Sends(this, frame);
+        Processor.CountSend(ulong.MaxValue - to.Value);
         World.Network.Between(Node, World.NodeOf(to)).Send(Node, frame);
     }
 
@@ -234,6 +237,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.EventDelay?.Sends(this, frames);
         if (!_connections.TryGetValue(to.Value, out var link))
             return;
+        Processor.CountSend(to.Value);
         link.Reply(frames);
         _scheduler!.Replied(link);
     }
@@ -283,7 +287,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.DiagramData?.Asked(Node, request);
         World.DiskFirst?.Asked(Id, request, bytes);
         World.LastCopy?.Asked(this, request);
-        Disk.Take(request, bytes);
+        Disk.Take(request, bytes, after: Processor.Spent);
     }
 
     void IDiskOwner.DiskDone(DiskTicket ticket, DiskOutcome outcome, PooledBytes found)
@@ -335,6 +339,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     protected override TimeSpan Process(in ClockReading now)
     {
         var server = _driver!.Server;
+        Processor.BeginBatch(server);
         Switches.Apply(server.Raft);
         BeforeBatch = (server.NextDeadline, server.Machine.Zxid);
         // Deadlines come first: one that passed while the process was busy is handled before the inbox.
@@ -351,6 +356,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         var work = new StepWork(server, inputBytes: 0);
         _driver.EndBatch();
         Switches.Collect(server.Raft);
+        var time = Processor.EndBatch();
         Check(work, input: null);
         CheckIdling(server, now, inputs + frames);
         World.Restores.Collect(this, server);
@@ -364,7 +370,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         }
         if (_driver is not null && World.Copy is { } copy)
             _driver = new(copy(server, this), new(this));
-        return new(World.Scenario.BatchTime.Ticks + World.Scenario.InputTime.Ticks * inputs);
+        return time;
     }
 
     /// <summary>Passes the messages of one batch to the server or the scheduler, and returns their number.</summary>
@@ -400,6 +406,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     {
         World.Digest.Add(Node, 0x100 + (int)input.Kind, input.Subject, input.Now.Instant.Ticks, input.Bytes);
         var work = new StepWork(_driver!.Server, input.Bytes.Length);
+        Processor.CountInput();
         _driver.Deliver(in input);
         Check(work, input.Kind);
     }

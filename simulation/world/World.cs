@@ -424,8 +424,7 @@ internal sealed class World : IEventTarget
     /// Returns the time that elections and commits may take in addition to three timeouts, including disk stalls and new connections.
     /// </summary>
     private static TimeSpan ExpirySlackOf(Scenario scenario) =>
-        TimeSpan.FromSeconds(3) + 20 * (scenario.Settings.ElectionTimeout
-            + scenario.Network.Floor + scenario.Network.Tail + scenario.Disk.Flush + scenario.Disk.Tail);
+        TimeSpan.FromSeconds(3) + 20 * (scenario.Settings.ElectionTimeout + scenario.Latency + scenario.Disk.Flush + scenario.Disk.Tail);
 
     /// <summary>
     /// Returns the longest time between two touches of a session. A server touches three times in the shortest timeout, and repeats a touch

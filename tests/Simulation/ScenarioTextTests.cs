@@ -12,7 +12,7 @@ public class ScenarioTextTests
     private static readonly Gen<FaultTarget> GenTarget = Gen.OneOf(
         Gen.Int[1, 5].Select(static id => FaultTarget.Member(new((byte)id))), Gen.Int[1, 3].Select(FaultTarget.Client),
         Gen.Const(FaultTarget.Leader), Gen.Const(FaultTarget.FormerLeader), Gen.Const(FaultTarget.Follower), Gen.Const(FaultTarget.Others),
-        Gen.Const(FaultTarget.Clients));
+        Gen.Const(FaultTarget.Clients), Gen.Int[1, 3].Select(static zone => new FaultTarget(FaultTargetKind.Zone, zone)));
 
     private static readonly Gen<TimeSpan> GenSpan = Gen.Long[1, 100_000_000].Select(static ticks => new TimeSpan(ticks));
 
@@ -77,6 +77,8 @@ public class ScenarioTextTests
             Faults = [],
             Expectations = [],
             Core = [],
+            Zones = parsed.Zones,
+            Links = parsed.Links,
             Settings = parsed.Settings,
             Limits = parsed.Limits,
             NextSettings = parsed.NextSettings,
@@ -87,6 +89,8 @@ public class ScenarioTextTests
         Assert.Equal(scenario.Limits, parsed.Limits);
         Assert.Equivalent(scenario.NextSettings ?? scenario.Settings, parsed.NextSettings ?? parsed.Settings, strict: true);
         Assert.Equal(scenario.NextLimits ?? scenario.Limits, parsed.NextLimits ?? parsed.Limits);
+        Assert.Equal(scenario.Zones, parsed.Zones);
+        Assert.Equal(scenario.Links, parsed.Links);
         Assert.Equal(scenario.Core, parsed.Core);
         Assert.Equal(scenario.Clients, parsed.Clients);
         Assert.Null(scenario.Check());
@@ -107,6 +111,9 @@ public class ScenarioTextTests
     [InlineData("storm 5", "line 1: '5' is not a duration, such as 12.5s, 200ms or 50us")]
     [InlineData("disk colour=red", "line 1: unknown name 'colour'. Known names: access, flush, tail, stalls, stall, bandwidth")]
     [InlineData("disk flush", "line 1: 'flush' does not have the form name=value")]
+    [InlineData("link 1", "line 1: a link needs two zones, as in: link 1 2 floor=30ms")]
+    [InlineData("link 1 2 loss=5", "line 1: unknown name 'loss'. Known names: floor, tail, bandwidth")]
+    [InlineData("process slowdown=0", "slowdown and bandwidth must be at least 1")]
     [InlineData("client 2", "line 1: clients must be in order: this must be client 1")]
     [InlineData("at 1s explode 1", "line 1: 'explode' is not a fault. Possible values: pause, kill, crash")]
     [InlineData("at 1s cut 1 for 2s", "line 1: a cut needs two sides, as in: cut 1,2 -> 3 or cut 1 | 2,3")]
@@ -149,7 +156,7 @@ public class ScenarioTextTests
         Receivers = fault.HasTwoSides ? fault.Receivers : [],
         BothWays = fault.HasTwoSides && fault.BothWays,
         Amount = fault.Kind is FaultKind.Slow or FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes or FaultKind.Jump
-            or FaultKind.FailReads
+            or FaultKind.FailReads or FaultKind.Lookup
             ? fault.Amount
             : 0,
         Mode = fault.Kind == FaultKind.Crash ? fault.Mode : default,

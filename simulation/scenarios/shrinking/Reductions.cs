@@ -77,6 +77,8 @@ internal static class Reductions
             },
             scenario with { Others = OthersState.Well }, scenario with { Core = [] },
             scenario with { NextSettings = null }, scenario with { NextLimits = null },
+            scenario with { Links = [] }, .. scenario.Links.Select(link => scenario with { Links = [.. scenario.Links.Except([link])] }),
+            scenario with { Zones = [] }, WithClients(scenario, static client => client with { Zone = 1 }),
             WithClients(scenario, static client => client with { WritesGuarded = false }),
             WithClients(scenario, static client => client with { Habit = default }),
             WithClients(scenario, static client => client with { Witness = default }),

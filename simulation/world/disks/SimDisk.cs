@@ -105,10 +105,10 @@ internal sealed class SimDisk(
     /// </summary>
     public void AwaitFlush(FaultCue cue, DiskFileKind kind, Func<bool> then) => _awaited.Add((cue, kind, then));
 
-    /// <summary>Starts a request.</summary>
-    public void Take(in Effect request, ReadOnlySpan<byte> bytes)
+    /// <summary>Starts a request, at once or after a delay.</summary>
+    public void Take(in Effect request, ReadOnlySpan<byte> bytes, TimeSpan after = default)
     {
-        var at = events.Now + Duration(request);
+        var at = events.Now + after + Duration(request);
         if (request.Kind != EffectKind.DiskList)
         {
             // An empty file counts as missing. It exists only to keep the requests on it in order.

@@ -80,7 +80,11 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>A zxid up to which the client must have got all events, since the server has closed the connection in order.</summary>
     public Zxid CompleteThrough { get; private set; }
 
-    public void Dial() => Send(0, Segment.Dial, default);
+    public void Dial()
+    {
+        _lastArrival[1] = world.Now + network.LookUp(client.Node, member.Node);
+        Send(0, Segment.Dial, default);
+    }
 
     /// <summary>Sends bytes from the client.</summary>
     public void Ask(ReadOnlySpan<byte> bytes)

@@ -14,7 +14,7 @@ internal sealed class Network
     {
         public int Cuts;
         public TrueTime ClogUntil;
-        public TrueTime DelayedUntil;   // of data that a clog holds back; later data of its connection wait behind it
+        public TrueTime DelayedUntil;   // of data that a clog or a lookup holds back; later data of its connection wait behind it
         public TrueTime LineFreeAt;
         public RandomStream Chance;
     }
@@ -25,6 +25,7 @@ internal sealed class Network
     private readonly int _members;
     private readonly PeerLink[] _peers;
     private readonly List<ClientLink> _clients = [];
+    private readonly Dictionary<(int From, int To), (NetworkPlan Plan, TrueTime FreeAt)> _zoneLinks = [];
     private readonly List<(int From, int To, Fault Fault, TrueTime Until)> _filters = [];
     private ulong _connections;
 
@@ -34,6 +35,8 @@ internal sealed class Network
         _directions = new Direction[nodes * nodes];
         for (var i = 0; i < _directions.Length; i++)
             _directions[i].Chance = new(world.Seed, $"link {i / nodes} {i % nodes}");
+        foreach (var link in world.Scenario.Links)
+            _zoneLinks[(link.A, link.B)] = _zoneLinks[(link.B, link.A)] = (link.Plan, default);
         _peers = new PeerLink[members * members];
         for (var a = 0; a < members; a++)
             for (var b = a + 1; b < members; b++)
@@ -64,14 +67,32 @@ internal sealed class Network
         return false;
     }
 
-    /// <summary>Returns when data sent now arrives.</summary>
+    /// <summary>Returns how long a new connection waits for a name. Of two members, the one with the faster answer opens it.</summary>
+    public TimeSpan LookUp(int from, int to)
+    {
+        var wait = _world.Computers[from].LookupTime;
+        if (from < _members && _world.Computers[to].LookupTime < wait)
+            wait = _world.Computers[to].LookupTime;
+        if (wait <= TimeSpan.Zero)
+            return TimeSpan.Zero;
+        _world.Counts.Fired(FaultClass.SlowLookup);
+        _directions[from * _nodes + to].DelayedUntil = _world.Now + wait;
+        return wait;
+    }
+
+    /// <summary>Returns when data sent now arrives. A member sends only when it has done the work of its batch so far.</summary>
     public TrueTime Arrival(int from, int to, int bytes)
     {
         ref var direction = ref _directions[from * _nodes + to];
-        var plan = _world.Scenario.Network;
-        var sent = TrueTime.Later(_world.Now, direction.LineFreeAt) + new TimeSpan(bytes * TimeSpan.TicksPerSecond / plan.BytesPerSecond);
+        var zones = _zoneLinks.Count == 0 ? default : (_world.Scenario.ZoneOf(from), _world.Scenario.ZoneOf(to));
+        var isShared = _zoneLinks.TryGetValue(zones, out var shared);
+        var (plan, freeAt) = isShared ? shared : (_world.Scenario.Network, direction.LineFreeAt);
+        var sent = TrueTime.Later(_world.Now, freeAt) + new TimeSpan(bytes * TimeSpan.TicksPerSecond / plan.BytesPerSecond);
         direction.LineFreeAt = sent;
-        var at = sent + plan.Floor + direction.Chance.Exponential(plan.Tail);
+        if (isShared)
+            _zoneLinks[zones] = (plan, sent);
+        var work = from < _members ? _world.MemberAt(from).Processor.Spent : TimeSpan.Zero;
+        var at = sent + work + plan.Floor + direction.Chance.Exponential(plan.Tail);
         if (at >= direction.ClogUntil)
             return at;
         direction.DelayedUntil = direction.ClogUntil;

@@ -38,3 +38,6 @@ internal sealed record NetworkPlan
     /// <summary>The rate at which a client connection breaks directly after a watch event or a reply to setWatches, per million.</summary>
     public int EventBreaks { get; init; }
 }
+
+/// <summary>The latency and bandwidth between two zones. All connections in one direction share the bandwidth.</summary>
+internal sealed record ZoneLink(int A, int B, NetworkPlan Plan);

@@ -193,10 +193,11 @@ internal sealed class PeerLink : IEventTarget, ILink
             return;
         _open = true;
         _epoch++;
+        var lookup = _network.LookUp(_nodes[0], _nodes[1]);
         for (var side = 0; side < 2; side++)
         {
             _processNumbers[side] = Member(side).ProcessNumber;
-            _lastArrival[side] = _network.Arrival(_nodes[1 - side], _nodes[side], 0);
+            _lastArrival[side] = _network.Arrival(_nodes[1 - side], _nodes[side], 0) + lookup;
             _world.Events.Add(_lastArrival[side], this, (int)EventKind.Up0 + side, _epoch);
         }
     }

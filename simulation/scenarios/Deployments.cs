@@ -1,0 +1,76 @@
+using Quorate.Simulation.Net;
+using static Quorate.Simulation.Swarm;
+
+namespace Quorate.Simulation;
+
+/// <summary>The part of the swarm that draws where and how an ensemble is operated: its processors and its zones.</summary>
+internal static class Deployments
+{
+    /// <summary>Varies a scenario that has its faults.</summary>
+    public static Scenario Vary(Scenario scenario) => WithZones(WithSlowProcessors(scenario));
+
+    /// <summary>Returns a world in which writers keep slow processors busy. The ensemble must keep its throughput and its leader.</summary>
+    public static Scenario BusyProcessors(ulong seed) => ScenarioText.Parse($"""
+        seed {seed}
+        process slowdown=30
+        {string.Join('\n', Enumerable.Range(1, 12).Select(static number => $"client {number} workload=writer think=2ms"))}
+        warm-up 1s
+        storm 3s
+        expect setData 3000
+        expect elections 1..1
+        """);
+
+    /// <summary>Returns a world with a client that reaches only the far member. The near members are busy without waiting for it.</summary>
+    public static Scenario FarZone(ulong seed) => ScenarioText.Parse($"""
+        seed {seed}
+        limits inflightFrames=4
+        zones 1,1,2
+        link 1 2 floor=30ms
+        client 1 workload=syncers think=4ms operations=100000
+        client 2 workload=writer zone=2
+        warm-up 1s
+        storm 8s
+        at 0s cut c1 | 3 for 9s
+        at 0s cut c2 | 1,2 for 9s
+        expect setData 12
+        """);
+
+    /// <summary>Slows the members down until a batch for each of them takes a good part of a heartbeat interval.</summary>
+    private static Scenario WithSlowProcessors(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm processors");
+        var round = (scenario.BatchTime + scenario.SendTime).Ticks * scenario.Servers * Pick(ref chance, 5, 10, 40);
+        var slowdown = (int)Math.Max(1, scenario.Settings.HeartbeatInterval.Ticks / round);
+        return chance.Below(5) > 0 ? scenario : scenario with { Slowdown = slowdown, BatchInputs = 256 };
+    }
+
+    /// <summary>Spreads the computers over zones. Whole zones lose power, are cut off, or wait for their name server.</summary>
+    private static Scenario WithZones(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm zones");
+        if (chance.Below(5) > 0)
+            return scenario;
+        var zones = 2 + chance.Below(2);
+        var faults = Enumerable.Range(0, chance.Below(4)).Select(_ => $"at {During(scenario, ref chance)}ms " + Pick(
+            ref chance, "crash Z", "cut Z | others,clients", "cut Z -> others,clients", $"lookup Z by {chance.Below(3000)}ms",
+            $"lookup others,clients by {chance.Below(3000)}ms").Replace("Z", $"z{1 + chance.Below(zones)}", StringComparison.Ordinal)
+            + $" for {1 + chance.Below(4000)}ms");
+        return WithFaults(scenario, faults) with
+        {
+            Zones = [.. scenario.Ids.Select(_ => 1 + chance.Below(zones))],
+            Clients = [.. scenario.Clients.Select(plan => plan with { Zone = 1 + chance.Below(zones) })],
+            Links = [.. Enumerable.Range(1, zones == 2 ? 1 : 3).Select(zone => new ZoneLink(zone, zone % zones + 1, scenario.Network with
+            {
+                Floor = TimeSpan.FromMilliseconds(Pick(ref chance, 1, 5, 30)),
+                BytesPerSecond = Pick(ref chance, 2_000_000, 100_000_000),
+            }))],
+        };
+    }
+
+    /// <summary>Returns a time in the storm, in milliseconds.</summary>
+    private static int During(Scenario scenario, ref RandomStream chance) =>
+        (int)scenario.WarmUp.TotalMilliseconds + chance.Below((int)scenario.Storm.TotalMilliseconds);
+
+    private static Scenario WithFaults(Scenario scenario, IEnumerable<string> lines) =>
+        scenario with { Faults = [.. scenario.Faults.Concat(lines.Select(FaultText.Parse)).OrderBy(static fault => fault.At)] };
+}

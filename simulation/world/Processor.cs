@@ -1,0 +1,38 @@
+using Quorate.Kernel;
+
+namespace Quorate.Simulation;
+
+/// <summary>The processor of a member: it turns the work that a batch counts into time (docs/world.md#time-is-spent).</summary>
+internal sealed class Processor(Scenario scenario)
+{
+    private readonly HashSet<ulong> _sockets = [];
+    private Server? _server;
+    private long _workBefore;
+    private int _inputs;
+
+    /// <summary>The time of all batches so far, of all servers on this computer.</summary>
+    public TimeSpan Busy { get; private set; }
+
+    public TimeSpan LongestBatch { get; private set; }
+
+    /// <summary>The time that the present batch has taken so far; zero between batches.</summary>
+    /// <remarks>The count of work falls when a received snapshot replaces the state.</remarks>
+    public TimeSpan Spent => _server is null ? TimeSpan.Zero : new(scenario.Slowdown * (scenario.InputTime.Ticks * _inputs
+        + scenario.SendTime.Ticks * _sockets.Count + scenario.WorkTime.Ticks * Math.Max(0, _server.Work - _workBefore) / 1000));
+
+    public void BeginBatch(Server server) => (_server, _workBefore, _inputs) = (server, server.Work, 0);
+
+    public void CountInput() => _inputs++;
+
+    /// <summary>Counts a socket. A host writes to each at most once in a batch.</summary>
+    public void CountSend(ulong socket) => _sockets.Add(socket);
+
+    /// <summary>Ends the batch, and returns its time.</summary>
+    public TimeSpan EndBatch()
+    {
+        var time = Spent + new TimeSpan(scenario.Slowdown * scenario.BatchTime.Ticks);
+        (Busy, LongestBatch, _server) = (Busy + time, time > LongestBatch ? time : LongestBatch, null);
+        _sockets.Clear();
+        return time;
+    }
+}

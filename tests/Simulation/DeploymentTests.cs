@@ -1,0 +1,76 @@
+using Quorate.Simulation;
+using Quorate.Simulation.Shrinking;
+
+namespace Quorate.Tests.Simulation;
+
+/// <summary>Batches take time by their work, and zones have links and faults of their own.</summary>
+public class DeploymentTests
+{
+    [Fact]
+    public void A_member_is_busy_for_the_work_that_it_counts()
+    {
+        const string OnlyWork = "members 1\nclient 1 workload=bulk operations=100\nprocess batch=0s input=0s send=0s";
+        var member = Run(OnlyWork + " work=1ms").Members[0];
+        Assert.InRange(member.Processor.Busy.TotalMicroseconds / member.Server!.Work, 0.95, 1.05);
+        Assert.Equal(TimeSpan.Zero, Run(OnlyWork + " work=0s").Members[0].Processor.Busy);
+    }
+
+    [Theory]
+    [InlineData("", 0, 5)]
+    [InlineData("process batch=0s slowdown=1000", 11, 40)]
+    [InlineData("zones 2\nlink 2 1 floor=25ms", 50, 55)]
+    [InlineData("zones 2\nlink 1 2 bandwidth=1000", 100, 200)]
+    [InlineData("zones 2\nlink 2 3 floor=25ms", 0, 5)]
+    public void A_write_waits_for_the_processor_and_for_the_link_between_its_zones(string lines, int least, int most)
+    {
+        var writes = Run($"members 1\nclient 1 workload=writer\n{lines}").HistoryCheckers.History.Operations
+            .Where(static operation => operation.Request.Op == OpCode.SetData);
+        Assert.InRange(writes.Min(static write => write.Returned - write.Sent).TotalMilliseconds, least, most);
+    }
+
+    [Theory]
+    [InlineData("c1"), InlineData("z2"), InlineData("others")]
+    public void A_slow_name_server_delays_new_connections(string targets)
+    {
+        var world = Run($"client 1 workload=writer zone=2\nat 0s lookup {targets} for 1s by 2s");
+        Assert.InRange(world.HistoryCheckers.History.Sessions[0].At.Ticks, 2 * TimeSpan.TicksPerSecond, 4 * TimeSpan.TicksPerSecond);
+    }
+
+    [Fact]
+    public void The_loss_of_a_zone_takes_its_members_and_its_clients()
+    {
+        var world = new World(ScenarioText.Parse("zones 1,2,2\nclient 1 zone=2\nclient 2\nat 1s crash z2 for 5s keep"));
+        world.Start();
+        world.RunUntil(new(2 * TimeSpan.TicksPerSecond));
+        Assert.Equal([true, false, false, false, true], world.Computers.Select(static computer => computer.IsUp));
+    }
+
+    [Fact]
+    public void The_shrinker_removes_zones_and_slow_processors()
+    {
+        var scenario = ScenarioText.Parse("process slowdown=9\nzones 1,2,3\nlink 1 2 floor=9ms\nlink 1 3 floor=9ms\nclient 1 zone=2");
+        var simpler = Reductions.WithDefaults(scenario);
+        Assert.Contains(simpler, static it => it.Slowdown == 1);
+        Assert.Contains(simpler, static it => it.Links.Count == 1);
+        Assert.Contains(simpler, static it => it.Zones.Count == 0);
+        Assert.Contains(simpler, static it => it.Clients[0].Zone == 1);
+    }
+
+    [Fact]
+    public void The_swarm_draws_each_kind_of_world()
+    {
+        var scenarios = Enumerable.Range(1, 500).Select(static seed => Swarm.Expand((ulong)seed)).ToList();
+        Assert.Contains(scenarios, static it => it.Slowdown > 100);
+        Assert.Contains(scenarios, static it => it.Links.Select(static link => link.Plan).Distinct().Count() > 1);
+        var faults = scenarios.SelectMany(static it => it.Faults).ToList();
+        Assert.Contains(faults, static fault => fault is { Kind: FaultKind.Crash, Targets: [{ Kind: FaultTargetKind.Zone }] });
+        Assert.All([FaultKind.Lookup], kind => Assert.Contains(faults, fault => fault.Kind == kind));
+    }
+
+    private static World Run(string lines)
+    {
+        var world = new World(ScenarioText.Parse($"warm-up 2s\nstorm 3s\n{lines}"));
+        Assert.Null(world.Run().Violation);
+        return world;
+    }
+}
