@@ -31,6 +31,9 @@ internal abstract class Checker
     /// <summary>Called when a member's disk is emptied on purpose, so that the member may forget everything.</summary>
     public virtual void Wiped(ServerId member) { }
 
+    /// <summary>Called when a restored or imported ensemble starts. Its log continues after the index, and its terms still grow.</summary>
+    public virtual void CutOver(LogIndex start, bool losesWrites) { }
+
     /// <summary>See <see cref="ITrace.RoleChanged"/>.</summary>
     public virtual void Became(ServerId member, Role role, Term term, ServerId leader) { }
 

@@ -59,6 +59,8 @@ internal sealed class Checkers(EventQueue events)
             checker.Wiped(member);
     }
 
+    public void CutOver(LogIndex start, bool losesWrites) => Array.ForEach(_checkers, checker => checker.CutOver(start, losesWrites));
+
     public void Became(ServerId member, Role role, Term term, ServerId leader)
     {
         Write($"member {member} is {role} of term {term}{(leader == default ? "" : $", led by {leader}")}.", member);

@@ -14,6 +14,9 @@ internal sealed class Expectations(World world) : Checker
     private LogIndex _last;
 
     /// <inheritdoc/>
+    public override void CutOver(LogIndex start, bool losesWrites) => _last = start;
+
+    /// <inheritdoc/>
     public override void Became(ServerId member, Role role, Term term, ServerId leader)
     {
         if (role != Role.Leader || term <= _term)

@@ -25,6 +25,9 @@ internal sealed class LeaderProgress(World world) : Checker
     public static TimeSpan ProgressTimeout(Server leader) => 4 * leader.ElectionTimeout + TimeSpan.FromSeconds(1);
 
     /// <inheritdoc/>
+    public override void CutOver(LogIndex start, bool losesWrites) => _committed = start;
+
+    /// <inheritdoc/>
     public override void Became(ServerId member, Role role, Term term, ServerId leader) => _since = TrueTime.Never;
 
     /// <inheritdoc/>

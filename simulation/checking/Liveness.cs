@@ -86,6 +86,9 @@ internal sealed class Liveness : HistoryChecker
         _open.FirstOrDefault(operation => operation.Called < since && _clients.Contains(operation.Client));
 
     /// <inheritdoc/>
+    public override void CutOver(LogIndex start, bool losesWrites) => (_applied, LastCommitted) = (start, default);
+
+    /// <inheritdoc/>
     public override void Started(ServerId member) => Of(member).Status = default;
 
     /// <inheritdoc/>

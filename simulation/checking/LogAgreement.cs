@@ -20,6 +20,9 @@ internal sealed class LogAgreement : Checker
         ? (agreed.Term, agreed.Chain) == (entry.Term, entry.Chain) : null;
 
     /// <inheritdoc/>
+    public override void CutOver(LogIndex start, bool losesWrites) => _committed.RemoveRange(1, _committed.Count - 1);
+
+    /// <inheritdoc/>
     public override void Committed(ServerId member, LogIndex index, Term term, ulong chain)
     {
         Advance(member, index);

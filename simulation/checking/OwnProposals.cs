@@ -14,6 +14,9 @@ internal sealed class OwnProposals : Checker
     private LogIndex _reached;
 
     /// <inheritdoc/>
+    public override void CutOver(LogIndex start, bool losesWrites) => _reached = start;
+
+    /// <inheritdoc/>
     public override void Applied(ServerId member, in AppliedEntry entry)
     {
         if (entry.Index <= _reached)

@@ -140,7 +140,8 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
         var raft = member.Server!.Raft;
         var applied = member.Server.Machine.MembershipIn(raft.Identity.Ensemble);
         var last = applied.IsEmpty ? raft.AppliedMembership : Membership.Decode(applied);
-        for (var index = raft.Applied.Next; index <= raft.Log.Last; index = index.Next)
+        var from = raft.Applied > raft.Log.Base ? raft.Applied : raft.Log.Base;   // a restored member has a state before consensus begins
+        for (var index = from.Next; index <= raft.Log.Last; index = index.Next)
             last = Reconfigurer.MembershipIn(raft.Log[index].Body) ?? last;
         if (!last.Equals(raft.Membership))
             Report($"Member {member.Id} uses the membership {raft.Membership}, but the last in its log is {last}.");

@@ -16,6 +16,13 @@ internal sealed class SilenceRule(HistoryCheckerSettings rules) : HistoryChecker
     private LogIndex _applied;
 
     /// <inheritdoc/>
+    public override void CutOver(LogIndex start, bool losesWrites)
+    {
+        _applied = start;
+        _silences.Clear();
+    }
+
+    /// <inheritdoc/>
     public override void Applied(ServerId member, in AppliedEntry entry)
     {
         if (entry.Index <= _applied)

@@ -12,6 +12,9 @@ internal sealed class TreeAgreement : Checker
     private readonly List<(Zxid Zxid, Digest Digest, ServerId First)> _states = [default];
 
     /// <inheritdoc/>
+    public override void CutOver(LogIndex start, bool losesWrites) => _states.Clear();
+
+    /// <inheritdoc/>
     public override void Applied(ServerId member, in AppliedEntry entry) => Compare(member, entry.Index, entry.Zxid, entry.Digest);
 
     /// <inheritdoc/>

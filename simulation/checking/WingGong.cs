@@ -39,6 +39,13 @@ internal sealed class WingGong(string prefix = "/isle", bool readsAreLinearizabl
     public (int Judged, int Undecided) Count { get; private set; }
 
     /// <inheritdoc/>
+    public override void CutOver(LogIndex start, bool losesWrites)
+    {
+        foreach (var island in _islands.Values)
+            island.IsLeftOut |= losesWrites;
+    }
+
+    /// <inheritdoc/>
     public override void Called(Operation operation)
     {
         var call = _clock++;

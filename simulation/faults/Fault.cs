@@ -58,10 +58,18 @@ public enum FaultKind
     Enable,
     /// <summary>Makes reads and listings of files fail, at a rate per million. The files stay intact.</summary>
     FailReads,
-    /// <summary>Takes a backup, which is restored twice after the run. It has no effect in a world with programs.</summary>
+    /// <summary>Stops all members, and starts a new ensemble from the newest backup, which is restored on the target.</summary>
     Restore,
     /// <summary>Delays each connection that a computer opens by an amount in milliseconds, as a slow name server does.</summary>
     Lookup,
+    /// <summary>Makes a member take a backup.</summary>
+    Backup,
+    /// <summary>Stops all members, and starts a new ensemble from an import of their state into the target. Sessions continue.</summary>
+    Import,
+    /// <summary>Restarts a member with the previous release, and with the newest at the end.</summary>
+    Downgrade,
+    /// <summary>Makes a member ask the others for their releases, and commit the newest format version at the end.</summary>
+    Commit,
 }
 
 /// <summary>The flush that a crash or a kill waits for after its start time.</summary>
@@ -229,7 +237,7 @@ public sealed record Fault
     /// <summary>Whether the fault has a duration.</summary>
     public bool Lasts =>
         Kind is not (FaultKind.Restart or FaultKind.Jump or FaultKind.Rot or FaultKind.Misdirect or FaultKind.Snapshot or FaultKind.Transfer
-        or FaultKind.Reconfig or FaultKind.Restore);
+        or FaultKind.Reconfig or FaultKind.Restore or FaultKind.Backup or FaultKind.Import);
 
     /// <summary>Returns the line of the fault in a scenario.</summary>
     public override string ToString() => FaultText.Print(this);

@@ -65,6 +65,8 @@ internal enum FaultClass
     RareBranch,
     /// <summary>A new connection waited for a name server.</summary>
     SlowLookup,
+    /// <summary>An ensemble changed to the newest format version.</summary>
+    Upgrade,
 }
 
 /// <summary>
@@ -83,16 +85,7 @@ internal sealed class FaultCounts
         Enum.GetValues<Failpoint>().Where(point => _failpoints[(int)point] == 0).Select(ScenarioValueText.Name);
 
     /// <summary>The total of all classes.</summary>
-    public long Total
-    {
-        get
-        {
-            var total = 0L;
-            foreach (var count in _counts)
-                total += count;
-            return total;
-        }
-    }
+    public long Total => _counts.Sum();
 
     /// <summary>Adds the counts of another run.</summary>
     public void Add(FaultCounts other)

@@ -175,6 +175,7 @@ internal sealed class Nemesis : IEventTarget
         FaultKind.Hold => _world.Counts[FaultClass.Reorder],
         FaultKind.Enable => _world.Counts[FaultClass.RareBranch],
         FaultKind.Lookup => _world.Counts[FaultClass.SlowLookup],
+        FaultKind.Restore or FaultKind.Import => _world.Cutovers.Count,
         _ => _operatorRequests,
     };
 
@@ -245,13 +246,20 @@ internal sealed class Nemesis : IEventTarget
                     _world.Counts.Fired(FaultClass.Restart);
                 member.Ask(OperatorRequest.Stop);
                 break;
-            case FaultKind.Snapshot:
+            case FaultKind.Snapshot or FaultKind.Backup or FaultKind.Commit:
                 _operatorRequests += member.IsUp ? 1 : 0;
-                member.Ask(OperatorRequest.Snapshot);
+                member.Ask(fault.Kind == FaultKind.Snapshot ? OperatorRequest.Snapshot
+                    : fault.Kind == FaultKind.Backup ? OperatorRequest.Backup : OperatorRequest.AskMembers);
                 break;
-            case FaultKind.Restore when _world.Restores.ArePlanned:
-                _operatorRequests += member.IsUp ? 1 : 0;
-                member.Ask(OperatorRequest.Backup);
+            case FaultKind.Restore:
+                _world.Cutovers.Restore(member);
+                break;
+            case FaultKind.Import:
+                _world.Cutovers.Import(member);
+                break;
+            case FaultKind.Downgrade:
+                _operatorRequests++;
+                member.Downgrade(isOn: true);
                 break;
             case FaultKind.Transfer:
                 _operatorRequests += member.Leads ? 1 : 0;
@@ -323,6 +331,13 @@ internal sealed class Nemesis : IEventTarget
                 break;
             case FaultKind.Revert when computer is MemberComputer member:
                 member.Revert();
+                break;
+            case FaultKind.Downgrade when computer is MemberComputer member:
+                member.Downgrade(isOn: false);
+                break;
+            case FaultKind.Commit when computer is MemberComputer member:
+                _world.FormatRule.IsCommitted = true;
+                member.Ask(OperatorRequest.CommitUpgrade);
                 break;
             case FaultKind.Enable when computer is MemberComputer member:
                 member.Switches.Disable(lasting.Fault.Branch);

@@ -3,11 +3,11 @@ using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;
 
-/// <summary>The part of the swarm that draws where and how an ensemble is operated: its processors and its zones.</summary>
+/// <summary>The part of the swarm that draws where and how an ensemble is operated: processors, zones, releases and backups.</summary>
 internal static class Deployments
 {
     /// <summary>Varies a scenario that has its faults.</summary>
-    public static Scenario Vary(Scenario scenario) => WithZones(WithSlowProcessors(scenario));
+    public static Scenario Vary(Scenario scenario) => WithUpgrade(WithZones(WithSlowProcessors(scenario)));
 
     /// <summary>Returns a world in which writers keep slow processors busy. The ensemble must keep its throughput and its leader.</summary>
     public static Scenario BusyProcessors(ulong seed) => ScenarioText.Parse($"""
@@ -34,6 +34,32 @@ internal static class Deployments
         at 0s cut c2 | 1,2 for 9s
         expect setData 12
         """);
+
+    /// <summary>Adds a restore or an import among the ordinary faults, or two of them among few elections, as they assume.</summary>
+    public static Scenario WithCutovers(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm cutovers");
+        var isTwice = chance.Below(2) == 0;
+        scenario = SwarmWorlds.WithModerateLoad(SwarmWorlds.WithClients(scenario, Pick(ref chance, "locker", "contender"), 2) with
+        {
+            Core = [],
+            Others = OthersState.Well,
+            Storm = TimeSpan.FromSeconds(isTwice ? 22 : 14),
+            Limits = scenario.Limits with { ZxidCounter = uint.MaxValue },
+            Network = isTwice ? new() : scenario.Network,
+            Disk = isTwice ? new() : scenario.Disk,
+        });
+        scenario = scenario with
+        {
+            Clients = [.. scenario.Clients.Select(static plan => plan.Workload == "probe" ? plan with { Workload = "watchers" } : plan)],
+            Faults = isTwice ? [] : [.. new SwarmFaults(scenario).Draw().Where(static it => !it.IsDamage && it.Kind != FaultKind.Jump)],
+        };
+        string[] faults = ["at 2.5s backup leader", "at 3s kill leader for 200ms", Cutover(4000), Cutover(16_000)];
+        return WithFaults(scenario, isTwice ? faults : faults[..^1]);
+
+        string Cutover(int at) =>
+            $"at {at + chance.Below(1500)}ms {Pick(ref chance, "restore", "restore", "import")} {1 + chance.Below(scenario.Members)}";
+    }
 
     /// <summary>Slows the members down until a batch for each of them takes a good part of a heartbeat interval.</summary>
     private static Scenario WithSlowProcessors(Scenario scenario)
@@ -65,6 +91,27 @@ internal static class Deployments
                 BytesPerSecond = Pick(ref chance, 2_000_000, 100_000_000),
             }))],
         };
+    }
+
+    /// <summary>Begins with the previous release. An operator tries to commit, while members are upgraded, rolled back and crash.</summary>
+    private static Scenario WithUpgrade(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm upgrade");
+        if (chance.Below(8) > 0)
+            return scenario;
+        List<string> faults = [.. scenario.Ids.Select(id => $"at 0s downgrade {id} for {During(scenario, ref chance)}ms")];
+        scenario = scenario with { Storm = scenario.Storm + TimeSpan.FromSeconds(5) };
+        for (var at = During(scenario, ref chance) / 2; at < (scenario.WarmUp + scenario.Storm).TotalMilliseconds; at += 1500)
+        {
+            var one = 1 + chance.Below(scenario.Servers);
+            faults.Add($"at {at}ms commit {1 + chance.Below(scenario.Members)} for 200ms");
+            faults.Add($"at {at + 100 + chance.Below(120)}ms " + Pick(
+                ref chance, $"clog others -> {one} for 300ms", $"slow {one} for 500ms x100", $"crash {one} for 100ms before superblock",
+                $"kill {one} for 100ms after superblock"));
+            if (chance.Below(3) == 0)
+                faults.Add($"at {at + 190 + chance.Below(40)}ms downgrade {one} for 1s");
+        }
+        return WithFaults(scenario, faults);
     }
 
     /// <summary>Returns a time in the storm, in milliseconds.</summary>

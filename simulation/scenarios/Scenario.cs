@@ -196,6 +196,8 @@ internal sealed record Scenario
             if (client.WritesGuarded && LockWorkload.Of(client.Workload) is null)
                 return $"client {client.Number} cannot write guarded, because only these workloads hold locks: "
                     + $"{string.Join(", ", LockWorkload.Names)}";
+        if (Faults.Any(static it => it.Kind == FaultKind.Restore) && Clients.Any(static it => it is { Workload: "probe", Program: null }))
+            return "a restore loses writes, which the workload probe reports: choose another workload";
         if (Slowdown < 1 || Links.Any(static link => link.Plan.BytesPerSecond < 1))
             return "slowdown and bandwidth must be at least 1";
         foreach (var expectation in Expectations)

@@ -17,7 +17,7 @@ internal static class SpecialWorlds
         <= 25 => WithFullLog(scenario),
         >= 2985 when scenario.Members <= 3 => WithBusyMembers(Quiet(scenario)),
         >= 2950 when scenario.Members <= 3 => WithBacklog(Quiet(scenario)),
-        >= 2920 and < 2940 => WithRestores(Quiet(scenario)),
+        >= 2300 and < 2400 => Deployments.WithCutovers(scenario),
         >= 2940 and < 2950 => WithManyStarts(Quiet(scenario)),
         _ when scenario.Members < 3 => null,
         <= 75 => WithRevertedDisk(Quiet(scenario)),
@@ -312,14 +312,6 @@ internal static class SpecialWorlds
             ],
         };
     }
-
-    /// <summary>Takes backups before and after an election, while clients hold a lock. No restore may repeat their tokens.</summary>
-    private static Scenario WithRestores(Scenario scenario) => WithClients(scenario with
-    {
-        WarmUp = TimeSpan.FromSeconds(2),
-        Storm = TimeSpan.FromSeconds(3),
-        Faults = [Parse("at 2.5s restore leader"), Parse("at 3s kill leader for 200ms"), Parse("at 4.5s restore 1")],
-    }, "locker", 3);
 
     /// <summary>Starts a member so often that only a snapshot keeps the number of its segments bounded. No other snapshot is due.</summary>
     private static Scenario WithManyStarts(Scenario scenario) => scenario with

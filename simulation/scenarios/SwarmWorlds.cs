@@ -69,7 +69,7 @@ internal static class SwarmWorlds
     }
 
     /// <summary>Slows down the busiest clients. They take most of a campaign's time, and hide timeouts behind their own traffic.</summary>
-    private static Scenario WithModerateLoad(Scenario scenario) => scenario with
+    public static Scenario WithModerateLoad(Scenario scenario) => scenario with
     {
         Clients = [.. scenario.Clients.Select(plan => plan.Workload == "sleepers" ? plan : plan with
         {

@@ -3,6 +3,8 @@ using System.Text;
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Storage;
+using Quorate.Simulation.Checking;
 using Quorate.Simulation.Disks;
 using Quorate.Simulation.Net;
 using Quorate.Simulation.Times;
@@ -22,6 +24,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     private RandomStream _seeds;
     private RandomStream _crashChance;
     private int _downFaults;          // active faults that keep it down
+    private int _downgrades;          // active faults that install the previous release
     private int _failedStarts;     // consecutive failed starts
     private int _idleCalls;    // consecutive calls for a deadline that was due again at once
     private bool _hasRecovered;  // its server has read its disk and takes part
@@ -50,6 +53,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>The limits of the current server.</summary>
     public Limits Limits { get; private set; }
 
+    /// <summary>Whether the current server is the previous release. It differs only in the newest format version that it knows.</summary>
+    public bool RunsPreviousRelease => Settings.NewestFormat < FormatVersion.Newest;
+
     public FailpointSwitches Switches { get; }
 
     /// <summary>The server that currently runs, or null.</summary>
@@ -72,7 +78,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// Whether the member works without faults, apart from its links. The time that a server reads before it takes part depends on the
     /// amount of data.
     /// </summary>
-    public bool IsHealthy => IsUp && _hasRecovered && PausedUntil <= World.Now && Disk.IsHealthy && !IsWiped;
+    public bool IsHealthy => IsUp && _hasRecovered && PausedUntil <= World.Now && Disk.IsHealthy && !IsWiped
+        && !(RunsPreviousRelease && World.FormatRule.IsUpgraded);
 
     /// <summary>Whether the member is behind another by more entries than a leader keeps in memory, or needs a snapshot.</summary>
     public bool IsFarBehind
@@ -108,7 +115,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>Whether the server still reads its disk.</summary>
     public bool IsReading => IsUp && !_hasRecovered;
 
-    /// <summary>Whether the disk has been emptied. Such a member no longer counts as healthy.</summary>
+    /// <summary>Whether the disk has been emptied. Such a member is not healthy, unless a new ensemble has begun.</summary>
     public bool IsWiped { get; private set; }
 
     /// <summary>Whether the member will not start again, because its disk is too badly damaged or the scenario keeps it down.</summary>
@@ -127,15 +134,16 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
 
     protected override Instant NextDeadline => _driver!.Server.NextDeadline;
 
-    /// <summary>Starts a server on the current disk, unless an active fault keeps the computer down.</summary>
+    /// <summary>Starts a server on the current disk, unless a fault keeps the computer down, or its release refuses the disk.</summary>
     public void Start()
     {
-        if (IsUp || _downFaults > 0 || IsGivenUp)
+        if (IsUp || _downFaults > 0 || IsGivenUp || (_downgrades > 0 && FormatRule.KeepsPreviousOut(this, isDurable: false)))
             return;
         (Role, Term, KnownLeader, _hasRecovered) = (Role.Follower, default, default, false);
         World.FaultAtlas.Starting(this);
         if (ProcessNumber == 1)
             (Settings, Limits) = (World.Scenario.SettingsOf(Id, World.Scenario.NextSettings), World.Scenario.NextLimits ?? Limits);
+        Settings = Settings with { NewestFormat = FormatVersion.Newest - (_downgrades > 0 ? 1u : 0) };
         var limits = Limits with { FirstSequenceNumber = World.Scenario.FirstSequenceNumber };
         _driver = new(new(Settings, limits, _seeds.Next(), this), new(this));
         _scheduler = new(Settings, limits, new(this));
@@ -170,6 +178,15 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public void AllowUp()
     {
         _downFaults--;
+        Start();
+    }
+
+    /// <summary>Begins or ends a fault that installs the previous release, and restarts the server in order.</summary>
+    public void Downgrade(bool isOn)
+    {
+        _downgrades += isOn ? 1 : -1;
+        if (RunsPreviousRelease != _downgrades > 0)
+            Ask(OperatorRequest.Stop);
         Start();
     }
 
@@ -286,6 +303,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.Digest.Add(Node, (int)request.Kind, request.Ticket.Value, request.Place.Offset, bytes);
         World.DiagramData?.Asked(Node, request);
         World.DiskFirst?.Asked(Id, request, bytes);
+        World.FormatRule.Asked(this, request);
         World.LastCopy?.Asked(this, request);
         Disk.Take(request, bytes, after: Processor.Spent);
     }
@@ -359,7 +377,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         var time = Processor.EndBatch();
         Check(work, input: null);
         CheckIdling(server, now, inputs + frames);
-        World.Restores.Collect(this, server);
+        World.Cutovers.Collect(this, server);
         if (server.State is ServerState.Failed or ServerState.Stopped)
             ServerEnded(server);
         else if (server.State is not ServerState.Recovering && !_hasRecovered)
@@ -504,6 +522,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     void ITrace.Applied(in AppliedEntry entry)
     {
         (AppliedIndex, _idleCalls) = (entry.Index, 0);
+        IsWiped &= World.Cutovers.Count == 0;
         World.Checkers.Applied(Id, entry);
     }
 }

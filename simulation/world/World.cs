@@ -39,14 +39,15 @@ internal sealed class World : IEventTarget
     /// <param name="checkers">The checkers, or null for all.</param>
     /// <param name="diagramData">Records what the diagram shows.</param>
     /// <param name="newProgram">Creates the computer of a client that runs user code.</param>
-    /// <param name="wallStart">The wall time at the start, if the world continues another one.</param>
     public World(
         Scenario scenario, IReadOnlyList<Checker>? checkers = null, DiagramData? diagramData = null,
-        Func<World, ClientPlan, int, DriftingClock, ClientComputer>? newProgram = null, WallTime? wallStart = null)
+        Func<World, ClientPlan, int, DriftingClock, ClientComputer>? newProgram = null)
     {
         (Scenario, DiagramData) = (scenario, diagramData);
-        Restores = new(this);
-        _wallStart = wallStart ?? (Restores.ArePlanned ? Restores.WallStart : new(1_700_000_000_000));
+        (Cutovers, FormatRule) = (new(this), new(this));
+        // A cutover needs a clock that gives terms, which it does since July 2026 (kernel/docs/design.md#cutover).
+        var cutsOver = scenario.Faults.Any(static fault => fault.Kind is FaultKind.Restore or FaultKind.Import);
+        _wallStart = new(cutsOver ? 1_800_000_000_000 : 1_700_000_000_000);
         diagramData?.Begin(this);
         Checkers = new(Events);
         HistoryCheckers = new(
@@ -140,8 +141,9 @@ internal sealed class World : IEventTarget
     /// <summary>The requests to the operator.</summary>
     public ReconfigQueue ReconfigQueue { get; }
 
-    /// <summary>The backups that are restored after the run.</summary>
-    public Restores Restores { get; }
+    public Cutovers Cutovers { get; }
+
+    public FormatRule FormatRule { get; }
 
     /// <summary>The locks and leaderships that clients hold.</summary>
     public LockHistory LockHistory { get; }
@@ -235,7 +237,6 @@ internal sealed class World : IEventTarget
             course();
             FaultAtlas.ReportLosses();
             Checkers.EndRun();
-            Restores.Run();
         });
         return new(
             Scenario, Checkers.Violation, Digest.ToString(), Now - TrueTime.Start, Events.ProcessedCount, Counts, Checkers.Log,
@@ -455,6 +456,7 @@ internal sealed class World : IEventTarget
         new ElectionSafety(), new CommitRule(), _logAgreement, new TreeAgreement(), new ZxidOrder(Scenario.Limits.ZxidCounter),
         new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), DiskFirst!, new LeaderProgress(this),
         new LeaderlessClients(this), QuorumRule!, RecoveryRule!, LastCopy!, new OrderlyStop(this), new Rest(this),
+        FormatRule, new RestoreOrder(),
         .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, new Expectations(this), new FinalTree(this), EventDelay!,
     ];
 

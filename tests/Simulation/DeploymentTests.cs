@@ -45,6 +45,16 @@ public class DeploymentTests
         Assert.Equal([true, false, false, false, true], world.Computers.Select(static computer => computer.IsUp));
     }
 
+    [Theory]
+    [InlineData("", true), InlineData("at 5s commit 1 for 100ms", false)]
+    public void The_previous_release_starts_only_before_the_commit(string commit, bool starts)
+    {
+        var world = new World(ScenarioText.Parse($"at 0s downgrade 2 for 1s\nat 6s downgrade 2 for 9s\n{commit}"));
+        world.Start();
+        Assert.True(world.RunUntil(new(10 * TimeSpan.TicksPerSecond)));
+        Assert.Equal(starts, world.Members[1].IsUp);
+    }
+
     [Fact]
     public void The_shrinker_removes_zones_and_slow_processors()
     {
@@ -64,7 +74,8 @@ public class DeploymentTests
         Assert.Contains(scenarios, static it => it.Links.Select(static link => link.Plan).Distinct().Count() > 1);
         var faults = scenarios.SelectMany(static it => it.Faults).ToList();
         Assert.Contains(faults, static fault => fault is { Kind: FaultKind.Crash, Targets: [{ Kind: FaultTargetKind.Zone }] });
-        Assert.All([FaultKind.Lookup], kind => Assert.Contains(faults, fault => fault.Kind == kind));
+        FaultKind[] kinds = [FaultKind.Lookup, FaultKind.Downgrade, FaultKind.Commit, FaultKind.Restore, FaultKind.Import];
+        Assert.All(kinds, kind => Assert.Contains(faults, fault => fault.Kind == kind));
     }
 
     private static World Run(string lines)

@@ -114,6 +114,7 @@ public class ScenarioTextTests
     [InlineData("link 1", "line 1: a link needs two zones, as in: link 1 2 floor=30ms")]
     [InlineData("link 1 2 loss=5", "line 1: unknown name 'loss'. Known names: floor, tail, bandwidth")]
     [InlineData("process slowdown=0", "slowdown and bandwidth must be at least 1")]
+    [InlineData("client 1\nat 4s restore 1", "a restore loses writes, which the workload probe reports")]
     [InlineData("client 2", "line 1: clients must be in order: this must be client 1")]
     [InlineData("at 1s explode 1", "line 1: 'explode' is not a fault. Possible values: pause, kill, crash")]
     [InlineData("at 1s cut 1 for 2s", "line 1: a cut needs two sides, as in: cut 1,2 -> 3 or cut 1 | 2,3")]

@@ -15,7 +15,7 @@ internal sealed class CommittedEntry
     public ServerId Origin { get; init; }
     public ReplicatedSettings Rules { get; init; }
     public SessionId Session { get; init; }
-    public uint Attachment { get; init; }
+    public uint Attachment { get; set; }
     public ulong Sequence { get; init; }
     public IReadOnlyList<ProvenIdentity> ProvenIdentities { get; init; } = AccessRules.NoIdentities;
 

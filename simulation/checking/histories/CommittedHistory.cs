@@ -1,6 +1,8 @@
+using System.Runtime.InteropServices;
 using Quorate.Kernel;
 using Quorate.Kernel.Ground;
 using Quorate.Kernel.Importing;
+using Quorate.Kernel.Machines;
 
 namespace Quorate.Simulation.Checking;
 
@@ -16,6 +18,7 @@ internal sealed class CommittedHistory : Checker
     // a client's identities rarely change
     private readonly Dictionary<ReadOnlyMemory<byte>, IReadOnlyList<ProvenIdentity>> _identities = new(ByteStringComparer.Instance);
     private readonly List<CommittedEntry> _numbered = [];   // entries that used a zxid or began a term, ordered by zxid
+    private readonly Dictionary<SessionId, uint> _formerAttachments = [];   // an import counts the attachments from 1 again
 
     internal ZnodeModel Model { get; } = new();
 
@@ -40,6 +43,23 @@ internal sealed class CommittedHistory : Checker
                 + "but another member has applied something else at that index.");
     }
 
+    /// <inheritdoc/>
+    public override void CutOver(LogIndex start, bool losesWrites)
+    {
+        CollectionsMarshal.SetCount(_fingerprints, (int)start.Value);
+        foreach (var session in Model.OpenSessions)
+            _formerAttachments[session] = Model.FindSession(session, Zxid)!.Attachment - 1;
+    }
+
+    /// <summary>Continues the history with a restore: all sessions expire, and the tree becomes that of the backup.</summary>
+    internal void Restored(Zxid copied, Zxid deletions)
+    {
+        const CommandKind Expire = CommandKind.ExpireSession;
+        foreach (var id in Model.OpenSessions)
+            Append(new() { Index = Last, Term = default, Kind = Expire, Session = id, Answer = ErrorCode.Ok, Zxid = new(Zxid.Value + 1) });
+        Model.Restore(copied, deletions);
+    }
+
     internal void Add(CommittedHistoryChecker checker) => _checkers.Add(checker);
 
     /// <summary>Adds the next entry.</summary>
@@ -47,6 +67,7 @@ internal sealed class CommittedHistory : Checker
     {
         if (_fingerprints.Count < (int)entry.Index.Value)
             _fingerprints.Add(0);
+        entry.Attachment += _formerAttachments.GetValueOrDefault(entry.Session);
         entry.Expected = Model.Apply(entry);
         if (entry.Zxid > Zxid)
             _numbered.Add(entry);

@@ -41,6 +41,8 @@ internal sealed partial class ZnodeModel
     /// <summary>All changes that can trigger watches, in order.</summary>
     public ReadOnlySpan<ZnodeChange> Changes => CollectionsMarshal.AsSpan(_changes);
 
+    public List<SessionId> OpenSessions => [.. _sessions.Keys.Where(id => Current(id) is not null)];
+
     /// <summary>Returns a znode as it was at a zxid, or null if it did not exist.</summary>
     public Znode? Find(string path, Zxid at) => _znodes.GetValueOrDefault(path.Length == 0 ? PathRules.Root : path).At(at);
 
@@ -80,6 +82,18 @@ internal sealed partial class ZnodeModel
                 Zxid = entry.Zxid;
                 return null;
         }
+    }
+
+    /// <summary>Returns to the tree of a zxid, and deletes its ephemerals with another. No session is open, so no watch fires.</summary>
+    public void Restore(Zxid copied, Zxid deletions)
+    {
+        var changes = _changes.Count;
+        Take();
+        foreach (var path in _znodes.Keys.ToList())
+            Put(path, Find(path, copied));
+        foreach (var path in _znodes.Keys.Where(path => Current(path)?.Kind == ZnodeKind.Ephemeral).ToList())
+            Remove(path, deletions);
+        CollectionsMarshal.SetCount(_changes, changes);
     }
 
     private Znode? Current(string path) => _znodes.GetValueOrDefault(path.Length == 0 ? PathRules.Root : path)?.Value;

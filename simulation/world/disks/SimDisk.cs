@@ -70,16 +70,7 @@ internal sealed class SimDisk(
     public DiskDamage Damage { get; } = damage;
 
     /// <summary>Whether a crash now could lose data.</summary>
-    public bool HasUnflushed
-    {
-        get
-        {
-            foreach (var file in _files)
-                if (file.Unflushed > 0)
-                    return true;
-            return _openCount > 0;
-        }
-    }
+    public bool HasUnflushed => _openCount > 0 || _files.Exists(static file => file.Unflushed > 0);
 
     /// <summary>Whether the disk works at full speed and without errors.</summary>
     public bool IsHealthy => Slowness == 1 && !IsFull && FailingWrites == 0 && FailingFlushes == 0 && FailingReads == 0;

@@ -330,6 +330,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
                 CloseServer();   // the frames before it are still served
                 return;
             }
+            if (AskedAt == TrueTime.Never)
+                world.Cutovers.TranslatePassword(_unread.AsSpan(done + start, length));
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
             var frame = _unread.AsSpan(done + start, length);
             // A client that has closed its session cannot keep it open, however long the close takes to be committed.

@@ -1,0 +1,58 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of format versions (kernel/docs/design.md#format-versions). An ensemble takes the newest version only at its start or by a
+/// commit, and only after each member has run the newest release. The previous release never uses that version. A member writes to its
+/// journal in that version only when its superblock keeps the previous release out.
+/// </summary>
+internal sealed class FormatRule(World world) : Checker
+{
+    private readonly (bool HasRunNewest, bool KeepsPreviousOut)[] _members = new (bool, bool)[world.Scenario.Servers];
+    private bool _isFounded;
+
+    /// <summary>Whether an operator has asked for a commit.</summary>
+    public bool IsCommitted { private get; set; }
+
+    /// <summary>Whether a member has used the newest version. The previous release cannot work with it any more.</summary>
+    public bool IsUpgraded { get; private set; }
+
+    /// <summary>Returns whether the previous release refuses a disk: as it is, or as it would be after a loss of power.</summary>
+    public static bool KeepsPreviousOut(MemberComputer member, bool isDurable) =>
+        member.Disk.Files.FirstOrDefault(static file => file.Name.Kind == DiskFileKind.Superblock) is { } file
+        && (isDurable ? file.Flushed() : file.Read(0, file.Length).Span.ToArray()) is var bytes
+        && Enumerable.Range(0, 2).Any(slot =>
+            SuperblockImage.Read(bytes, slot, out var image) == BlockCondition.Valid && image!.State.Format == FormatVersion.Newest);
+
+    /// <inheritdoc/>
+    public override void Started(ServerId member)
+    {
+        var node = world.NodeOf(member);
+        _members[node] = (_members[node].HasRunNewest || !world.Members[node].RunsPreviousRelease, false);
+    }
+
+    /// <inheritdoc/>
+    public override void Became(ServerId member, Role role, Term term, ServerId leader) => _isFounded |= role == Role.Leader;
+
+    /// <inheritdoc/>
+    public override void CutOver(LogIndex start, bool losesWrites) => (_isFounded, IsUpgraded) = (false, false);
+
+    /// <summary>Checks a disk request.</summary>
+    public void Asked(MemberComputer member, in Effect request)
+    {
+        if (member.Server!.Identity.Format != FormatVersion.Newest)
+            return;
+        var isEarly = !world.Scenario.ChangesMembers && Array.Exists(_members, static it => !it.HasRunNewest);
+        if (member.RunsPreviousRelease || (!IsUpgraded && (isEarly || (_isFounded && !IsCommitted))))
+            Report($"Member {member.Id} uses format version {FormatVersion.Newest} before all members could follow a commit.");
+        if (!IsUpgraded && _isFounded)
+            world.Counts.Fired(FaultClass.Upgrade);
+        IsUpgraded = true;
+        ref var isKeptOut = ref _members[member.Node].KeepsPreviousOut;
+        if (request is { Kind: EffectKind.DiskWrite, Place.File.Kind: DiskFileKind.Journal } && !member.Disk.HasFailed
+            && !(isKeptOut = isKeptOut || KeepsPreviousOut(member, isDurable: true)))
+            Report($"Member {member.Id} writes its journal in format version {FormatVersion.Newest}, which its superblock lacks.");
+    }
+}

@@ -1,0 +1,110 @@
+using System.Buffers.Binary;
+using System.Text;
+using Quorate.Kernel;
+using Quorate.Kernel.Importing;
+using Quorate.Simulation.Checking;
+using Quorate.Simulation.Times;
+
+namespace Quorate.Simulation;
+
+/// <summary>
+/// The operator who replaces the ensemble by a restore or an import (kernel/docs/design.md#cutover): all members stop, one empty disk gets
+/// the state, and all start after the wait. The clients keep running.
+/// </summary>
+internal sealed class Cutovers(World world) : IEventTarget
+{
+    private readonly Dictionary<Server, ulong> _copied = [];
+    private readonly Dictionary<SessionId, UInt128> _formerPasswords = [];
+    private byte[]? _backup;
+    private Action? _tellCheckers;   // set during the wait
+
+    /// <summary>The number of cutovers that have begun.</summary>
+    public int Count { get; private set; }
+
+    private CommittedHistory History => world.HistoryCheckers.CommittedHistory;
+
+    /// <summary>Copies the backup of a member if it is complete, as a host does after a batch.</summary>
+    public void Collect(MemberComputer member, Server server)
+    {
+        var backup = server.Backup;
+        if (backup.Stage is not (BackupStage.Ready or BackupStage.Failed) || _copied.GetValueOrDefault(server) == backup.Begun)
+            return;
+        _copied[server] = backup.Begun;
+        var name = new DiskFile(DiskFileKind.Snapshot, backup.Snapshot);
+        if (backup.Stage == BackupStage.Ready && !member.Disk.HasFailed)
+            _backup = [.. backup.HeaderBytes, .. member.Disk.Files.First(file => file.Name == name).Flushed()];
+        member.Ask(OperatorRequest.EndBackup);
+    }
+
+    /// <summary>Restores the newest backup, unless its member took it without a leader.</summary>
+    public void Restore(MemberComputer target)
+    {
+        if (_backup is null || _tellCheckers is not null)
+            return;
+        var reader = new BackupReader();
+        for (int at = 0, part; reader.Wanted > 0; at += part)
+            reader.Give(_backup.AsSpan(at, part = Math.Min(reader.Wanted, _backup.Length - at)));
+        if (reader.Refusal is { } refusal)
+            world.Checkers.Report(nameof(RestoreOrder), $"A backup from an intact disk is refused: {refusal}");
+        if (reader.Summary is not { } copy || !copy.IsConfirmed)
+            return;
+        var restore = new FolderRestore(reader, world.Seed + (ulong)Count, target.Clock.Read(world.Now).Wall);
+        // The command knows only the sessions in the backup. It tells the operator to wait for later ones.
+        var wait = History.Model.OpenSessions.Select(session => History.Find(new(session.Value))!).Where(opened => opened.Zxid > copy.Zxid)
+            .Select(static opened => opened.Timeout).Append(restore.Cutover!.Wait).Max();
+        Replace(target, restore.Begin, restore.Completed, wait);
+        _tellCheckers = () =>
+        {
+            History.Restored(copy.Zxid, reader.Machine.Zxid);
+            world.Checkers.CutOver(copy.Index, losesWrites: true);
+        };
+    }
+
+    /// <summary>Imports the newest state from a snapshot in ZooKeeper's format, if a running member has that state.</summary>
+    public void Import(MemberComputer target)
+    {
+        if (world.Members.FirstOrDefault(it => it.IsHealthy && it.AppliedIndex == History.Last)?.Server?.Machine is not { } machine)
+            return;
+        var (writer, snapshot) = (new ZooKeeperSnapshotWriter(machine), new List<byte>());
+        for (var part = writer.Next(); !part.IsEmpty; part = writer.Next())
+            snapshot.AddRange(part);
+        var import = new FolderImport([$"snapshot.{machine.Zxid.Value:x}"], [], new() { TrustSnapshot = true });
+        import.AddEpoch("acceptedEpoch", Encoding.ASCII.GetBytes($"{world.Members.Max(static member => member.Term.Value)}"));
+        import.Give(snapshot.ToArray());
+        for (var row = 0; row < machine.Sessions.Rows; row++)
+            _formerPasswords.TryAdd(machine.Sessions[row].Id, machine.Sessions[row].Password);
+        var cutover = import.CutoverAt(target.Clock.Read(world.Now).Wall);
+        Replace(target, effects => import.Begin(world.Seed + (ulong)Count, cutover, effects), import.Completed, cutover.Wait);
+        _tellCheckers = () => world.Checkers.CutOver(BootstrapState.Index, losesWrites: false);
+    }
+
+    /// <summary>Gives the right password of an imported session the value that the client would have from ZooKeeper.</summary>
+    public void TranslatePassword(Span<byte> frame)
+    {
+        if (Kernel.Wire.ConnectRequest.TryRead(frame, out var request) && _formerPasswords.TryGetValue(request.Session, out var former)
+            && BinaryPrimitives.TryReadUInt128BigEndian(request.Password, out var given) && given == former)
+            ZooKeeperPassword.Of(request.Session).CopyTo(frame[frame.IndexOf(request.Password)..]);
+    }
+
+    /// <inheritdoc/>
+    public void HandleEvent(int what, ulong subject, PooledBytes bytes)
+    {
+        _tellCheckers!();
+        _tellCheckers = null;
+        Array.ForEach(world.Members, static member => member.AllowUp());
+    }
+
+    private void Replace(MemberComputer target, Action<Effects> begin, Action<DiskTicket, DiskOutcome, Effects> completed, TimeSpan wait)
+    {
+        Count++;
+        Array.ForEach(world.Members, static member => member.Wipe());
+        var effects = new Effects();
+        begin(effects);
+        for (var i = 0; i < effects.Count; i++)
+        {
+            target.Disk.PerformAtOnce(effects[i], effects.Bytes(effects[i]));
+            completed(effects[i].Ticket, DiskOutcome.Done, effects);
+        }
+        world.Events.Add(world.Now + wait, this, 0);
+    }
+}
