@@ -70,16 +70,7 @@ internal static class SpecialWorlds
             ],
             WarmUp = TimeSpan.FromSeconds(8),
             Storm = TimeSpan.FromSeconds(6),
-            Faults =
-            [
-                new()
-                {
-                    At = TimeSpan.FromMilliseconds(8100 + chance.Below(600)),
-                    Duration = TimeSpan.FromSeconds(4),
-                    Kind = Pick(ref chance, FaultKind.Pause, FaultKind.Kill),
-                    Targets = [FaultTarget.Leader],
-                },
-            ],
+            Faults = [Parse($"at {8100 + chance.Below(600)}ms {Pick(ref chance, "pause", "kill")} leader for 4s")],
         };
     }
 
@@ -114,13 +105,7 @@ internal static class SpecialWorlds
             });
             var isDead = number % 2 == 0;
             for (var at = 200 + chance.Below(1000); at < storm.TotalMilliseconds; at += isDead ? (int)storm.TotalMilliseconds : 4000)
-                faults.Add(new()
-                {
-                    At = scenario.WarmUp + TimeSpan.FromMilliseconds(at),
-                    Duration = isDead ? storm : TimeSpan.FromMilliseconds(1000 + chance.Below(900)),
-                    Kind = FaultKind.Pause,
-                    Targets = [FaultTarget.Client(number)],
-                });
+                faults.Add(Parse($"at {2000 + at}ms pause c{number} for {(isDead ? 16_000 : 1000 + chance.Below(900))}ms"));
         }
         return scenario with
         {

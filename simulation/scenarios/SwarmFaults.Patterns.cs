@@ -110,15 +110,7 @@ internal sealed partial class SwarmFaults
             return;
         var period = TimeSpan.FromMilliseconds(Swarm.Pick(ref chance, 50, 300, 1000));
         for (var times = 2 + chance.Below(8); times > 0; times--, at += period * 2)
-            Add(new()
-            {
-                At = at,
-                Duration = period,
-                Kind = FaultKind.Cut,
-                Targets = [one],
-                Receivers = [other],
-                BothWays = chance.Below(2) == 0,
-            });
+            Add(For(period, at, FaultKind.Cut, one) with { Receivers = [other], BothWays = chance.Below(2) == 0 });
     }
 
     private void Clog(TimeSpan at, TimeSpan lasts, ref RandomStream chance)

@@ -61,26 +61,12 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
             var late = TimeSpan.FromMilliseconds(1 + chance.Below((int)(scenario.Settings.ElectionTimeout * 2).TotalMilliseconds));
             if (chance.Below(2) == 0)
             {
-                Add(new()
-                {
-                    At = start,
-                    Duration = late,
-                    Kind = FaultKind.Clog,
-                    Targets = [FaultTarget.Leader],
-                    Receivers = [AnyMember(ref chance)],
-                });
+                Add(For(late, start, FaultKind.Clog, FaultTarget.Leader) with { Receivers = [AnyMember(ref chance)] });
                 continue;
             }
             Add(new() { At = start, Kind = FaultKind.Transfer, Targets = [FaultTarget.Leader] });
             var after = TimeSpan.FromMilliseconds(chance.Below(Swarm.Pick(ref chance, 2, 10, 60)));
-            Add(new()
-            {
-                At = start + after,
-                Duration = late,
-                Kind = FaultKind.Clog,
-                Targets = [FaultTarget.Others],
-                Receivers = [FaultTarget.Leader],
-            });
+            Add(For(late, start + after, FaultKind.Clog, FaultTarget.Others) with { Receivers = [FaultTarget.Leader] });
         }
         return InOrder();
     }
@@ -160,14 +146,7 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
         {
             // Replies arrive late, but before the client gives up on the server. Its next requests do not arrive.
             var late = ToMilliseconds(session * (10 + chance.Below(25)) / 100);
-            Add(new()
-            {
-                At = at,
-                Duration = late,
-                Kind = FaultKind.Clog,
-                Targets = [FaultTarget.Others],
-                Receivers = [FaultTarget.Holder],
-            });
+            Add(For(late, at, FaultKind.Clog, FaultTarget.Others) with { Receivers = [FaultTarget.Holder] });
             Add(new()
             {
                 At = ToMilliseconds(at + late * (50 + chance.Below(50)) / 100),
@@ -180,22 +159,8 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
         if (scenario.Drift > 0)
             DrawKind(Faults.Clocks, "holder slow", (at, ref chance) =>
             {
-                Add(new()
-                {
-                    At = at,
-                    Duration = 3 * session,
-                    Kind = FaultKind.Rate,
-                    Targets = [FaultTarget.Holder],
-                    Amount = -scenario.Drift,
-                });
-                Add(new()
-                {
-                    At = at,
-                    Duration = 3 * session,
-                    Kind = FaultKind.Rate,
-                    Targets = [FaultTarget.Leader],
-                    Amount = scenario.Drift,
-                });
+                Add(For(3 * session, at, FaultKind.Rate, FaultTarget.Holder) with { Amount = -scenario.Drift });
+                Add(For(3 * session, at, FaultKind.Rate, FaultTarget.Leader) with { Amount = scenario.Drift });
                 CutHolder(at + session, session, ref chance);
             });
         DrawKind(Faults.Crashes, "holder anew", (at, ref chance) =>
