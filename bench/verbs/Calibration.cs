@@ -37,7 +37,7 @@ internal static class Calibration
 
     private static void Print(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
 
-    /// <summary>Fits time = input + work × counted by least squares of the relative errors, so that small requests count as well.</summary>
+    /// <summary>Fits time = input + work × counted by least relative squares, so that small requests count as well.</summary>
     private static (double Input, double Work) Fit(List<Sample> samples)
     {
         double Sum(Func<Sample, double> term) => samples.Sum(sample => term(sample) / (sample.Time * sample.Time));

@@ -1,3 +1,4 @@
+using Quorate.Kernel;
 using Quorate.Simulation.Histories;
 using Quorate.Simulation.Times;
 

@@ -48,7 +48,7 @@ internal sealed class Cutovers(World world) : IEventTarget
             world.Checkers.Report(nameof(RestoreOrder), $"A backup from an intact disk is refused: {refusal}");
         if (reader.Summary is not { } copy || !copy.IsConfirmed)
             return;
-        var restore = new FolderRestore(reader, world.Seed + (ulong)Count, target.Clock.Read(world.Now).Wall);
+        var restore = new FolderRestore(reader, world.Seed + (ulong)Count + 1, target.Clock.Read(world.Now).Wall);
         // The command knows only the sessions in the backup. It tells the operator to wait for later ones.
         var wait = History.Model.OpenSessions.Select(session => History.Find(new(session.Value))!).Where(opened => opened.Zxid > copy.Zxid)
             .Select(static opened => opened.Timeout).Append(restore.Cutover!.Wait).Max();
@@ -63,7 +63,8 @@ internal sealed class Cutovers(World world) : IEventTarget
     /// <summary>Imports the newest state from a snapshot in ZooKeeper's format, if a running member has that state.</summary>
     public void Import(MemberComputer target)
     {
-        if (world.Members.FirstOrDefault(it => it.IsHealthy && it.AppliedIndex == History.Last)?.Server?.Machine is not { } machine)
+        var machines = world.Members.Where(static member => member.IsHealthy).Select(static member => member.Server!.Machine);
+        if (machines.FirstOrDefault(it => it.AppliedIndex == History.Last) is not { } machine)
             return;
         var (writer, snapshot) = (new ZooKeeperSnapshotWriter(machine), new List<byte>());
         for (var part = writer.Next(); !part.IsEmpty; part = writer.Next())
@@ -72,7 +73,8 @@ internal sealed class Cutovers(World world) : IEventTarget
         import.AddEpoch("acceptedEpoch", Encoding.ASCII.GetBytes($"{world.Members.Max(static member => member.Term.Value)}"));
         import.Give(snapshot.ToArray());
         for (var row = 0; row < machine.Sessions.Rows; row++)
-            _formerPasswords.TryAdd(machine.Sessions[row].Id, machine.Sessions[row].Password);
+            if (machine.Sessions[row] is var session && session.Id != SessionId.None)
+                _formerPasswords.TryAdd(session.Id, session.Password);
         var cutover = import.CutoverAt(target.Clock.Read(world.Now).Wall);
         Replace(target, effects => import.Begin(world.Seed + (ulong)Count, cutover, effects), import.Completed, cutover.Wait);
         _tellCheckers = () => world.Checkers.CutOver(BootstrapState.Index, losesWrites: false);

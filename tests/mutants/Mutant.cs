@@ -540,6 +540,18 @@ internal enum Mutants
     RestoreRepeatsTerm,
     [Planted("Cutover", 3, "A session that a restore or an export leaves out keeps its ephemerals.")]
     LeftOutKeepsEphemerals,
+    [Planted("Cutover", 3, "A restore does not wait until the owners of the sessions in its backup have given up.")]
+    RestoreIgnoresSessions,
+    [Planted("Cutover", 3, "Imported sessions get a short timeout in place of their own.")]
+    ImportDropsTimeouts,
+    [Planted("Format versions", 3, "An upgrade is committed although a member runs the previous release.")]
+    CommitIgnoresOldMember,
+    [Planted("Format versions", 3, "A member writes its journal while a new format version is on its way to the superblock.")]
+    JournalBeforeFormat,
+    [Planted("Work", 3, "Each step looks at all entries in memory, which is within the bound of a step.")]
+    LogScannedInEachStep,
+    [Planted("Confirmation rounds", 3, "A leader ignores the answers of a member that is several confirmed rounds behind.")]
+    LateAnswersIgnored,
     [Planted("The fence", 3, "A witness counts a broken connection as the death of its client.")]
     BrokenConnectionIsDeath,
     [Planted("The fence", 3, "A witness takes a process that /proc hides for another one with the same pid.")]
