@@ -321,7 +321,7 @@ internal sealed class Front
     /// </summary>
     public void Refused(SessionId session, Effects effects)
     {
-        if (TouchReports.FindReported(session) is { } connection)
+        if (_connections.FindBySession(session) is { IsReported: true } connection)
             _connections.HangUp(connection, effects);
     }
 

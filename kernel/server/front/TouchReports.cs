@@ -81,7 +81,7 @@ internal sealed class TouchReports(Incarnation incarnation)
         for (var i = 0; i < count; i++)
         {
             Invariant.Holds(_heard[i].HasTouchToReport);
-            _heard[i].HasTouchToReport = false;
+            (_heard[i].HasTouchToReport, _heard[i].IsReported) = (false, true);
             _underWay.Add(_heard[i]);
         }
         _heard.RemoveRange(0, count);
@@ -120,21 +120,12 @@ internal sealed class TouchReports(Incarnation incarnation)
         }
     }
 
-    /// <summary>Finds the connection of a session in the outstanding report; null if there is none, or if it is closed.</summary>
-    public Connection? FindReported(SessionId session)
-    {
-        foreach (var connection in _underWay)
-            if (connection.Session == session && !connection.IsGone)
-                return connection;
-        return null;
-    }
-
     /// <summary>Ends the outstanding report, which was answered.</summary>
     public void Answered()
     {
         Invariant.Holds(Number != 0);
         foreach (var connection in _underWay)
-            connection.ReportsFirstRequest = false;
+            (connection.ReportsFirstRequest, connection.IsReported) = (false, false);
         _underWay.Clear();
         Number = 0;
     }
@@ -144,8 +135,11 @@ internal sealed class TouchReports(Incarnation incarnation)
     {
         Number = 0;
         foreach (var connection in _underWay)
+        {
+            connection.IsReported = false;
             if (!connection.IsGone)
                 KeepAlive(connection);
+        }
         _underWay.Clear();
     }
 

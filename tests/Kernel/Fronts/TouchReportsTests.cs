@@ -27,13 +27,14 @@ public class TouchReportsTests
     [Fact]
     public void A_refusal_concerns_the_reported_connection_and_not_the_present_one()
     {
-        var former = Carrying(attachment: 4);
+        var (former, present) = (Carrying(attachment: 4), Carrying(attachment: 5));
         _reports.Heard(former);
         _reports.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
-        Assert.Same(former, _reports.FindReported(Session));
         former.State = ConnectionState.Gone;
-        _reports.Heard(Carrying(attachment: 5));
-        Assert.Null(_reports.FindReported(Session));
+        _reports.Heard(present);
+        Assert.Equal((true, false), (former.IsReported, present.IsReported));
+        _reports.Answered();
+        Assert.False(former.IsReported);
     }
 
     [Theory]
