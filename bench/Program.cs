@@ -28,6 +28,8 @@ switch (args.FirstOrDefault())
         return MemoryStart.Run();
     case "simulation":
         return SimulationSpeed.Run(args[1..]);
+    case "fleets":
+        return FleetCosts.Run();
     case "steps":
         return LongestSteps.Run(args[1..]);
     case "work":

@@ -10,7 +10,7 @@ namespace Quorate.Simulation.Actors;
 /// </summary>
 internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IActor
 {
-    private const int PingXid = -2;
+    protected const int PingXid = -2;
 
     private readonly ProtocolSession _session = new(ports, plan);
     private readonly Arena _arena = new(), _record = new();
@@ -26,7 +26,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     public virtual TimeSpan Pace => TimeSpan.Zero;
 
     /// <inheritdoc/>
-    public bool IsFinished => IsFinishing && IsUp && Unanswered == 0;
+    public virtual bool IsFinished => IsFinishing && IsUp && Unanswered == 0;
 
     /// <summary>Whether the client accepts a read-only server.</summary>
     protected virtual bool AcceptsReadOnly => false;
@@ -50,10 +50,10 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     protected TimeSpan Timeout => TimeSpan.FromMilliseconds(_session.Timeout);
 
     /// <summary>When the newest request that has a reply was sent. The session lives for at least a timeout from then on.</summary>
-    protected Instant Confirmed { get; private set; }
+    public Instant Confirmed { get; private set; }
 
     /// <summary>The session, as far as the client knows.</summary>
-    protected SessionId Session => new(_session.Id);
+    public SessionId Session => new(_session.Id);
 
     /// <summary>The newest zxid that the client has seen.</summary>
     protected Zxid Seen => new(_zxid);
@@ -62,16 +62,16 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     protected virtual TimeSpan ServerTimeout => Timeout * 2 / 3;
 
     /// <inheritdoc/>
-    public void Start() => Dial(plan.SessionTimeout);
+    public virtual void Start() => Dial(plan.SessionTimeout);
 
     /// <inheritdoc/>
-    public void Connected() { }
+    public virtual void Connected() { }
 
     /// <inheritdoc/>
-    public void Closed() => Pause(ports.Random.Between(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(500)));
+    public void Closed() => Pause(Backoff());
 
     /// <inheritdoc/>
-    public void Finish() => IsFinishing = true;
+    public virtual void Finish() => IsFinishing = true;
 
     /// <inheritdoc/>
     public void Tick()
@@ -108,6 +108,12 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     /// </summary>
     protected abstract void Act();
 
+    /// <summary>Returns the time between the loss of a connection and the next attempt.</summary>
+    protected virtual TimeSpan Backoff() => ports.Random.Between(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(500));
+
+    /// <summary>Sets the time of the next call of <see cref="Act"/>.</summary>
+    protected void Sleep(TimeSpan time) => _next = Now + time;
+
     /// <summary>Runs when the client is not connected and due.</summary>
     protected virtual void Reconnect() => Dial(plan.SessionTimeout);
 
@@ -119,6 +125,13 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
         Pause(plan.SessionTimeout / 8);
         _asked = Now;
         _session.Ask(_zxid, _arena, timeout, AcceptsReadOnly);
+    }
+
+    /// <summary>Requests the session on a connection that the client has opened itself.</summary>
+    protected void RequestSession()
+    {
+        _asked = Now;
+        _session.Request(_zxid, _arena);
     }
 
     /// <summary>Treats the connection as lost, and reconnects after the given time.</summary>
@@ -143,18 +156,18 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     protected void SendExists() => SendRequest(new Request.Read(OpCode.Exists, "/"));
 
     /// <summary>Sends a well-formed request.</summary>
-    protected void SendRequest(Request request)
+    protected void SendRequest(Request request, int? xid = null)
     {
         _record.Clear();
         RequestWriter.Write(new(_record), request);
-        SendRequest(request.Op, _record.Written);
+        SendRequest(request.Op, _record.Written, xid);
     }
 
     /// <summary>Sends a request, and counts it as unanswered.</summary>
-    protected void SendRequest(OpCode op, ReadOnlySpan<byte> record)
+    protected void SendRequest(OpCode op, ReadOnlySpan<byte> record, int? xid = null)
     {
         Unanswered++;
-        Send(++_xid, op, record);
+        Send(xid ?? ++_xid, op, record);
     }
 
     /// <summary>Sends a frame.</summary>

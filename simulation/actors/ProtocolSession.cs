@@ -27,6 +27,12 @@ internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
     {
         _unanswered = (_unanswered + 1) % ports.Members.Count ?? (int)ports.Random.Below((ulong)ports.Members.Count);
         ports.Connect(ports.Members[_unanswered.Value]);
+        Request(seen, arena, timeout, acceptsReadOnly);
+    }
+
+    /// <summary>Requests the session on a connection that the client has opened itself.</summary>
+    public void Request(long seen, Arena arena, TimeSpan? timeout = null, bool acceptsReadOnly = false)
+    {
         arena.Clear();
         var writer = new JuteWriter(arena);
         var frame = writer.BeginFrame();

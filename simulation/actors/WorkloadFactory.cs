@@ -13,6 +13,7 @@ internal static class WorkloadFactory
         Registrant.Name, Evictor.Name, TimeoutNegotiator.Name, SlowReaderClient.Name, ReadOnlyClient.Name,
         .. LockWorkload.Special.Select(static workload => workload.Name), Registrant.SteadyName, Caller.Name, NaiveJob.Name, Writer.Name,
         LatePinger.Name, Flooder.Name, TtlRenewer.Name, Intruder.Name, Registrant.LeavingName, Registrant.ChangingName,
+        FleetClient.Provider, FleetClient.Consumer, FleetClient.Waiter,
     ];
 
     /// <summary>Creates the program of a client, with the progress that it had before its computer crashed.</summary>
@@ -26,6 +27,7 @@ internal static class WorkloadFactory
         {
             Registrant.Name or Registrant.SteadyName or Registrant.LeavingName or Registrant.ChangingName =>
                 new Registrant(plan, ports, world.HistoryCheckers.Registry, SettingsOf(plan, world)),
+            _ when FleetClient.Runs(plan) => new FleetClient(plan, ports),
             LatePinger.Name => new LatePinger(plan, ports),
             Flooder.Name => new Flooder(plan, ports, world),
             TtlRenewer.Name => new TtlRenewer(plan, ports),

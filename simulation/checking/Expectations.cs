@@ -71,6 +71,10 @@ internal sealed class Expectations(World world) : Checker
         Count(RunEvent.GuardRefusals, world.HistoryCheckers.Guarded.Refused);
         Count(RunEvent.Evictions, world.LockHistory.Revocation.Evictions);
         Count(RunEvent.Busy, (long)world.Members.Max(static member => member.Processor.Busy).TotalMilliseconds);
+        Count(RunEvent.Messages, world.StormLoad.Messages);
+        Count(RunEvent.Bytes, world.StormLoad.Bytes);
+        Count(RunEvent.Flushes, world.StormLoad.Flushes);
+        Count(RunEvent.Work, world.StormLoad.Work);
         foreach (var member in world.Members)
         {
             Count(RunEvent.Failures, member.Failures);
@@ -78,7 +82,8 @@ internal sealed class Expectations(World world) : Checker
         }
         foreach (var expectation in world.Scenario.Expectations)
             if (CountOf(expectation.What) is var count && !expectation.Holds(count))
-                Report($"Expected {expectation}, but counted {count}: the scenario did not cause what it is for.");
+                Report($"Expected {expectation}, but counted {count}: "
+                    + (count < expectation.Least ? "the scenario did not cause what it is for." : "more than the scenario allows."));
     }
 
     /// <summary>Returns how often the event with the given name occurred. Valid after the run.</summary>

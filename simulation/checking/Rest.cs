@@ -20,7 +20,7 @@ internal sealed class Rest(World world) : Checker
             $"member {member.Id} is {(member.IsUp ? member.Server!.State.ToString() : "down")}, {member.Role} of term {member.Term}, "
             + $"has applied {member.AppliedIndex}"
             + $"{(member.Failure is { } failure ? $" and failed once: {failure}" : "")}"));
-        var waiting = world.Actors.Where(static actor => !actor.IsFinished).Select(static actor =>
+        var waiting = world.Actors.Where(static actor => !actor.IsFinished).Take(10).Select(static actor =>
             $"{actor.Name} ({(actor.Server is { } server ? $"connected to member {server.Id}" : "without a connection")})");
         Report($"The core did not come to rest: {string.Join("; ", core)}. Not finished: {string.Join(", ", waiting)}."
             + $"{(world.HistoryCheckers.Liveness.Waiting(now) is { } operation ? $" {operation} waits since {operation.Called}." : "")}");

@@ -150,16 +150,13 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
     /// <summary>Applies the changes up to a zxid to the table.</summary>
     private void Advance(int client, WatchingConnection connection, Zxid through)
     {
-        var facts = CommittedHistory.Model.Changes;
-        if (connection.Table.IsEmpty)
-        {
-            // An empty table triggers nothing, and the next watch is set at this zxid.
-            for (connection.ChangesSeen = facts.Length; connection.ChangesSeen > 0 && facts[connection.ChangesSeen - 1].Zxid > through;)
-                connection.ChangesSeen--;
-            connection.IdentitiesSeen = _identities.Of(client, connection.Ordinal).Length;
-            return;
-        }
-        for (; connection.ChangesSeen < facts.Length && facts[connection.ChangesSeen].Zxid <= through; connection.ChangesSeen++)
+        var model = CommittedHistory.Model;
+        var facts = model.Changes;
+        var end = model.ChangesThrough(through);
+        // Each process of a fleet has one watch. It skips the changes of other znodes, or the cost would be their product.
+        if (connection.ChangesSeen is var next && next < end && connection.Table.OnlyPath is { } path)
+            connection.ChangesSeen = Math.Clamp(model.ChangesThrough(model.UnchangedThrough(path, facts[next].Zxid)), next, end);
+        for (; connection.ChangesSeen < end && !connection.Table.IsEmpty; connection.ChangesSeen++)
         {
             ref readonly var fact = ref facts[connection.ChangesSeen];
             if (fact.Path == PathRules.Config)
@@ -175,6 +172,8 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
                 AddDueEvents(client, connection, new(fact.Zxid, WatchEvent.NodeChildrenChanged, PathRules.Parent(fact.Path), default),
                     WatchModel.Kinds.ForChildren, fact.ParentAcl);
         }
+        if (connection.Table.IsEmpty)
+            connection.ChangesSeen = end;   // an empty table triggers nothing, and the next watch is set at this zxid
         connection.IdentitiesSeen = _identities.Of(client, connection.Ordinal).Length;
     }
 
@@ -221,7 +220,8 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
         if (!rules.RestoresWatches(operation.Client))
             connection.Seen = replay.Seen;
         foreach (var path in replay.Data)
-            if (operation.Request.Op == OpCode.SetWatches && rules.RestoresWatches(operation.Client))
+            if (operation.Request.Op == OpCode.SetWatches && rules.RestoresWatches(operation.Client)
+                && !rules.UsesOlderSetWatches(operation.Client))
                 Query(connection, operation, path, MissedData(path, replay.Seen, at));
             else
                 Replay(connection, operation, path, WatchModel.Kinds.Data, MissedData(path, connection.Seen, at));

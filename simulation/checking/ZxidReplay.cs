@@ -86,6 +86,8 @@ internal sealed class ZxidReplay(CommittedHistory history, bool readsAreLineariz
         };
         if (expected is not null && AnswerComparison.Difference(expected, answer) is { } difference)
             Report($"The reply to {operation} at zxid {answer.Zxid}: {difference}.");
+        else if (expected?.Names is not null)
+            operation.Answer = answer with { Names = expected.Names };   // a fleet reads each list thousands of times; one copy is kept
     }
 
     /// <summary>The reply waits until the change is complete, and has the zxid of that moment. Only its Stat names its own entry.</summary>

@@ -114,7 +114,7 @@ internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string c
     /// <summary>
     /// Returns the lane of a client. User code can open several sessions, which are numbered round by round across the computers.
     /// </summary>
-    private int LaneOf(int client) => _world.Members.Length + (client - 1) % _world.Actors.Count;
+    private int LaneOf(int client) => _world.Members.Length + (client - 1) % _world.Scenario.Clients.Count;
 
     /// <summary>Returns a time in microseconds, or −1 for never.</summary>
     private static long Micros(TrueTime at) => at == TrueTime.Never ? -1 : at.Ticks / TimeSpan.TicksPerMicrosecond;

@@ -10,7 +10,7 @@ namespace Quorate.Simulation;
 internal sealed class Nemesis : IEventTarget
 {
     /// <summary>An active fault with its resolved targets.</summary>
-    private sealed record ActiveFault(Fault Fault, List<int> Targets, List<(int From, int To)> Directions, List<int> FormerDrifts);
+    private sealed record ActiveFault(Fault Fault, List<Computer> Targets, List<(int From, int To)> Directions, List<int> FormerDrifts);
 
     private static readonly TimeSpan CrashWait = TimeSpan.FromMilliseconds(50), CrashWaitStep = TimeSpan.FromMicroseconds(700);
 
@@ -27,6 +27,9 @@ internal sealed class Nemesis : IEventTarget
         _world = world;
         Add(world.Scenario.Faults);
     }
+
+    /// <summary>The last time at which a fault was active.</summary>
+    public TrueTime LastFault { get => _active.Exists(static fault => fault is not null) ? _world.Now : field; private set; }
 
     /// <summary>Adds faults after those of the scenario.</summary>
     public void Add(IReadOnlyList<Fault> faults)
@@ -86,11 +89,12 @@ internal sealed class Nemesis : IEventTarget
             && WaitsForWrites(number, targets))
             return;
         _world.Checkers.Write(FaultText.Print(fault));
+        LastFault = _world.Now;
         _countsBefore[number] = CountOf(fault.Kind);
-        var lasting = new ActiveFault(fault, targets, Directions(fault, targets), []);
+        var lasting = new ActiveFault(fault, [.. targets.SelectMany(_world.ComputersAt)], Directions(fault, targets), []);
         _world.DiagramData?.FaultBegan(number, fault, targets, lasting.Directions);
-        foreach (var node in targets)
-            Apply(lasting, node);
+        foreach (var computer in lasting.Targets)
+            Apply(lasting, computer);
         if (fault.Kind == FaultKind.Reconfig)
             _world.ReconfigQueue.Add(fault.Change, [.. MembersAt(targets).Select(static member => member.Id)]);
         foreach (var (from, to) in lasting.Directions)
@@ -183,7 +187,7 @@ internal sealed class Nemesis : IEventTarget
     {
         if (_active[number] is not { } lasting)
             return;
-        _active[number] = null;
+        (_active[number], LastFault) = (null, _world.Now);
         _world.DiagramData?.FaultEnded(number);
         for (var i = 0; i < lasting.Targets.Count; i++)
             Undo(lasting, i);
@@ -196,10 +200,9 @@ internal sealed class Nemesis : IEventTarget
         _world.QuorumHealth.Update();
     }
 
-    private void Apply(ActiveFault lasting, int node)
+    private void Apply(ActiveFault lasting, Computer computer)
     {
         var fault = lasting.Fault;
-        var computer = _world.Computers[node];
         switch (fault.Kind)
         {
             case FaultKind.Pause:
@@ -311,7 +314,7 @@ internal sealed class Nemesis : IEventTarget
 
     private void Undo(ActiveFault lasting, int position)
     {
-        var computer = _world.Computers[lasting.Targets[position]];
+        var computer = lasting.Targets[position];
         switch (lasting.Fault.Kind)
         {
             case FaultKind.Rate:

@@ -53,6 +53,14 @@ internal enum RunEvent
     Evictions,
     /// <summary>Milliseconds in which the processor of the busiest member worked.</summary>
     Busy,
+    /// <summary>The <see cref="Load.Messages"/> of the storm.</summary>
+    Messages,
+    /// <summary>The <see cref="Load.Bytes"/> of the storm.</summary>
+    Bytes,
+    /// <summary>The <see cref="Load.Flushes"/> of the storm.</summary>
+    Flushes,
+    /// <summary>The <see cref="Load.Work"/> of the storm.</summary>
+    Work,
 }
 
 /// <summary>

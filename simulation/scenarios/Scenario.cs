@@ -16,6 +16,9 @@ internal sealed record Scenario
     /// <summary>The maximum number of voters, and also of observers and of spares.</summary>
     public const int MembersMax = 32;
 
+    /// <summary>The maximum number of clients in a fleet.</summary>
+    public const int FleetMax = 10_000;
+
     /// <summary>The core matters only in the calm phase. By default all members belong to it.</summary>
     private IReadOnlyList<ServerId> _core = [];
 
@@ -93,6 +96,10 @@ internal sealed record Scenario
 
     /// <summary>The clients.</summary>
     public IReadOnlyList<ClientPlan> Clients { get; init; } = [];
+
+    /// <summary>The clients, then the further processes of fleets. Process i of client n has the number n + i × clients.</summary>
+    public IEnumerable<ClientPlan> Processes => Clients.Concat(Clients.SelectMany(fleet =>
+        Enumerable.Range(1, fleet.Count - 1).Select(i => fleet with { Number = fleet.Number + i * Clients.Count })));
 
     /// <summary>The faults.</summary>
     public IReadOnlyList<Fault> Faults { get; init; } = [];
@@ -200,6 +207,11 @@ internal sealed record Scenario
             return "a restore loses writes, which the workload probe reports: choose another workload";
         if (Slowdown < 1 || Links.Any(static link => link.Plan.BytesPerSecond < 1))
             return "slowdown and bandwidth must be at least 1";
+        foreach (var client in Clients)
+            if (client.Count != 1 && (client.Count is < 1 or > FleetMax || !FleetClient.Runs(client) || client.Witness != default))
+                return $"client {client.Number} cannot be a fleet, which is 1 to {FleetMax} providers, consumers or waiters alone";
+            else if (client.Start < TimeSpan.Zero || client.Start + client.Spread > WarmUp + Storm)
+                return $"client {client.Number} must start before the storm ends";
         foreach (var expectation in Expectations)
             if (!Expectation.Names.Contains(expectation.What))
                 return $"unknown expectation {expectation.What}. Known ones: {string.Join(", ", Expectation.Names)}";
@@ -261,6 +273,14 @@ internal sealed record ClientPlan
 
     /// <summary>The zone of the client's computer.</summary>
     public int Zone { get; init; } = 1;
+    /// <summary>The number of processes. Several are a fleet: they share their links, and a fault hits them all.</summary>
+    public int Count { get; init; } = 1;
+
+    /// <summary>The earliest time at which a process starts.</summary>
+    public TimeSpan Start { get; init; }
+
+    /// <summary>The time after <see cref="Start"/> within which each process starts.</summary>
+    public TimeSpan Spread { get; init; } = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The name of a computer with user code, or null for a client with a workload.</summary>
     public string? Program { get; init; }

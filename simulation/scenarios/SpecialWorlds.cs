@@ -13,6 +13,7 @@ internal static class SpecialWorlds
     public static Scenario? Draw(Scenario scenario) => scenario.Choice("swarm special").Below(3000) switch
     {
         _ when scenario.Seed % 32 == 31 => DiscoveryWorld.Draw(scenario),
+        _ when scenario.Seed % 32 == 14 => FleetWorld.Draw(scenario),
         0 => WithShippedLimits(scenario),
         <= 25 => WithFullLog(scenario),
         >= 2985 when scenario.Members <= 3 => WithBusyMembers(Quiet(scenario)),

@@ -30,7 +30,7 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
         : base(world, name, node, clock)
     {
         _program = program;
-        var isWitness = number > world.Scenario.Clients.Count;
+        var isWitness = number > world.Scenario.Clients.Count && world.Scenario.Clients[node - world.Members.Length].Count == 1;
         _tap = new(world.HistoryCheckers.History, number, () => world.Now, isWitness ? OwnersConnectionsMax : 0);
         Random = new(new RandomStream(world.Seed, "dice " + name).Next());
     }
@@ -44,6 +44,9 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
     public IReadOnlyList<ServerId> Members => World.MemberIds;
 
     public override MemberComputer? Server => _link?.Member;
+
+    /// <summary>The program, or null if it does not run.</summary>
+    public IActor? Actor => _actor;
 
     /// <summary>What the program believes now, or null if it does not run or does not tell.</summary>
     public ActorStatus? Status => _actor?.StatusAt(Clock.Read(World.Now).Instant);

@@ -19,6 +19,9 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
     /// <summary>The second process on this computer, which closes the sessions of the first when that is killed; or null.</summary>
     public ClientComputer? Witness { get; set; }
 
+    /// <summary>The connections that are open on at least one side.</summary>
+    public List<ClientLink> Links { get; } = [];
+
     /// <summary>Handles a connection that has been established.</summary>
     public abstract void Connected(ClientLink link);
 
@@ -66,7 +69,8 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
     protected void SwitchOff()
     {
         End(powered: false);
-        World.Network.Ended(this);
+        for (var i = Links.Count - 1; i >= 0; i--)
+            Links[i].Ended(this);
         Unload();
     }
 }

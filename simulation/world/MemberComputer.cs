@@ -241,6 +241,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public void Send(ServerId to, ReadOnlySpan<byte> frame)
     {
         World.Digest.Add(Node, (int)EffectKind.Send, to.Value, 0, frame);
+        World.Load.Sent(frame.Length);
         World.DiskFirst?.Sends(Id, to, frame);
         World.QuorumRule?.Sends(this, to, frame);
         World.RecoveryRule?.Sends(this, frame);
@@ -301,6 +302,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public void Request(in Effect request, ReadOnlySpan<byte> bytes)
     {
         World.Digest.Add(Node, (int)request.Kind, request.Ticket.Value, request.Place.Offset, bytes);
+        World.Load.Flushes += request.Kind == EffectKind.DiskFlush ? 1 : 0;
         World.DiagramData?.Asked(Node, request);
         World.DiskFirst?.Asked(Id, request, bytes);
         World.FormatRule.Asked(this, request);
@@ -431,6 +433,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
 
     private void Check(in StepWork work, InputKind? input)
     {
+        World.Load.Work += work.Done;
         if (work.Check() is { } finding)
             World.Checkers.Report(
                 nameof(StepWork), $"{(input is null ? "The end of a batch" : $"A step ({input})")} of member {Id} {finding}");

@@ -18,6 +18,9 @@ internal sealed record Outcome(
     /// <summary>The proof that damage destroyed committed data, or null. With such a proof the core need not come to rest.</summary>
     public string? ProofOfLoss { get; init; }
 
+    /// <summary>The load of the storm.</summary>
+    public Load StormLoad { get; init; }
+
     /// <summary>Runs a scenario.</summary>
     public static Outcome Of(Scenario scenario) => new World(scenario).Run();
 }

@@ -30,10 +30,12 @@ internal sealed class World : IEventTarget
     private readonly MemberComputer[] _members;
     private readonly ClientComputer[] _actors;
     private readonly Nemesis _nemesis;
+    private readonly Fleets _fleets;
     private readonly LogAgreement _logAgreement = new();
     private readonly WallTime _wallStart;
     private MemberComputer? _elected;
     private int _calmChecks;
+    private Load _load, _loadBeforeStorm;
 
     /// <param name="scenario">The scenario to run.</param>
     /// <param name="checkers">The checkers, or null for all.</param>
@@ -74,10 +76,11 @@ internal sealed class World : IEventTarget
         Network = new(this, nodes, scenario.Servers);
         for (var node = 0; node < _members.Length; node++)
             _members[node] = new(this, MemberIds[node], node, NewClock($"clock {node}"));
-        _actors = [.. scenario.Clients.Select((plan, i) => plan.Program is null
-            ? NewActor(plan, _members.Length + i)
-            : newProgram!(this, plan, _members.Length + i, NewClock($"clock {_members.Length + i}")))];
-        Computers = [.. _members, .. _actors];
+        _actors = [.. scenario.Processes.Select(plan => plan.Program is null
+            ? NewActor(plan)
+            : newProgram!(this, plan, NodeOf(plan), NewClock($"clock {NodeOf(plan)}")))];
+        Computers = [.. _members, .. _actors.Take(scenario.Clients.Count)];
+        _fleets = new(this);
         ActiveCheckers = checkers ?? StandardCheckers();
         Checkers.Add(diagramData is null ? ActiveCheckers : [.. ActiveCheckers, diagramData]);
         _nemesis = new(this);
@@ -105,6 +108,15 @@ internal sealed class World : IEventTarget
     public Func<Server, ITrace, Server>? Copy { get; init; }
 
     public FaultCounts Counts { get; } = new();
+
+    /// <summary>The load since the start.</summary>
+    public ref Load Load => ref _load;
+
+    /// <summary>The load of the storm, once it has ended.</summary>
+    public Load StormLoad { get; private set; }
+
+    /// <summary>The last time at which a fault was active.</summary>
+    public TrueTime LastFault => _nemesis.LastFault;
 
     public TraceDigest Digest { get; } = new();
 
@@ -155,10 +167,15 @@ internal sealed class World : IEventTarget
     /// <summary>Returns the member at a node of the network.</summary>
     public MemberComputer MemberAt(int node) => _members[node];
 
+    /// <summary>The clients, in the order of <see cref="Scenario.Processes"/>.</summary>
     public IReadOnlyList<ClientComputer> Actors => _actors;
 
-    /// <summary>The members, then the clients, by node.</summary>
+    /// <summary>The members, then the clients, by node. The first process of a fleet stands for all.</summary>
     public IReadOnlyList<Computer> Computers { get; }
+
+    /// <summary>Returns the computer at a node, or all those of a fleet.</summary>
+    public IEnumerable<Computer> ComputersAt(int node) =>
+        node < _members.Length ? [_members[node]] : _actors.Where(one => one.Node == node);
 
     /// <summary>The member that leads in the newest term, or null.</summary>
     public MemberComputer? Leader
@@ -206,9 +223,10 @@ internal sealed class World : IEventTarget
     /// <summary>Schedules the start of all computers.</summary>
     public void Start()
     {
-        for (var node = 0; node < Computers.Count; node++)
-            Events.Add(TrueTime.Start + new RandomStream(Seed, $"start {node}").Between(default, TimeSpan.FromMilliseconds(50)), this,
-                (int)EventKind.Start, (ulong)node);
+        var plans = _members.Select(static _ => new ClientPlan { Number = 0 }).Concat(Scenario.Processes);
+        foreach (var (i, plan) in plans.Index())
+            Events.Add(TrueTime.Start + plan.Start + new RandomStream(Seed, $"start {i}").Between(default, plan.Spread), this,
+                (int)EventKind.Start, (ulong)i);
         Events.Add(TrueTime.Start + InspectionInterval, this, (int)EventKind.Inspect);
     }
 
@@ -243,6 +261,7 @@ internal sealed class World : IEventTarget
             _nemesis.IneffectiveFaults)
         {
             ProofOfLoss = HistoryCheckers.Liveness.ProofOfLoss,
+            StormLoad = StormLoad,
         };
     }
 
@@ -251,11 +270,11 @@ internal sealed class World : IEventTarget
     {
         switch ((EventKind)what)
         {
-            case EventKind.Start when Computers[(int)subject] is MemberComputer member:
-                member.Start();
+            case EventKind.Start when (int)subject < _members.Length:
+                _members[subject].Start();
                 break;
             case EventKind.Start:
-                ((ClientComputer)Computers[(int)subject]).Start();
+                _actors[(int)subject - _members.Length].Start();
                 break;
             case EventKind.Inspect:
                 FaultAtlas.ReportLosses();
@@ -270,7 +289,8 @@ internal sealed class World : IEventTarget
             case EventKind.CheckCalm:
                 // The checker of session expiry needs time to see whether dead sessions expire.
                 // With bad clocks, idle sessions cause entries about their silence for ever. Those may be under way at any check.
-                _calmChecks = !IsSettled || HistoryCheckers.Expiry.AnyIsDead(Now) ? 0 : IsAtRest ? _calmChecks + 1 : _calmChecks;
+                _calmChecks = !IsSettled || HistoryCheckers.Expiry.AnyIsDead(Now) || _fleets.Unrest() is not null ? 0
+                    : IsAtRest ? _calmChecks + 1 : _calmChecks;
                 Events.Add(Now + CalmCheckInterval, this, (int)EventKind.CheckCalm);
                 break;
         }
@@ -315,6 +335,8 @@ internal sealed class World : IEventTarget
     public void Enter(Phase phase)
     {
         Phase = phase;
+        if (phase == Phase.Storm)
+            _loadBeforeStorm = _load;
         Checkers.Entered(phase);
     }
 
@@ -384,7 +406,7 @@ internal sealed class World : IEventTarget
     public void AwaitRest()
     {
         HistoryCheckers.Liveness.BeginCalm(
-            Scenario.Core, [.. Scenario.Clients.Select(static client => client.Number)],
+            Scenario.Core, Scenario.Processes.Select(static client => client.Number).ToHashSet(),
             Scenario.Others == OthersState.Well);
         Events.Add(Now + CalmCheckInterval, this, (int)EventKind.CheckCalm);
     }
@@ -392,7 +414,7 @@ internal sealed class World : IEventTarget
     /// <summary>Ends all faults. The core and the clients become healthy, and the other members get their permanent state.</summary>
     public void Calm()
     {
-        Phase = Phase.Calm;
+        (Phase, StormLoad) = (Phase.Calm, _load - _loadBeforeStorm);
         _nemesis.EndAll();
         ReconfigQueue.DropPending();
         foreach (var member in _members)
@@ -417,7 +439,7 @@ internal sealed class World : IEventTarget
         foreach (var member in _members)
             if (!member.IsGivenUp || Scenario.Core.Contains(member.Id))
                 member.BecomeHealthy();
-        foreach (var computer in Computers)
+        foreach (var computer in _members.Concat<Computer>(_actors))
             computer.Resume();
     }
 
@@ -457,13 +479,15 @@ internal sealed class World : IEventTarget
         new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), DiskFirst!, new LeaderProgress(this),
         new LeaderlessClients(this), QuorumRule!, RecoveryRule!, LastCopy!, new OrderlyStop(this), new Rest(this),
         FormatRule, new RestoreOrder(),
-        .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, new Expectations(this), new FinalTree(this), EventDelay!,
+        .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, _fleets, new Expectations(this), new FinalTree(this), EventDelay!,
     ];
 
-    private ActorComputer NewActor(ClientPlan plan, int node)
+    private int NodeOf(ClientPlan plan) => _members.Length + (plan.Number - 1) % Scenario.Clients.Count;
+
+    private ActorComputer NewActor(ClientPlan plan)
     {
-        var progress = new WorkloadProgress();
-        var client = new ActorComputer(this, $"client {plan.Number}", node, plan.Number, NewClock($"clock {node}"), ports =>
+        var (node, clock, progress) = (NodeOf(plan), NewClock($"clock {_members.Length + plan.Number - 1}"), new WorkloadProgress());
+        var client = new ActorComputer(this, $"client {plan.Number}", node, plan.Number, clock, ports =>
             WorkloadFactory.Create(plan, ports, this, progress));
         // In histories, numbers that differ by the number of clients are processes of one computer.
         if (plan.Witness != WitnessKind.None)

@@ -174,8 +174,9 @@ internal static class Simulate
                 Console.WriteLine(line);
         Console.Out.WriteLines(string.Create(CultureInfo.InvariantCulture, $"""
             seed         {scenario.Seed}
-            members      {scenario.Members} and {scenario.Observers} observers, {scenario.Clients.Count} clients, {scenario.Faults.Count} faults
+            members      {scenario.Members} and {scenario.Observers} observers, {scenario.Processes.Count()} clients, {scenario.Faults.Count} faults
             simulated    {outcome.Simulated.TotalSeconds:0.0} s in {took.TotalMilliseconds:0} ms, {outcome.Events:N0} events
+            storm load   {outcome.StormLoad}
             faults fired {Faults(outcome.Faults)}
             digest       {outcome.Digest}
             """));

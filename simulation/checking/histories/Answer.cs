@@ -14,7 +14,7 @@ internal sealed record Answer(ErrorCode Error, Zxid Zxid)
     /// <summary>The Stat, if the reply has one.</summary>
     public Stat? Stat { get; init; }
 
-    /// <summary>The names of children, the paths of ephemeral znodes, or identities as scheme:user, in the order of the reply.</summary>
+    /// <summary>The names of children, the paths of ephemeral znodes, or identities as scheme:user, in any order.</summary>
     public IReadOnlyList<string>? Names { get; init; }
 
     /// <summary>The list returned by a getACL.</summary>

@@ -17,7 +17,7 @@ internal enum OperationOutcome : byte
     Unknown,
 }
 
-/// <summary>An operation of a client, from its call until its outcome is known. Only <see cref="History"/> changes it.</summary>
+/// <summary>An operation of a client, from its call until its outcome is known.</summary>
 internal sealed class Operation
 {
     internal Operation(int number, int client, Request request, TrueTime called) =>

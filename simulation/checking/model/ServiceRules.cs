@@ -15,15 +15,19 @@ internal sealed record ServiceRules(Settings Settings, Limits Limits)
     /// <summary>Returns whether a client sets its watches again on each new connection.</summary>
     public Func<int, bool> RestoresWatches { get; init; } = static _ => true;
 
+    /// <summary>Returns whether a client restores its watches with the older form of setWatches, as the Java client does.</summary>
+    public Func<int, bool> UsesOlderSetWatches { get; init; } = static _ => false;
+
     public static ServiceRules Of(Scenario scenario)
     {
         return new(scenario.SettingsOf(new(1)), scenario.Limits)
         {
             AddressOf = client => string.Create(CultureInfo.InvariantCulture, $"10.1.0.{scenario.Servers + IndexOf(client)}"),
             RestoresWatches = client => scenario.Clients[IndexOf(client)].Workload != RawClient.Name,
+            UsesOlderSetWatches = client => FleetClient.Runs(scenario.Clients[IndexOf(client)]),
         };
 
-        // A computer with user code has a further number for each client that the code creates.
+        // A fleet has a further number for each process, and a computer with user code for each client that the code creates.
         int IndexOf(int client) => (client - 1) % scenario.Clients.Count;
     }
 }

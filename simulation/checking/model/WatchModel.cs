@@ -25,6 +25,9 @@ internal sealed class WatchModel
 
     public bool IsEmpty => _kinds.Count == 0;
 
+    /// <summary>The only path whose changes can trigger a watch, or null if there are several or none.</summary>
+    public string? OnlyPath => _kinds.Count == 1 && _recursive == 0 ? _kinds.Keys.First() : null;
+
     /// <summary>All watches, ordered by path.</summary>
     public IEnumerable<KeyValuePair<string, Kinds>> InOrder => _kinds.OrderBy(watch => watch.Key, StringComparer.Ordinal);
 

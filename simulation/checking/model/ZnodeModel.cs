@@ -43,6 +43,24 @@ internal sealed partial class ZnodeModel
 
     public List<SessionId> OpenSessions => [.. _sessions.Keys.Where(id => Current(id) is not null)];
 
+    /// <summary>Returns the number of <see cref="Changes"/> up to a zxid.</summary>
+    public int ChangesThrough(Zxid zxid)
+    {
+        var (low, high) = (0, _changes.Count);
+        while (low < high && (low + high) / 2 is var middle)
+            (low, high) = _changes[middle].Zxid <= zxid ? (middle + 1, high) : (low, middle);
+        return low;
+    }
+
+    /// <summary>Returns the zxid before the first change of a znode or its children, among those from a zxid on.</summary>
+    public Zxid UnchangedThrough(string path, Zxid from)
+    {
+        var through = Zxid;
+        for (var version = _znodes.GetValueOrDefault(path); version?.From >= from; version = version.Before)
+            through = new(version.From.Value - 1);
+        return through;
+    }
+
     /// <summary>Returns a znode as it was at a zxid, or null if it did not exist.</summary>
     public Znode? Find(string path, Zxid at) => _znodes.GetValueOrDefault(path.Length == 0 ? PathRules.Root : path).At(at);
 

@@ -40,9 +40,13 @@ internal static class Reductions
             .Order()
             .Select(count => WithClients(scenario, client => client.Number == number ? client with { Operations = count } : client))];
 
-    /// <summary>Removes a client. The last client comes first.</summary>
+    /// <summary>Removes a client, the last one first, or halves a fleet.</summary>
     public static List<Scenario> FewerClients(Scenario scenario) =>
-        [.. Enumerable.Range(1, scenario.Clients.Count).Reverse().SelectMany(gone => Reseeded(WithoutClient(scenario, gone)))];
+    [
+        .. Enumerable.Range(1, scenario.Clients.Count).Reverse().SelectMany(gone => Reseeded(WithoutClient(scenario, gone))),
+        .. scenario.Clients.Where(static fleet => fleet.Count > 1)
+            .Select(fleet => WithClients(scenario, client => client == fleet ? client with { Count = client.Count / 2 } : client)),
+    ];
 
     /// <summary>
     /// Reduces the number of members and removes observers. The core keeps its remaining members, and the lowest ids complete the majority.

@@ -53,6 +53,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     public MemberComputer Member => member;
 
+    /// <summary>The place in the network's list of connections.</summary>
+    public LinkedListNode<ClientLink>? Place { get; set; }
+
     public override bool IsCongested => _stalls;
 
     public override bool IsClosing => _isHungUp;
@@ -379,6 +382,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     {
         var to = 1 - from;
         Draw(to, kind, bytes);
+        if (kind == Segment.Data)
+            world.Load.Sent(bytes.Length);
         if (kind == Segment.Data && network.Happens(Node(from), Node(to), world.Scenario.Network.ClientBreaks))
         {
             world.Pool.Return(bytes);

@@ -24,8 +24,8 @@ internal sealed class Network
     private readonly int _nodes;
     private readonly int _members;
     private readonly PeerLink[] _peers;
-    private readonly List<ClientLink> _clients = [];
     private readonly Dictionary<(int From, int To), (NetworkPlan Plan, TrueTime FreeAt)> _zoneLinks = [];
+    private readonly LinkedList<ClientLink> _clients = [];
     private readonly List<(int From, int To, Fault Fault, TrueTime Until)> _filters = [];
     private ulong _connections;
 
@@ -44,7 +44,7 @@ internal sealed class Network
     }
 
     /// <summary>The connections that are open on at least one side.</summary>
-    public IReadOnlyList<ClientLink> Clients => _clients;
+    public IEnumerable<ClientLink> Clients => _clients;
 
     public bool IsCut(int from, int to) => _directions[from * _nodes + to].Cuts > 0;
 
@@ -161,13 +161,18 @@ internal sealed class Network
     public ClientLink Connect(ClientComputer client, MemberComputer member)
     {
         var link = new ClientLink(_world, this, client, member, new(++_connections));
-        _clients.Add(link);
+        link.Place = _clients.AddLast(link);
+        client.Links.Add(link);
         link.Dial();
         return link;
     }
 
     /// <summary>Removes a connection that is closed on both sides.</summary>
-    public void Forget(ClientLink link) => _clients.Remove(link);
+    public void Forget(ClientLink link)
+    {
+        if (link.Client.Links.Remove(link))
+            _clients.Remove(link.Place!);
+    }
 
     /// <summary>Handles the start of a member's server.</summary>
     public void Began(MemberComputer member)
@@ -183,26 +188,17 @@ internal sealed class Network
         for (var other = 0; other < _members; other++)
             if (other != member.Node)
                 Between(member.Node, other).Ended(member);
-        for (var i = _clients.Count - 1; i >= 0; i--)
-            if (_clients[i].Member == member)
-                _clients[i].Ended(member);
-    }
-
-    /// <summary>Handles the end of a client's program.</summary>
-    public void Ended(ClientComputer client)
-    {
-        for (var i = _clients.Count - 1; i >= 0; i--)
-            if (_clients[i].Client == client)
-                _clients[i].Ended(client);
+        foreach (var link in _clients.Reverse())
+            if (link.Member == member)
+                link.Ended(member);
     }
 
     private void ForLinks(int a, int b, Action<ILink> what)
     {
         if (a < _members && b < _members)
             what(Between(a, b));
-        for (var i = _clients.Count - 1; i >= 0; i--)
-            if (_clients[i] is var link
-                && ((link.Client.Node == a && link.Member.Node == b) || (link.Client.Node == b && link.Member.Node == a)))
+        foreach (var link in _clients.Reverse())
+            if ((link.Client.Node == a && link.Member.Node == b) || (link.Client.Node == b && link.Member.Node == a))
                 what(link);
     }
 }

@@ -1,0 +1,187 @@
+using System.Globalization;
+using Quorate.Kernel;
+using Quorate.Kernel.Wire;
+using Quorate.Simulation.Histories;
+
+namespace Quorate.Simulation.Actors;
+
+/// <summary>
+/// A light client of a fleet, which behaves like ZooKeeper's Java client below Dubbo or Curator. A provider registers an ephemeral znode. A
+/// consumer does so too, and reads the whole list of providers after each event. A waiter takes a lock again and again, as Curator does.
+/// </summary>
+/// <remarks>
+/// The client has either one outstanding request or one watch. On a new connection it repeats the request, or sets the watch again. It
+/// pings when it has sent nothing for a third of its timeout. It tries the members in an order of its own, and backs off in between.
+/// </remarks>
+internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
+{
+    /// <summary>The names of the workloads. Each registers below a znode with its name in the plural, such as /providers.</summary>
+    public const string Provider = "provider", Consumer = "consumer", Waiter = "waiter";
+
+    private const int SetWatchesXid = -8, Persistent = 0, Ephemeral = 1, EphemeralSequential = 3, SequenceDigits = 10, UrlLength = 200;
+
+    private static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(1);
+
+    private readonly ServerId[] _members = [.. ports.Members.OrderBy(_ => ports.Random.Next())];
+    private int _dials, _failures;
+    private Request? _outstanding, _watching;
+    private Zxid _replied;
+    private Instant _releaseAt = Instant.Never;
+
+    /// <summary>The path of the znode that the client believes to own, or null.</summary>
+    public string? Znode { get; private set; }
+
+    /// <summary>The zxid at which a consumer has read its last list.</summary>
+    public Zxid ListedAt { get; private set; }
+
+    /// <summary>Whether the client believes that it holds the lock.</summary>
+    public bool Holds => _releaseAt != Instant.Never;
+
+    /// <summary>The name of the workload.</summary>
+    public string Workload => Plan.Workload;
+
+    /// <summary>The time until the next ping, or until the release if that is earlier.</summary>
+    private TimeSpan IdleTime => Instant.Earlier(Now + Timeout / 3, _releaseAt) - Now;
+
+    private string Home => HomeOf(Workload);
+
+    /// <summary>The start of a waiter's name. With it the waiter finds its znode after a create whose reply was lost.</summary>
+    private string Prefix => $"_c_{Session}-lock-";
+
+    /// <summary>The name of a provider or consumer. Dubbo puts a whole URL with its parameters there.</summary>
+    private string Url => string.Create(CultureInfo.InvariantCulture, $"host-{Plan.Number}:20880").PadRight(UrlLength, '&');
+
+    private Request Register => Workload == Waiter ? Create($"{Home}/{Prefix}", EphemeralSequential) : Create($"{Home}/{Url}", Ephemeral);
+
+    private Request List => new Request.Read(OpCode.GetChildren2, Workload == Waiter ? Home : HomeOf(Provider), Workload == Consumer);
+
+    /// <summary>Returns whether a client is one of these.</summary>
+    public static bool Runs(ClientPlan plan) => plan.Workload is Provider or Consumer or Waiter;
+
+    /// <summary>Returns the parent of the znodes of a workload.</summary>
+    public static string HomeOf(string workload) => $"/{workload}s";
+
+    public override void Start() => Reconnect();
+
+    public override void Connected() => RequestSession();
+
+    protected override void Reconnect()
+    {
+        Pause(Plan.SessionTimeout / _members.Length);
+        Ports.Connect(_members[_dials++ % _members.Length]);
+    }
+
+    protected override TimeSpan Backoff() =>
+        Ports.Random.Between(TimeSpan.Zero, BackoffMax) + (++_failures % (_members.Length + 1) == 0 ? BackoffMax : TimeSpan.Zero);
+
+    protected override void Act()
+    {
+        if (Now < _releaseAt)
+        {
+            Ping(IdleTime);
+            return;
+        }
+        _releaseAt = Instant.Never;
+        Ask(new Request.Delete(Znode!));
+    }
+
+    protected override void Attached(ReadOnlySpan<byte> frame)
+    {
+        var former = Session;
+        base.Attached(frame);
+        if (Session != former)
+            (Znode, _outstanding, _watching, _releaseAt) = (null, Register, null, Instant.Never);
+        else if (_outstanding is Request.Create { Flags: EphemeralSequential })
+            _outstanding = List;
+        if (!IsUp)
+            return;
+        _failures = 0;
+        if (_watching is not null)
+        {
+            string[] data = Workload == Waiter ? [_watching.Path] : [], children = Workload == Waiter ? [] : [_watching.Path];
+            SendRequest(new Request.SetWatches(OpCode.SetWatches, _replied, data, [], children, [], []), SetWatchesXid);
+        }
+        Ask(_outstanding);
+    }
+
+    protected override void Answered(ReadOnlySpan<byte> frame)
+    {
+        base.Answered(frame);
+        var reader = new JuteReader(frame);
+        var (xid, zxid, error) = (reader.Int(), new Zxid(reader.Long()), (ErrorCode)reader.Int());
+        if (xid == Notification.Xid)
+        {
+            _watching = null;
+            Ask(List);
+        }
+        else if (xid != PingXid)
+            _replied = zxid;
+        if (xid > 0 && _outstanding is Request.Read { Watch: true })
+            Continue(_outstanding, new(error, zxid));   // the checkers read the content
+        else if (xid > 0 && AnswerReader.TryRead(_outstanding!, zxid, error, reader.Rest, out var answer))
+            Continue(_outstanding!, answer);
+    }
+
+    private static Request.Create Create(string path, int flags) => new(OpCode.Create, path, [], Acl.Open, flags);
+
+    private void Ask(Request? request)
+    {
+        _outstanding = request;
+        if (request is not null)
+            SendRequest(request);
+        Sleep(IdleTime);
+    }
+
+    private void Continue(Request request, Answer answer)
+    {
+        switch (request, answer.Error)
+        {
+            case (Request.Create { Flags: Persistent }, ErrorCode.Ok or ErrorCode.NodeExists):
+                Ask(request.Path == Home ? Register : List);
+                break;
+            case (Request.Create, ErrorCode.Ok):
+                Znode = answer.Path;
+                Ask(Workload == Provider ? null : List);
+                break;
+            case (Request.Create, ErrorCode.NoNode):
+                Ask(Create(Home, Persistent));
+                break;
+            case (Request.Create, ErrorCode.NodeExists):   // it may belong to a former session, and would end with that
+                Ask(new Request.Delete(request.Path));
+                break;
+            case (Request.Delete, ErrorCode.Ok or ErrorCode.NoNode):
+                Ask(Register);
+                break;
+            case (Request.Read, ErrorCode.NoNode):
+                Ask(request.Op == OpCode.GetData ? List : Create(request.Path, Persistent));
+                break;
+            case (Request.Read { Watch: true }, ErrorCode.Ok):
+                (_watching, ListedAt, _outstanding) = (request, answer.Zxid, null);
+                break;
+            case (Request.Read, ErrorCode.Ok):
+                Ask(TakePlace(answer.Names!));
+                break;
+            default:
+                Ports.Close();
+                Closed();
+                break;
+        }
+    }
+
+    /// <summary>Finds the client's place in the queue. Returns the request that joins it or watches the predecessor, or null.</summary>
+    private Request? TakePlace(IReadOnlyList<string> names)
+    {
+        var prefix = Prefix;
+        if (names.FirstOrDefault(name => name.StartsWith(prefix, StringComparison.Ordinal)) is not { } own)
+            return Register;
+        Znode = $"{Home}/{own}";
+        var number = NumberOf(own);
+        if (names.Where(name => NumberOf(name) < number).MaxBy(NumberOf) is { } predecessor)
+            return new Request.Read(OpCode.GetData, $"{Home}/{predecessor}", Watch: true);
+        _releaseAt = Now + Plan.ThinkTime;
+        return null;
+    }
+
+    /// <summary>Returns the sequence number of a waiter's znode.</summary>
+    public static int NumberOf(string name) => int.Parse(name.AsSpan(name.Length - SequenceDigits), CultureInfo.InvariantCulture);
+}

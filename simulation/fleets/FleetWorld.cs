@@ -1,0 +1,47 @@
+using Quorate.Kernel;
+using Quorate.Simulation.Actors;
+using static Quorate.Simulation.Swarm;
+
+namespace Quorate.Simulation;
+
+/// <summary>The world of the swarm with fleets of providers, consumers and waiters.</summary>
+internal static class FleetWorld
+{
+    /// <summary>One of this many worlds with fleets is large: it has 1,000 to 10,000 clients, in place of 40 to 160.</summary>
+    private const int LargeEvery = 64;
+
+    /// <summary>Returns such a world with the members of a scenario without faults. It has one outage, or the ordinary faults.</summary>
+    public static Scenario Draw(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm fleets");
+        var isLarge = chance.Below(LargeEvery) == 0;
+        var size = isLarge ? Pick(ref chance, 1000, 1000, 3000, 10_000) : Pick(ref chance, 40, 80, 160);
+        var fleet = new ClientPlan
+        {
+            Number = 0,
+            SessionTimeout = TimeSpan.FromSeconds(Pick(ref chance, 6, 10)),
+            ThinkTime = TimeSpan.FromMilliseconds(Pick(ref chance, 100, 1000)),
+            Spread = TimeSpan.FromMilliseconds(Pick(ref chance, 50, 2000)),
+        };
+        // Lists cost the product of two counts, so the consumers alone make a world large.
+        var (providers, waiters) = (2 + chance.Below(8), Math.Min(size / 4, 200));
+        scenario = scenario with
+        {
+            Clients =
+            [
+                fleet with { Number = 1, Workload = FleetClient.Consumer, Count = size - providers - waiters },
+                fleet with { Number = 2, Workload = FleetClient.Provider, Count = providers, Start = chance.Below(3) * scenario.WarmUp },
+                fleet with { Number = 3, Workload = FleetClient.Waiter, Count = waiters },
+            ],
+            Storm = TimeSpan.FromSeconds(12),
+        };
+        // Nobody serves thousands of clients with a log of 16 entries, or with a snapshot after every third.
+        if (isLarge)
+            scenario = scenario with { Limits = new(), Settings = new(), Network = new(), Disk = new(), BatchInputs = 256 };
+        else if (chance.Below(2) == 0)
+            return scenario with { Faults = new SwarmFaults(scenario).Draw() };
+        var what = Pick(ref chance, "kill leader", "pause leader", "crash 1 lose", "cut clients | others", "cut c1,c2 | 1", "kill c1,c3");
+        var (at, duration) = (3000 + chance.Below(3000), 1 + chance.Below(Pick(ref chance, 1000, 8000)));
+        return scenario with { Faults = [FaultText.Parse($"at {at}ms {what} for {duration}ms")] };
+    }
+}

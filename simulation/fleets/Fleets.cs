@@ -1,0 +1,97 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Machines;
+using Quorate.Simulation.Actors;
+using Quorate.Simulation.Times;
+
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of fleets. No healthy session expires, and a release wakes at most one waiter. In the calm each process comes to own one
+/// znode, each consumer has the true list, the first waiter holds the lock, and the load returns to normal. All other checkers judge the
+/// processes as well.
+/// </summary>
+/// <remarks>A session is healthy if a request of it was confirmed, and nothing has disturbed the world since it was sent.</remarks>
+internal sealed class Fleets(World world) : Checker
+{
+    private readonly Dictionary<SessionId, TrueTime> _confirmed = [];
+    private TrueTime _disturbed;
+    private (long Messages, int Operations) _before;
+    private string? _overload;
+
+    /// <inheritdoc/>
+    public override void Became(ServerId member, Role role, Term term, ServerId leader) => _disturbed = world.Now;
+
+    /// <inheritdoc/>
+    public override void Ended(ServerId member) => _disturbed = world.Now;
+
+    /// <inheritdoc/>
+    public override void Inspect(TrueTime now)
+    {
+        if (world.QuorumHealth.Since == TrueTime.Never || (world.Phase == Phase.Calm && world.Scenario.Others != OthersState.Well)
+            || world.Members.Any(member => !member.IsHealthy || member.IsFarBehind || member.KnownLeader != world.Leader?.Id))
+            _disturbed = now;
+        foreach (var computer in world.Actors)
+            if (computer is ActorComputer { Actor: FleetClient client })
+                _confirmed[client.Session] = now + (client.Confirmed - computer.Clock.Read(now).Instant);
+        if (world.Phase == Phase.Calm && world.Scenario.Clients.All(FleetClient.Runs))
+            InspectLoad();
+        _before = (world.Load.Messages, world.HistoryCheckers.History.Operations.Count);
+    }
+
+    /// <inheritdoc/>
+    public override void Applied(ServerId member, in AppliedEntry entry)
+    {
+        if (entry.Command.Kind == CommandKind.ExpireSession && _confirmed.TryGetValue(entry.Command.Session, out var sent)
+            && sent > TrueTime.Later(_disturbed, world.LastFault))
+            Report($"Session {entry.Command.Session} has expired, although its client and the ensemble have been healthy since {sent}.");
+    }
+
+    /// <inheritdoc/>
+    public override void RunEnding(TrueTime now)
+    {
+        var (queue, woken) = (FleetClient.HomeOf(FleetClient.Waiter) + "/", new HashSet<string>());
+        foreach (var seen in world.HistoryCheckers.History.Watches)
+            if (seen.Path.StartsWith(queue, StringComparison.Ordinal) && !woken.Add(seen.Path))
+                Report($"A release has woken a second waiter: {seen}.");
+        if (world.Phase == Phase.Calm && world.HistoryCheckers.Liveness.ProofOfLoss is null && Unrest() is { } text)
+            Report($"At the end of the calm {text}.");
+    }
+
+    /// <summary>Returns what keeps the fleets from rest: a belief that differs from the committed history, or load. Else null.</summary>
+    public string? Unrest()
+    {
+        var model = world.HistoryCheckers.CommittedHistory.Model;
+        var clients = world.Actors.Select(static computer => (computer as ActorComputer)?.Actor).OfType<FleetClient>();
+        foreach (var fleet in clients.GroupBy(static client => client.Workload))
+        {
+            var home = FleetClient.HomeOf(fleet.Key);
+            var names = model.Find(home, model.Zxid)?.Children ?? Znode.NoNames;
+            if (names.Count != fleet.Count())
+                return $"{fleet.Count()} {fleet.Key}s run, but {home} has {names.Count} children";
+            var first = fleet.Key == FleetClient.Waiter ? $"{home}/{names.MinBy(FleetClient.NumberOf)}" : null;
+            // ZxidReplay has compared the names when they came. They are still true if they have not changed since.
+            var changed = model.Find(FleetClient.HomeOf(FleetClient.Provider), model.Zxid)?.Pzxid;
+            foreach (var client in fleet)
+                if (client.Znode is null || model.Find(client.Znode, model.Zxid)?.Owner != client.Session)
+                    return $"the {fleet.Key} with session {client.Session} is not registered";
+                else if (fleet.Key == FleetClient.Consumer && !(client.ListedAt >= changed))
+                    return $"session {client.Session} has the list of zxid {client.ListedAt}, not that of {changed}";
+                else if (client.Holds != (client.Znode == first))
+                    return $"{first} is first in the queue, but {client.Znode} {(client.Holds ? "holds the lock" : "waits")}";
+        }
+        return _overload;
+    }
+
+    /// <summary>
+    /// Compares the last second with normal load: heartbeats, and for each ping its pong, a report and a round of confirmation. Other
+    /// requests justify nothing, since clients that reconnect or read again and again are what keeps an outage going.
+    /// </summary>
+    private void InspectLoad()
+    {
+        var pings = world.HistoryCheckers.History.Operations.Skip(_before.Operations).Count(static it => it.Request.Op == OpCode.Ping);
+        var heartbeats = world.Members.Max(static member => TimeSpan.FromSeconds(1) / member.Settings.HeartbeatInterval);
+        var (messages, servers) = (world.Load.Messages - _before.Messages, world.Members.Length);
+        _overload = messages <= 4 * servers * heartbeats + (4 + 2 * servers) * pings ? null
+            : $"the load has not returned to normal: {messages} messages in a second with {pings} pings";
+    }
+}

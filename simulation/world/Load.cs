@@ -1,0 +1,21 @@
+using System.Globalization;
+
+namespace Quorate.Simulation;
+
+/// <summary>What all members together have done. The counts follow from the scenario, and do not depend on the machine.</summary>
+/// <param name="Messages">Frames between members, and writes to the connections of clients in both directions.</param>
+/// <param name="Bytes">The bytes of these messages.</param>
+/// <param name="Flushes">Requests to flush a file.</param>
+/// <param name="Work">The bytes that the servers have touched (kernel/docs/design.md#work).</param>
+internal record struct Load(long Messages, long Bytes, long Flushes, long Work)
+{
+    public static Load operator -(Load a, Load b) =>
+        new(a.Messages - b.Messages, a.Bytes - b.Bytes, a.Flushes - b.Flushes, a.Work - b.Work);
+
+    /// <summary>Counts a message.</summary>
+    public void Sent(int bytes) => (Messages, Bytes) = (Messages + 1, Bytes + bytes);
+
+    /// <inheritdoc/>
+    public override readonly string ToString() =>
+        string.Create(CultureInfo.InvariantCulture, $"{Messages} messages, {Bytes} bytes, {Flushes} flushes, {Work} work");
+}
