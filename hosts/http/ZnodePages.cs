@@ -206,20 +206,5 @@ internal sealed class ZnodePages(ServerOptions options)
             json.WriteNumber("connected", connection.Established.Milliseconds);
             json.WriteEndObject();
         }
-
-        public void Session(SessionId session, Instant deadline)
-        {
-            // Only connections are listed.
-        }
-
-        public void Path(SessionId session, ReadOnlySpan<byte> path)
-        {
-            // Only connections are listed.
-        }
-
-        public void LeaveOut(int count)
-        {
-            // The page says only that there are more.
-        }
     }
 }

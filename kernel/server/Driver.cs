@@ -17,7 +17,6 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     private const int BatchWork = BatchBytes * Fronts.ReadWindow.WorkPerByte;
 
     private readonly Effects _effects = new();
-    private readonly ReplyWriter _reply = new();
     private TPorts _ports = ports;
 
     /// <summary>The server.</summary>
@@ -47,19 +46,15 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     /// </remarks>
     public void EndBatch()
     {
-        var (made, workEnd) = (0, _reply.Work + BatchWork);
+        var (made, work) = (0, 0L);
         do
         {
-            var read = 0;
-            for (; read < server.ReadyReads && _reply.Length < SliceBytes && _reply.Work < workEnd; read++)
-                server.Answer(read, _reply);
-            made += _reply.Length;
-            server.FinishReads(read, _effects);
-            _reply.Clear();
+            var slice = server.AnswerReads(SliceBytes, BatchWork - work, _effects);
+            (made, work) = (made + slice.Bytes, work + slice.Work);
             if (made >= SliceBytes)
                 Perform();
         }
-        while ((server.ReadyReads > 0 || server.HasBacklog) && made < BatchBytes && _reply.Work < workEnd);
+        while ((server.ReadyReads > 0 || server.HasBacklog) && made < BatchBytes && work < BatchWork);
         server.EndBatch(_effects);
         Perform();
     }

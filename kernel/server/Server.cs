@@ -109,7 +109,7 @@ public sealed class Server : IReplica
     /// </summary>
     public Instant NextDeadline => _deadline.Next;
 
-    /// <summary>The number of ready reads. The state does not change until the next step.</summary>
+    /// <summary>The number of ready reads.</summary>
     internal int ReadyReads => _context.Front?.ReadyReads ?? 0;
 
     /// <summary>Whether committed entries wait for earlier reads of their sessions (docs/design.md#reads-before-later-writes).</summary>
@@ -328,27 +328,21 @@ public sealed class Server : IReplica
             _context.Fail(failure, effects);
     }
 
-    /// <summary>Answers a ready read. Changes only <paramref name="reply"/> and the cache of large replies.</summary>
-    /// <param name="read">The number of the read, from 0 to <see cref="ReadyReads"/> − 1. Answer each read exactly once.</param>
-    /// <param name="reply">Receives the reply. Clear it after <see cref="FinishReads"/>.</param>
-    internal void Answer(int read, ReplyWriter reply) => _context.Front.Answer(read, reply);
-
-    /// <summary>Sends the replies and sets their watches in read order, then applies the entries that waited for these reads.</summary>
-    /// <param name="answered">The number of answered reads, counted from the first. The others stay ready.</param>
-    /// <param name="effects">Receives the effects.</param>
-    internal void FinishReads(int answered, Effects effects)
+    /// <summary>Answers ready reads up to a limit of bytes or work, then applies the entries that waited for these reads.</summary>
+    /// <returns>The bytes of the replies, and the work.</returns>
+    internal (int Bytes, long Work) AnswerReads(int bytesMax, long workMax, Effects effects)
     {
-        Invariant.Holds(answered <= ReadyReads);
         if (!_context.IsRecovered || State is ServerState.Failed)
-            return;
+            return default;
         if (_hasSubmitted)
         {
             _hasSubmitted = false;
             _upkeep.Advance(_backlog);
             _context.Front.BeginReadBatch(_context.Now, effects);
         }
-        _context.Front.FinishReads(answered, _context.Now, effects);
+        var answered = _context.Front.AnswerReads(bytesMax, workMax, _context.Now, effects);
         Advance(effects);
+        return answered;
     }
 
     /// <summary>Tells the server that no effect refers to its cache of large replies any more.</summary>

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Fronts;
 /// <summary>A writer for the plain text of four-letter words: UTF-8, "\n" at line ends, numbers as ZooKeeper prints them.</summary>
 internal readonly struct AdminText(Arena arena)
 {
-    private const int NumberMax = 40;
+    private const int ValueBytesMax = 40;
     private const long LastMillisecond = 253402300799999;   // in the year 9999
 
     /// <summary>Is told the limit because of which a list is not complete.</summary>
@@ -26,13 +26,13 @@ internal readonly struct AdminText(Arena arena)
     }
 
     /// <summary>Appends a decimal number.</summary>
-    public AdminText Add(long value) => Number(value, default);
+    public AdminText Add(long value) => Formatted(value, default);
 
     /// <inheritdoc cref="Add(long)"/>
-    public AdminText Add(UInt128 value) => Number(value, default);
+    public AdminText Add(UInt128 value) => Formatted(value, default);
 
     /// <summary>Appends a hexadecimal number without a prefix.</summary>
-    public AdminText Hex(long value) => Number(value, "x");
+    public AdminText Hex(long value) => Formatted(value, "x");
 
     /// <summary>Appends a number given in ten-thousandths, with one to four decimals.</summary>
     public AdminText Decimal(long tenThousandths)
@@ -54,23 +54,15 @@ internal readonly struct AdminText(Arena arena)
     public AdminText ExactMilliseconds(TimeSpan duration) => Decimal(duration.Ticks);   // a tick is a ten-thousandth of a millisecond
 
     /// <summary>Appends a time in the form Sun Nov 22 16:14:45 UTC 2026.</summary>
-    public AdminText Date(WallTime time)
-    {
-        var date = DateTime.UnixEpoch.AddMilliseconds(Math.Clamp(time.Milliseconds, 0, LastMillisecond));
-        Add("SunMonTueWedThuFriSat"u8.Slice(3 * (int)date.DayOfWeek, 3)).Add(" "u8);
-        Add("JanFebMarAprMayJunJulAugSepOctNovDec"u8.Slice(3 * (date.Month - 1), 3)).Add(" "u8);
-        return TwoDigits(date.Day).Add(" "u8).TwoDigits(date.Hour).Add(":"u8).TwoDigits(date.Minute).Add(":"u8).TwoDigits(date.Second)
-            .Add(" UTC "u8).Add(date.Year);
-    }
+    public AdminText Date(WallTime time) =>
+        Formatted(DateTime.UnixEpoch.AddMilliseconds(Math.Clamp(time.Milliseconds, 0, LastMillisecond)), "ddd MMM dd HH:mm:ss 'UTC' yyyy");
 
     /// <summary>Ends a line.</summary>
     public AdminText Line() => Add("\n"u8);
 
-    private AdminText TwoDigits(int value) => Add(value / 10).Add(value % 10);
-
-    private AdminText Number<T>(T value, string? format) where T : IUtf8SpanFormattable
+    private AdminText Formatted<T>(T value, string? format) where T : IUtf8SpanFormattable
     {
-        Span<byte> digits = stackalloc byte[NumberMax];
+        Span<byte> digits = stackalloc byte[ValueBytesMax];
         var fits = value.TryFormat(digits, out var written, format, System.Globalization.CultureInfo.InvariantCulture);
         Invariant.Holds(fits);
         return Add(digits[..written]);

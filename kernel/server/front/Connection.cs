@@ -202,7 +202,7 @@ internal enum RequestKind : byte
 }
 
 /// <summary>
-/// An unanswered request. Its record is in the connection's queue, or in the batch's arena if the request was ready at once.
+/// An unanswered request. Its record is in the connection's queue, or in the pipeline's if the request was ready at once.
 /// </summary>
 internal struct Request
 {

@@ -18,9 +18,8 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     private readonly Dictionary<ConnectionId, Connection> _byId = [];
     private readonly Dictionary<SessionId, Connection> _bySession = [];
     private readonly Deadlines _handshakes = new(), _heldEvents = new();
-    private Connection?[] _slots = [];
-    private int[] _freeSlots = [];
-    private int _freeCount, _usedSlots;
+    private readonly List<Connection?> _slots = [];
+    private readonly List<int> _freeSlots = [];
     private readonly Queue<int> _closedWithWatches = new();   // their slots are free when their watches are removed
     private int _watchesToRemove = WatchesPerBatch;
 
@@ -31,7 +30,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     public WorkMeter Work { get; } = new();
 
     /// <summary>The number of open connections.</summary>
-    public int Count => _usedSlots - _freeCount - _closedWithWatches.Count;
+    public int Count => _slots.Count - _freeSlots.Count - _closedWithWatches.Count;
 
     /// <summary>The number of unanswered requests, without those of clients that do not read their replies.</summary>
     public int Unanswered { get; private set; }
@@ -40,7 +39,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     public long BufferBytes { get; private set; }
 
     /// <summary>The highest slot ever used, plus 1.</summary>
-    public int Slots => _usedSlots;
+    public int Slots => _slots.Count;
 
     /// <summary>The connection in a slot; null if the slot is free.</summary>
     public Connection? this[int slot] => _slots[slot];
@@ -69,7 +68,13 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
             trace.Note(NoteLevel.Warning, id.Value, $"Refused a connection: the limit of {Count} connections is reached (maxCnxns).");
             return null;
         }
-        var slot = _freeCount > 0 ? _freeSlots[--_freeCount] : AppendSlot();
+        if (_freeSlots.Count == 0)
+        {
+            _freeSlots.Add(_slots.Count);
+            _slots.Add(null);
+        }
+        var slot = _freeSlots[^1];
+        _freeSlots.RemoveAt(_freeSlots.Count - 1);
         var connection = new Connection(id, slot, endpoint.ToArray(), Now.Wall);
         Invariant.Holds(_slots[slot] is null);
         _slots[slot] = connection;
@@ -171,7 +176,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         {
             removed += watches.RemoveAll(slot, max - removed);
             if (watches.CountOf(slot) == 0)
-                Free(_closedWithWatches.Dequeue());
+                _freeSlots.Add(_closedWithWatches.Dequeue());
         }
         return removed;
     }
@@ -183,7 +188,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     /// </param>
     public void HangUpAll(Effects effects, bool exceptLeaderless)
     {
-        for (var slot = 0; slot < _usedSlots; slot++)
+        for (var slot = 0; slot < _slots.Count; slot++)
             if (_slots[slot] is { } connection
                 && !(exceptLeaderless && connection.State is ConnectionState.Fresh or ConnectionState.ReadOnly))
                 HangUp(connection, effects);
@@ -282,7 +287,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     private void ShrinkBuffers(Effects effects)
     {
         var largest = 0L;
-        for (var slot = 0; slot < _usedSlots; slot++)
+        for (var slot = 0; slot < _slots.Count; slot++)
             if (_slots[slot] is { } connection)
             {
                 connection.Records.Trim();
@@ -292,7 +297,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
             }
         var wanted = limits.RequestBufferBytes / 4 * 3;
         for (var least = largest; BufferBytes > wanted; least /= 2)
-            for (var slot = 0; slot < _usedSlots && BufferBytes > wanted; slot++)
+            for (var slot = 0; slot < _slots.Count && BufferBytes > wanted; slot++)
                 if (_slots[slot] is { } connection && connection.CountedBufferBytes >= least)
                     Refuse(connection, $"the unanswered requests of all clients take more than {wanted} bytes, "
                         + "and it has the most (quorate.maxRequestBufferBytes)", effects);
@@ -313,24 +318,10 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         _slots[connection.Slot] = null;
         if (watches.CountOf(connection.Slot) == 0)
         {
-            Free(connection.Slot);
+            _freeSlots.Add(connection.Slot);
             return;
         }
         _closedWithWatches.Enqueue(connection.Slot);
         _watchesToRemove -= RemoveUnusedWatches(_watchesToRemove);
-    }
-
-    private void Free(int slot)
-    {
-        if (_freeCount == _freeSlots.Length)
-            Array.Resize(ref _freeSlots, Math.Max(16, _freeSlots.Length * 2));
-        _freeSlots[_freeCount++] = slot;
-    }
-
-    private int AppendSlot()
-    {
-        if (_usedSlots == _slots.Length)
-            Array.Resize(ref _slots, Math.Max(16, _slots.Length * 2));
-        return _usedSlots++;
     }
 }

@@ -24,7 +24,6 @@ internal sealed class Front
     private readonly WaitingConnections _waitingConnections;
     private readonly Handshake _handshake;
     private readonly WatchManager _watches;
-    private readonly ReadyReads _ready;
     private readonly Pipeline _pipeline;
     private readonly ReadOnlyClients _readOnly;
 
@@ -44,9 +43,9 @@ internal sealed class Front
         _handshake = new(context, random, _connections, _touches, _waitingConnections);
         _watches = new(_watchTable, _connections, machine, settings, limits);
         Replies = new(machine.Tree, limits);
-        _ready = new(new(machine, settings, limits, _connections, Replies));
+        var reads = new Reads(machine, settings, limits, _connections, Replies);
         var watchRequests = new WatchRequests(_watches, _watchTable, new(_watches, _connections, machine), _connections, machine);
-        _pipeline = new(context, _connections, _touches, _throttle, _waitingConnections, _ready, watchRequests);
+        _pipeline = new(context, _connections, _touches, _throttle, _waitingConnections, reads, watchRequests);
         _readOnly = new(incarnation, _connections, machine);
     }
 
@@ -328,8 +327,8 @@ internal sealed class Front
     /// <summary>Sends the replies that waited for this confirmation round or an earlier one.</summary>
     public void Confirmed(ulong round, Effects effects) => _pipeline.Confirmed(round, effects);
 
-    /// <summary>The number of reads that are ready to be answered. The state does not change until the next step.</summary>
-    public int ReadyReads => _ready.Count;
+    /// <summary>The number of reads that are ready to be answered.</summary>
+    public int ReadyReads => _pipeline.ReadyReads;
 
     /// <summary>Whether reads wait for the next batch because their connections have used their read bytes of this one.</summary>
     public bool AnyReadWaits => _pipeline.AnyReadWaits;
@@ -345,14 +344,11 @@ internal sealed class Front
         _pipeline.BeginReadBatch(effects);
     }
 
-    /// <summary>Computes the answer to a ready read. It changes nothing that clients can see.</summary>
-    public void Answer(int read, ReplyWriter reply) => _ready.Answer(read, reply);
-
-    /// <summary>Appends the answers to the first ready reads to the output, in the order of the reads.</summary>
-    public void FinishReads(int answered, ClockReading now, Effects effects)
+    /// <inheritdoc cref="Pipeline.AnswerReads"/>
+    public (int Bytes, long Work) AnswerReads(int bytesMax, long workMax, ClockReading now, Effects effects)
     {
         _connections.Now = now;
-        _pipeline.FinishReads(answered, effects);
+        return _pipeline.AnswerReads(bytesMax, workMax, effects);
     }
 
     /// <summary>
@@ -371,8 +367,7 @@ internal sealed class Front
         _touches.Clear();
         if (exceptLeaderless)
             return;   // read-only clients may wait for reads
-        _ready.Clear();
-        _pipeline.ClearReadWindow();
+        _pipeline.ClearReads();
     }
 
     /// <summary>Resets the statistics of every connection.</summary>

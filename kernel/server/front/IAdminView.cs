@@ -91,19 +91,19 @@ internal readonly record struct EnsembleStatus(
     public TimeSpan LeaderUptime { get; init; }
 }
 
-/// <summary>The receiver of the lists of an <see cref="IAdminView"/>.</summary>
+/// <summary>The receiver of the lists of an <see cref="IAdminView"/>. It implements what the lists that it asks for contain.</summary>
 internal interface IAdminListing
 {
     /// <summary>Whether nothing more is wanted.</summary>
     bool IsFull { get; }
     /// <summary>Adds a connection.</summary>
-    void Connection(in ConnectionView connection);
+    void Connection(in ConnectionView connection) { }
     /// <summary>Adds a session with its expiry time.</summary>
-    void Session(SessionId session, Instant deadline);
+    void Session(SessionId session, Instant deadline) { }
     /// <summary>Adds a path that a session owns or watches.</summary>
-    void Path(SessionId session, ReadOnlySpan<byte> path);
+    void Path(SessionId session, ReadOnlySpan<byte> path) { }
     /// <summary>Counts what was not listed, because <see cref="IsFull"/> was true.</summary>
-    void LeaveOut(int count);
+    void LeaveOut(int count) { }
 }
 
 /// <summary>The data of a connection that cons shows. Latencies are in milliseconds.</summary>

@@ -21,18 +21,31 @@ namespace Quorate.Kernel.Fronts;
 /// </para>
 /// </remarks>
 internal sealed class Pipeline(
-    FrontContext context, Connections connections, Touches touches, Throttle throttle, WaitingConnections waiting, ReadyReads ready,
+    FrontContext context, Connections connections, Touches touches, Throttle throttle, WaitingConnections waiting, Reads reads,
     WatchRequests watchRequests)
 {
+    /// <summary>The bytes of <see cref="_records"/>. Further records stay with their connections, whose buffers have a limit.</summary>
+    private const int RecordBytesMax = 1 << 20;
+
     private readonly ReadWindow _readWindow = new(context.Limits);
+    private readonly Ring<Connection> _ready = new(int.MaxValue);   // each connection once for each of its ready reads
+    private readonly ByteQueue _records = new(4 << 20);             // of the reads that were ready at once, in the same order
+
+    /// <summary>The number of ready reads.</summary>
+    public int ReadyReads => _ready.Count;
+
     /// <summary>Whether reads wait for room in their window.</summary>
     public bool AnyReadWaits => _readWindow.AnyWaits;
 
     /// <summary>The work of the answered reads, in bytes touched.</summary>
-    public long ReadWork { get; private set; }
+    public long ReadWork => reads.Work;
 
-    /// <summary>Forgets the reads that wait, because all connections are closed.</summary>
-    public void ClearReadWindow() => _readWindow.Clear();
+    /// <summary>Forgets the reads that are ready or wait, because all connections are closed.</summary>
+    public void ClearReads()
+    {
+        _ready.Clear();
+        _readWindow.Clear();
+    }
 
     private const int PingXid = -2;
 
@@ -125,14 +138,24 @@ internal sealed class Pipeline(
                 Advance(waiter.Connection, effects);
     }
 
-    /// <summary>Appends the answers to the first reads to the output, in the order of the reads, and sets their watches.</summary>
-    public void FinishReads(int answered, Effects effects)
+    /// <summary>Answers the reads that are ready now, in order, until their replies or their work reach a limit.</summary>
+    /// <returns>The bytes of the replies, and the work.</returns>
+    public (int Bytes, long Work) AnswerReads(int bytesMax, long workMax, Effects effects)
     {
-        var batch = ready.Take(answered);
-        foreach (ref readonly var read in batch)
-            if (!read.Connection.IsGone)
-                Finish(read, effects);
-        ready.Joined(batch);
+        var (bytes, work) = (0, 0L);
+        for (var left = _ready.Count; left > 0 && bytes < bytesMax && work < workMax; left--)
+            if (_ready.Dequeue() is { IsGone: false } connection)
+            {
+                var request = connection.Requests[0];
+                var cost = Answer(connection, request, effects);
+                (bytes, work) = (bytes + cost.Bytes, work + cost.Work);
+                _readWindow.Answered(connection, cost.Bytes, cost.Work);
+                if (!connection.IsGone)
+                    Finish(connection, request, effects);
+            }
+        if (_ready.Count == 0)
+            _records.DropTo(_records.Append([]));   // those of closed connections are left
+        return (bytes, work);
     }
 
     /// <summary>Begins a batch: connections that had used their read bytes of the last one continue.</summary>
@@ -220,11 +243,13 @@ internal sealed class Pipeline(
             request.Position = connection.Records.Append(record);
             return;
         }
-        request.InBatch = ready.HasRoom(record.Length);
-        request.Position = request.InBatch ? ready.Keep(record) : connection.Records.Append(record);
+        request.InBatch = _records.Length + record.Length <= RecordBytesMax;
+        request.Position = RecordsOf(connection, request).Append(record);
         connection.Ready++;
-        ready.Add(connection, request);
+        _ready.Enqueue(connection);
     }
+
+    private ByteQueue RecordsOf(Connection connection, in Request request) => request.InBatch ? _records : connection.Records;
 
     private void TakeWrite(Connection connection, ref Request request, int last, ReadOnlySpan<byte> record, Effects effects)
     {
@@ -280,12 +305,10 @@ internal sealed class Pipeline(
         while (true)
         {
             Propose(connection, effects);
-            for (; connection.Ready < connection.Proposed; connection.Ready++)
+            while (connection.Ready < connection.Proposed && connection.Requests[connection.Ready].Kind == RequestKind.Read)
             {
-                ref readonly var request = ref connection.Requests[connection.Ready];
-                if (request.Kind != RequestKind.Read)
-                    break;
-                ready.Add(connection, request);
+                connection.Ready++;
+                _ready.Enqueue(connection);
             }
             Invariant.Holds(connection.Ready <= connection.Proposed && connection.Proposed <= connection.Requests.Count);
             if (connection.Ready > 0 || connection.Requests.Count == 0)
@@ -322,17 +345,30 @@ internal sealed class Pipeline(
         throttle.Answered(waiter.Connection, waiter.Bytes, effects);
     }
 
-    private void Finish(in ReadyRead read, Effects effects)
+    /// <summary>Sends the reply to a read, and sets its watch.</summary>
+    private (int Bytes, long Work) Answer(Connection connection, in Request request, Effects effects)
     {
-        var connection = read.Connection;
-        ref readonly var request = ref read.Request;
-        _readWindow.Answered(connection, read.Answer.Length + read.Body.Length, read.Work);
+        var record = RecordsOf(connection, request).Read(request.Position, request.Length);
         if (WatchRequests.Covers(request.Op))
-            watchRequests.Execute(connection, request.Xid, request.Op, ready.Record(read), effects);
-        else
-            SendAnswer(read, effects);
-        if (connection.IsGone)
-            return;
+        {
+            watchRequests.Execute(connection, request.Xid, request.Op, record, effects);
+            return (0, (long)record.Length * WatchReplay.EventBytesPerByte * ReadWindow.WorkPerByte);   // the most that it can send
+        }
+        var (start, work) = (effects.Arena.Length, reads.Work);
+        var (watch, body) = reads.Answer(connection, request.Xid, request.Op, record, effects.Writer);
+        var frame = new Slice(start, effects.Arena.Length - start);
+        context.Statistics.ResponseSize.Add(frame.Length + body.Length - CachedBody.HeadBytes);
+        context.Audit.Read(connection, request.Op, record, effects.Arena[frame]);
+        connections.Reply(connection, frame, effects, body);
+        var reader = new JuteReader(record);
+        if (watch != WatchKinds.None)
+            watchRequests.Watches.Set(connection, ReadRequest.Read(ref reader).Path, watch, effects);
+        return (frame.Length + body.Length, reads.Work - work);
+    }
+
+    /// <summary>Continues with the connection of a read that has its reply.</summary>
+    private void Finish(Connection connection, in Request request, Effects effects)
+    {
         var isUnknown = Operations.IsUnknown(request.Op);
         Invariant.Holds(connection.Ready > 0);
         connection.Ready--;
@@ -350,20 +386,6 @@ internal sealed class Pipeline(
         }
     }
 
-    private void SendAnswer(in ReadyRead read, Effects effects)
-    {
-        Invariant.Holds(read.Writer is not null);
-        context.Statistics.ResponseSize.Add(read.Answer.Length + read.Body.Length - CachedBody.HeadBytes);
-        context.Audit.Read(read.Connection, read.Request.Op, ready.Record(read), read.Writer.Arena[read.Answer]);
-        ReadWork += read.Work;
-        connections.Reply(read.Connection, effects.Arena.Append(read.Writer.Arena[read.Answer]), effects, read.Body);
-        if (read.ReadWatch == ReadWatch.None)
-            return;
-        var reader = new JuteReader(ready.Record(read));
-        var kind = read.ReadWatch == ReadWatch.Data ? WatchKinds.Data : WatchKinds.Child;
-        watchRequests.Watches.Set(read.Connection, ReadRequest.Read(ref reader).Path, kind, effects);
-    }
-
     /// <summary>Removes the oldest request, which has its reply.</summary>
     private void Answered(Connection connection, Zxid zxid, Effects effects)
     {
@@ -372,8 +394,8 @@ internal sealed class Pipeline(
         if (request.Kind == RequestKind.Read)
             connection.AdmittedReads--;
         Invariant.Holds(connection.AdmittedReads >= 0);
-        if (!request.InBatch && request.Position != Request.Nowhere)
-            connection.Records.DropTo(request.Position + request.Length);
+        if (request.Position != Request.Nowhere)
+            RecordsOf(connection, request).DropTo(request.Position + request.Length);
         connections.CountServed(connection, request.Op, request.Xid, zxid, request.Received);
         (request.Kind == RequestKind.Write ? context.Statistics.Updates : context.Statistics.Reads)
             .Add(connections.Now.Instant - request.Received);

@@ -4,14 +4,6 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Kernel.Fronts;
 
-/// <summary>The kind of watch that a read sets when it is answered.</summary>
-internal enum ReadWatch : byte
-{
-    None,
-    Data,
-    Child,
-}
-
 /// <summary>
 /// The answers to reads. An answer depends only on the machine's state and the request. The order of the checks is ZooKeeper's
 /// (docs/semantics.md#order-of-checks).
@@ -20,43 +12,39 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
 {
     private const int ErrorOffset = sizeof(int) + ReplyHeader.Length - sizeof(int);
 
+    private readonly Access _access = new();
+
     private ExceededLimit ListLimit => new("quorate.maxListBytes", limits.ListBytes);
 
-    /// <summary>Appends the reply frame, without its body if that is cached.</summary>
-    /// <param name="connection">The client's connection.</param>
-    /// <param name="xid">The xid of the request.</param>
-    /// <param name="op">The operation.</param>
-    /// <param name="record">The request's record.</param>
-    /// <param name="writer">Receives the frame.</param>
-    /// <param name="access">The access decisions for reads. Its meter receives the work.</param>
+    /// <summary>The work of all answers so far, in bytes touched.</summary>
+    public long Work => _access.Work.Bytes;
+
+    /// <summary>Appends the reply frame to a read, without its body if that is cached.</summary>
     /// <returns>The watch to set when the reply is sent, and the cached body.</returns>
-    public (ReadWatch Watch, CachedBody Body) Answer(
-        Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, JuteWriter writer, Access access)
+    public (WatchKinds, CachedBody) Answer(Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, JuteWriter writer)
     {
-        var (before, arming, body) = (writer.Arena.Appended, ReadWatch.None, default(CachedBody));
+        var (before, arming, body) = (writer.Arena.Appended, WatchKinds.None, default(CachedBody));
         if (op == OpCode.MultiRead)
-            AnswerMulti(connection, xid, record, writer, access);
+            AnswerMulti(connection, xid, record, writer);
         else
-            (arming, body) = Write(connection, xid, op, record, writer, access);
-        access.Work.Visit(record.Length + writer.Arena.Appended - before + body.Length);
+            (arming, body) = Write(connection, xid, op, record, writer);
+        _access.Work.Visit(record.Length + writer.Arena.Appended - before + body.Length);
         return (arming, body);
     }
 
-    private (ReadWatch, CachedBody) Write(
-        Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, JuteWriter writer, Access access)
+    private (WatchKinds, CachedBody) Write(Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, JuteWriter writer)
     {
         var start = writer.BeginFrame();
         ReplyHeader.Write(writer, xid, machine.Zxid, ErrorCode.Ok);
-        var (arming, body) = (ReadWatch.None, default(CachedBody));
+        var (arming, body) = (WatchKinds.None, default(CachedBody));
         var reader = new JuteReader(record);
         var error = op switch
         {
-            OpCode.Exists => Exists(connection, access, ref reader, writer, ref arming),
-            OpCode.GetData or OpCode.GetChildren or OpCode.GetChildren2 =>
-                Get(connection, access, op, ref reader, writer, ref arming, ref body),
-            OpCode.GetAcl => GetAcl(connection, access, ref reader, writer),
-            OpCode.GetAllChildrenNumber => GetAllChildrenNumber(connection, access, ref reader, writer),
-            OpCode.GetEphemerals => GetEphemerals(connection, access.Work, ref reader, writer),
+            OpCode.Exists => Exists(connection, ref reader, writer, ref arming),
+            OpCode.GetData or OpCode.GetChildren or OpCode.GetChildren2 => Get(connection, op, ref reader, writer, ref arming, ref body),
+            OpCode.GetAcl => GetAcl(connection, ref reader, writer),
+            OpCode.GetAllChildrenNumber => GetAllChildrenNumber(connection, ref reader, writer),
+            OpCode.GetEphemerals => GetEphemerals(connection, ref reader, writer),
             OpCode.WhoAmI => WhoAmI(connection, writer),
             OpCode.Ping or OpCode.CloseSession when connection.IsReadOnly => ErrorCode.Ok,
             _ when connection.IsReadOnly && NeedsLeader(op) => ErrorCode.NotReadOnly,
@@ -88,17 +76,17 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
     private static bool NeedsLeader(OpCode op) =>
         Operations.Of(op).Kind is OperationKind.Write or OperationKind.Membership or OperationKind.Sync;
 
-    private ErrorCode Exists(Connection connection, Access access, ref JuteReader reader, JuteWriter writer, ref ReadWatch arming)
+    private ErrorCode Exists(Connection connection, ref JuteReader reader, JuteWriter writer, ref WatchKinds arming)
     {
         var request = ReadRequest.Read(ref reader);
         if (reader.Failed || request.PathIsNull)
             return ErrorCode.MarshallingError;
         if (request.Path.Contains((byte)0))
             return ErrorCode.BadArguments;
-        var error = FindPermitted(connection, access, request.Path, malformed: false, Permissions.Read, out var slot);
+        var error = FindPermitted(connection, request.Path, malformed: false, Permissions.Read, out var slot);
         if (error == ErrorCode.NoAuth)
             return error;
-        arming = request.Watch ? ReadWatch.Data : ReadWatch.None;   // also if there is no such znode
+        arming = request.Watch ? WatchKinds.Data : WatchKinds.None;   // also if there is no such znode
         if (error == ErrorCode.Ok)
             machine.Tree.StatOf(slot).Write(writer);
         return error;
@@ -106,32 +94,31 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
 
     /// <summary>Answers getData, getChildren or getChildren2.</summary>
     private ErrorCode Get(
-        Connection connection, Access access, OpCode op, ref JuteReader reader, JuteWriter writer, ref ReadWatch arming,
-        ref CachedBody body)
+        Connection connection, OpCode op, ref JuteReader reader, JuteWriter writer, ref WatchKinds arming, ref CachedBody body)
     {
         var request = ReadRequest.Read(ref reader);
-        var error = FindPermitted(connection, access, request.Path, reader.Failed || request.PathIsNull, Permissions.Read, out var slot);
+        var error = FindPermitted(connection, request.Path, reader.Failed || request.PathIsNull, Permissions.Read, out var slot);
         if (error != ErrorCode.Ok)
             return error;
         var isList = op != OpCode.GetData;
         if (isList && HasLongList(slot))
             return Refuse(connection, ListLimit);
-        body = isList ? cache.Children(slot, writer, access.Work) : cache.Data(slot, writer);
+        body = isList ? cache.Children(slot, writer, _access.Work) : cache.Data(slot, writer);
         if (op != OpCode.GetChildren)
             machine.Tree.StatOf(slot).Write(writer);
         if (request.Watch)
-            arming = isList ? ReadWatch.Child : ReadWatch.Data;
+            arming = isList ? WatchKinds.Child : WatchKinds.Data;
         return ErrorCode.Ok;
     }
 
-    private ErrorCode GetAcl(Connection connection, Access access, ref JuteReader reader, JuteWriter writer)
+    private ErrorCode GetAcl(Connection connection, ref JuteReader reader, JuteWriter writer)
     {
         var request = PathRequest.Read(ref reader);
         var malformed = reader.Failed || request.PathIsNull;
-        var error = FindPermitted(connection, access, request.Path, malformed, Permissions.Read | Permissions.Admin, out var slot);
+        var error = FindPermitted(connection, request.Path, malformed, Permissions.Read | Permissions.Admin, out var slot);
         if (error != ErrorCode.Ok)
             return error;
-        if (MayDo(connection, access, slot, Permissions.Admin))
+        if (MayDo(connection, slot, Permissions.Admin))
             writer.Raw(machine.Tree.Acls[machine.Tree.AclOf(slot)].Bytes);
         else
             WriteMasked(machine.Tree.Acls[machine.Tree.AclOf(slot)], writer);
@@ -139,29 +126,29 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
         return ErrorCode.Ok;
     }
 
-    private ErrorCode GetAllChildrenNumber(Connection connection, Access access, ref JuteReader reader, JuteWriter writer)
+    private ErrorCode GetAllChildrenNumber(Connection connection, ref JuteReader reader, JuteWriter writer)
     {
         var request = PathRequest.Read(ref reader);
-        var error = FindPermitted(connection, access, request.Path, reader.Failed || request.PathIsNull, Permissions.Read, out var slot);
+        var error = FindPermitted(connection, request.Path, reader.Failed || request.PathIsNull, Permissions.Read, out var slot);
         if (error == ErrorCode.Ok)
             writer.Int(machine.Tree.TotalsBelow(slot).Znodes);
         return error;
     }
 
-    private ErrorCode GetEphemerals(Connection connection, WorkMeter work, ref JuteReader reader, JuteWriter writer)
+    private ErrorCode GetEphemerals(Connection connection, ref JuteReader reader, JuteWriter writer)
     {
         var prefix = PathRequest.Read(ref reader).Path;
         if (reader.Failed)
             return ErrorCode.MarshallingError;
         if (IsBlank(prefix))
             prefix = "/"u8;
-        if (!TryCountEphemerals(connection.Session, prefix, work, out var count))
+        if (!TryCountEphemerals(connection.Session, prefix, out var count))
             return Refuse(connection, ListLimit);
         writer.Int(count);
         var tree = machine.Tree;
         for (var slot = tree.FirstEphemeral(connection.Session); count > 0; slot = tree.NextEphemeral(slot))
         {
-            work.Visit();
+            _access.Work.Visit();
             if (!tree.PathOf(slot).StartsWith(prefix))
                 continue;
             writer.Buffer(tree.PathOf(slot));
@@ -174,7 +161,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
     /// Counts the ephemerals with a prefix; returns false if their list exceeds the limit. Long comparisons with other paths count
     /// towards the limit too, since neither request nor reply pays for them.
     /// </summary>
-    private bool TryCountEphemerals(SessionId session, ReadOnlySpan<byte> prefix, WorkMeter work, out int count)
+    private bool TryCountEphemerals(SessionId session, ReadOnlySpan<byte> prefix, out int count)
     {
         const int shortComparison = 256;
         var (tree, bytes) = (machine.Tree, (long)sizeof(int));
@@ -183,7 +170,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
         {
             var path = tree.PathOf(slot);
             var common = path.CommonPrefixLength(prefix);
-            work.Visit(common);
+            _access.Work.Visit(common);
             if (common == prefix.Length)
                 (count, bytes) = (count + 1, bytes + sizeof(int) + path.Length);
             else
@@ -215,7 +202,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
         return reader.Failed ? ErrorCode.MarshallingError : ErrorCode.ReconfigDisabled;
     }
 
-    private void AnswerMulti(Connection connection, int xid, ReadOnlySpan<byte> record, JuteWriter writer, Access access)
+    private void AnswerMulti(Connection connection, int xid, ReadOnlySpan<byte> record, JuteWriter writer)
     {
         var kind = MultiReads.Classify(record);
         if (kind == MultiReadKind.Malformed)
@@ -228,7 +215,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
         if (kind == MultiReadKind.Writes)
             writer.Patch(start + ErrorOffset, (int)ErrorCode.MarshallingError);   // this error reply has a body: the terminator
         else
-            AnswerEach(connection, record, writer, access);
+            AnswerEach(connection, record, writer);
         MultiHeader.WriteEnd(writer);
         writer.EndFrame(start);
     }
@@ -237,15 +224,15 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
     /// Answers each operation separately. A small frame can name a large znode tens of thousands of times. So operations beyond a limit get
     /// an error, which limits the memory that an answer takes.
     /// </summary>
-    private void AnswerEach(Connection connection, ReadOnlySpan<byte> record, JuteWriter writer, Access access)
+    private void AnswerEach(Connection connection, ReadOnlySpan<byte> record, JuteWriter writer)
     {
         var start = writer.Position;
         var reader = new JuteReader(record);
-        using var request = access.BeginRequest();
+        using var request = _access.BeginRequest();
         for (var header = MultiHeader.Read(ref reader); !header.Done; header = MultiHeader.Read(ref reader))
         {
             var path = ReadRequest.Read(ref reader).Path;
-            var error = FindPermitted(connection, access, path, malformed: false, Permissions.Read, out var slot);
+            var error = FindPermitted(connection, path, malformed: false, Permissions.Read, out var slot);
             if (writer.Position - start > limits.MultiReadBytes)
                 error = Refuse(connection, new("quorate.maxMultiReadBytes", limits.MultiReadBytes));
             else if (error == ErrorCode.Ok && header.Op == OpCode.GetChildren && HasLongList(slot))
@@ -261,7 +248,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
                 writer.Buffer(machine.Tree.DataOf(slot, out var isNull), isNull);
                 machine.Tree.StatOf(slot).Write(writer);
             }
-            else if (cache.Children(slot, writer, access.Work) is { IsEmpty: false } list)
+            else if (cache.Children(slot, writer, _access.Work) is { IsEmpty: false } list)
                 writer.Raw(list.Cache[list.Place]);
         }
     }
@@ -273,21 +260,20 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
     }
 
     /// <summary>Finds a znode and checks the permission, in the order that most reads share.</summary>
-    private ErrorCode FindPermitted(
-        Connection connection, Access access, ReadOnlySpan<byte> path, bool malformed, Permissions any, out int slot)
+    private ErrorCode FindPermitted(Connection connection, ReadOnlySpan<byte> path, bool malformed, Permissions any, out int slot)
     {
         slot = Tree.None;
         if (malformed)
             return ErrorCode.MarshallingError;
-        access.Work.Visit(path.Length);
+        _access.Work.Visit(path.Length);
         slot = machine.Tree.Find(path);
         if (slot == Tree.None)
             return ErrorCode.NoNode;
-        return MayDo(connection, access, slot, any) ? ErrorCode.Ok : ErrorCode.NoAuth;
+        return MayDo(connection, slot, any) ? ErrorCode.Ok : ErrorCode.NoAuth;
     }
 
-    private bool MayDo(Connection connection, Access access, int slot, Permissions any) =>
-        access.Allows(machine.Tree.Acls, machine.Tree.AclOf(slot), any, connection.Identities, settings.SkipAcl);
+    private bool MayDo(Connection connection, int slot, Permissions any) =>
+        _access.Allows(machine.Tree.Acls, machine.Tree.AclOf(slot), any, connection.Identities, settings.SkipAcl);
 
     /// <summary>Whether the names of the children exceed the limit. No child is visited, since the error would not pay for it.</summary>
     private bool HasLongList(int slot) => machine.Tree.ChildCountOf(slot) > 0 && machine.Tree.ListBytesOf(slot) > limits.ListBytes;

@@ -3,10 +3,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Kernel.Fronts;
 
-/// <summary>
-/// The requests that read or change the watch table. They are executed in read order when the answers of a batch are appended to the output
-/// (docs/design.md#watch-requests-in-read-order).
-/// </summary>
+/// <summary>The requests that read or change the watch table (docs/design.md#watch-requests-in-read-order).</summary>
 internal sealed class WatchRequests(WatchManager watches, WatchTable table, WatchReplay replay, Connections connections, Machine machine)
 {
     /// <summary>The watches of all connections.</summary>

@@ -155,11 +155,5 @@ internal sealed class WorldObserver
         public bool IsFull => false;
 
         public void Session(SessionId session, Instant deadline) => Deadlines[session.Value] = deadline;
-
-        public void Connection(in ConnectionView connection) { }
-
-        public void Path(SessionId session, ReadOnlySpan<byte> path) { }
-
-        public void LeaveOut(int count) { }
     }
 }

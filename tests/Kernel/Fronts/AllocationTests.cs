@@ -49,7 +49,6 @@ public class AllocationTests
         private readonly Effects _effects = new();
         private readonly Changes _changes = new();
         private readonly Arena _reply = new();
-        private readonly ReplyWriter _answers = new();
         private readonly Arena _log = new(1 << 20);
         private readonly List<Slice> _entries = new(4096);
         private readonly Kernel.Fronts.Front _front;
@@ -125,11 +124,7 @@ public class AllocationTests
                 Apply();
                 _front.Confirmed(_round, _effects);
                 _front.BeginReadBatch(_now, _effects);
-                var ready = _front.ReadyReads;
-                for (var read = 0; read < ready; read++)
-                    _front.Answer(read, _answers);
-                _front.FinishReads(ready, _now, _effects);
-                _answers.Clear();
+                _front.AnswerReads(int.MaxValue, long.MaxValue, _now, _effects);
             }
             while (_front.ReadyReads > 0 || _front.AnyReadWaits || _applied < _entries.Count);
             _log.Clear();

@@ -15,7 +15,6 @@ internal sealed class FrontWorld : IProposer
     private readonly Effects _effects = new();
     private readonly Changes _changes = new();
     private readonly Arena _reply = new();
-    private readonly ReplyWriter _answers = new();
     private readonly Dictionary<ulong, TestClient> _clients = [];
     private readonly ReplicatedSettings _rules;
     private ulong _index, _round;
@@ -148,14 +147,10 @@ internal sealed class FrontWorld : IProposer
     }
 
     /// <summary>Answers the reads that are ready, in a separate batch.</summary>
-    public void AnswerReads(Func<int, IEnumerable<int>>? order = null)
+    public void AnswerReads()
     {
         Front.BeginReadBatch(Now, _effects);
-        var count = Front.ReadyReads;
-        foreach (var read in order?.Invoke(count) ?? Enumerable.Range(0, count))
-            Front.Answer(read, _answers);
-        Front.FinishReads(count, Now, _effects);
-        _answers.Clear();
+        Front.AnswerReads(int.MaxValue, long.MaxValue, Now, _effects);
         Perform();
     }
 

@@ -407,7 +407,7 @@ public class PipelineTests
         switch (move)
         {
             case Move.ApplyOne: world.ApplyOne(); break;
-            case Move.Answer: world.AnswerReads(count => Enumerable.Range(0, count).Reverse()); break;
+            case Move.Answer: world.AnswerReads(); break;
             case Move.Confirm: world.ConfirmRounds(); break;
             case Move.ToggleLog:
                 world.MayPropose = !world.MayPropose;

@@ -214,29 +214,6 @@ public class ReadTests
         Assert.Equal((error, bodyLength), (reply.Error, reply.Body.Length));
     }
 
-    [Fact]
-    public void Answers_do_not_depend_on_the_order_of_their_computation()
-    {
-        Assert.Equal(Run(count => Enumerable.Range(0, count)), Run(count => Enumerable.Range(0, count).Reverse()));
-    }
-
-    private static List<string> Run(Func<int, IEnumerable<int>> order)
-    {
-        var world = new FrontWorld();
-        var client = world.Client();
-        client.Call(RequestFrames.Create(1, "/a", "x"));
-        for (var xid = 2; xid < 50; xid++)
-            client.Send(
-                RequestFrames.Read(xid, xid % 3 == 0 ? OpCode.GetData : OpCode.Exists, xid % 5 == 0 ? "/none" : "/a", watch: xid % 7 == 0));
-        while (world.Front.ReadyReads > 0)
-            world.AnswerReads(order);
-        var frames = new List<string>();
-        while (client.HasReceived)
-            frames.Add(Convert.ToHexString(client.TakeRaw()));
-        Assert.Equal(48, frames.Count);
-        return frames;
-    }
-
     private static byte[] MultiRead(params (OpCode Op, string Path)[] reads) => RequestFrames.Request(1, OpCode.MultiRead, w =>
     {
         foreach (var (op, path) in reads)
