@@ -552,6 +552,34 @@ internal enum Mutants
     LogScannedInEachStep,
     [Planted("Confirmation rounds", 3, "A leader ignores the answers of a member that is several confirmed rounds behind.")]
     LateAnswersIgnored,
+    [Planted("Held events", 3, "A reply does not send the held events of its connection first.")]
+    ReplyPassesHeldEvents,
+    [Planted("Held events", 3, "A pong does not send the held events of its connection first.")]
+    PongPassesHeldEvents,
+    [Planted("Held events", 3, "An event that is not held passes the held events of its connection.")]
+    EventPassesHeldEvents,
+    [Planted("Held events", 3, "A member closes a connection without sending its held events.")]
+    HeldEventsLostAtClose,
+    [Planted("Held events", 3, "A client that moves gets no missed child event from a member that paces events.")]
+    HeldEventsLostAtMove,
+    [Planted("Held events", 3, "A member forgets its held events when the leader changes.")]
+    HeldEventsLostToNewLeader,
+    [Planted("Held events", 3, "A member forgets its held events when it installs a snapshot.")]
+    HeldEventsLostToSnapshot,
+    [Planted("Held events", 3, "The interval of a directory is not limited to a second.")]
+    EventsHeldTooLong,
+    [Planted("Held events", 1, "A member does not ask to be called when a held event is due.")]
+    HeldEventsWithoutTimer,
+    [Planted("Held events", 3, "The first change of a quiet directory is held, too.")]
+    FirstChangeHeld,
+    [Planted("Held events", 3, "The child events of a small directory are held.")]
+    SmallDirectoryHeld,
+    [Planted("Held events", 3, "The deletion of a watched znode, for which the next holder of a lock waits, is held like a child event.")]
+    LockWaiterHeld,
+    [Planted("Large replies", 3, "A cached list or cached data are used for another version of the same length.")]
+    CachedVersionIgnored,
+    [Planted("Large replies", 3, "A client without READ permission gets a list that is cached.")]
+    CachedListUnguarded,
     [Planted("The fence", 3, "A witness counts a broken connection as the death of its client.")]
     BrokenConnectionIsDeath,
     [Planted("The fence", 3, "A witness takes a process that /proc hides for another one with the same pid.")]
