@@ -35,12 +35,6 @@ internal sealed class ClientObserver(MemberObserver events, MemberTimeline story
         Add(connection.Session, SessionChange.Connected, connection.TimeoutMilliseconds);
     }
 
-    void IAdminListing.Session(SessionId session, Instant deadline) { }
-
-    void IAdminListing.Path(SessionId session, ReadOnlySpan<byte> path) { }
-
-    void IAdminListing.LeaveOut(int count) { }
-
     /// <summary>A client connected.</summary>
     public void Opened(ulong connection) => _clients[connection] = new();
 

@@ -36,6 +36,7 @@ internal static class SpecialWorlds
         <= 450 => WithDamageOfFormerLeader(Quiet(scenario)),
         <= 480 => WithSnapshotsUnderListeners(Quiet(scenario)),
         <= 510 => WithInterruptedRemovalOfLeader(Quiet(scenario)),
+        >= 2140 and < 2200 => WithSnapshotsUnderHeldEvents(WithSnapshotsUnderListeners(Quiet(scenario))),
         >= 2400 and < 2410 => Deployments.BusyProcessors(scenario.Seed),
         >= 2410 and < 2430 => Deployments.FarZone(scenario.Seed),
         >= 2895 and < 2920 => WithOnlyVoterAndRival(Quiet(scenario)),
@@ -346,6 +347,16 @@ internal static class SpecialWorlds
                 .Select(static plan => plan.Number > 3 ? plan : plan with { Workload = "watchers" }),
         ],
         Faults = [.. Enumerable.Range(1, 3).Select(static id => Parse($"at {1500 + id * 1500}ms cut {id} | others for 1s"))],
+    };
+
+    /// <summary>Cuts off members so briefly that they still hold events when their snapshot arrives.</summary>
+    private static Scenario WithSnapshotsUnderHeldEvents(Scenario scenario) => scenario with
+    {
+        Network = new() { Datagrams = true },
+        Limits = scenario.Limits with { PacedListBytes = 1, PacedWatchers = 1, PacedBytesPerSecond = 1 },
+        Clients = [.. Crowd(24, "listers", TimeSpan.FromMilliseconds(150))
+            .Select(static plan => plan.Number > 3 ? plan : plan with { Workload = "watchers", ThinkTime = TimeSpan.FromMilliseconds(8) })],
+        Faults = [.. Enumerable.Range(0, 9).Select(static i => Parse($"at {2200 + i * 650}ms cut {1 + i % 3} | others for 250ms"))],
     };
 
     /// <summary>Drops the entries of a leader, and not its heartbeats, for much longer than it may lead like that (S-25).</summary>
