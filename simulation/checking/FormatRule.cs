@@ -4,9 +4,8 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of format versions (kernel/docs/design.md#format-versions). An ensemble takes the newest version only at its start or by a
-/// commit, and only after each member has run the newest release. The previous release never uses that version. A member writes to its
-/// journal in that version only when its superblock keeps the previous release out.
+/// The checker of format versions. An ensemble takes the newest only at its start or by a commit, after each member has run the newest
+/// release. The previous release never uses it. A member writes its journal in it only when its superblock keeps that release out.
 /// </summary>
 internal sealed class FormatRule(World world) : Checker
 {
