@@ -34,7 +34,13 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
     public void Add(int slot)
     {
         Push(BucketOf(slots[slot].Hash), slot);
-        if (++Count > (1 << _level) + _split)
+        Reserve(++Count);
+    }
+
+    /// <summary>Adds buckets for a number of slots. That costs little while the buckets are empty.</summary>
+    public void Reserve(int count)
+    {
+        while (count > (1 << _level) + _split)
             Split();
     }
 

@@ -48,6 +48,8 @@ internal sealed class PathIndex(Slab<Znode> slots, Blobs blobs, ulong key)
         _chains.Add(slot);
     }
 
+    public void Reserve(int count) => _chains.Reserve(count);
+
     public void Remove(int slot) => _chains.Remove(slot);
 
     private uint HashOf(ReadOnlySpan<byte> path) => new Hash64.Prefixes(key).Of(path);

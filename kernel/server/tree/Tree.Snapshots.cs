@@ -94,10 +94,17 @@ internal sealed partial class Tree
         }
     }
 
-    /// <summary>Completes loading: links children to their parents, and sorts children and ephemerals where necessary.</summary>
+    /// <summary>Completes loading: indexes the paths, links children to their parents, and sorts them where necessary.</summary>
     public void FinishLoad()
     {
         Invariant.Holds(_loading is not null && IsLive(Root));
+        _index.Reserve(Count);   // an index that grows with the records would visit each znode several times, in random order
+        for (var slot = Root + 1; slot < HighWater; slot++)
+            if (IsLive(slot))
+            {
+                Invariant.Holds(_index.Find(_blobs[_slots[slot].Path]) == None);
+                _index.Add(slot);
+            }
         for (var slot = Root + 1; slot < HighWater; slot++)
             if (IsLive(slot))
                 LinkToParent(slot, _loading);
@@ -124,7 +131,7 @@ internal sealed partial class Tree
     {
         Invariant.Holds(record.Acl >= 0 && record.Acl <= loading.Lists.Count);
         var isRoot = record.Path.IsEmpty;
-        Invariant.Holds(isRoot ? !IsLive(Root) : _index.Find(record.Path) == None);
+        Invariant.Holds(!isRoot || !IsLive(Root));
         var slot = isRoot ? Root : _slots.Take();
         ref var znode = ref _slots[slot];
         znode = record.Znode;

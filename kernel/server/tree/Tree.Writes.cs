@@ -261,7 +261,7 @@ internal sealed partial class Tree
     {
         ref readonly var znode = ref _slots[slot];
         Work.Visit(znode.Path.Length);
-        if (slot != Root)
+        if (slot != Root && _loading is null)
             _index.Add(slot);
         if (EphemeralType.IsDeletedByServer(znode.Owner))
             _containersAndTtls.Add(slot);
