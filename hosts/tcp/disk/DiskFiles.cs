@@ -40,6 +40,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     private readonly Dictionary<DiskFile, SafeFileHandle> _open = [];
     private SegmentPadding? _padding;   // of the newest segment
     private Exception? _failedFlush;   // the first failure that may affect other files
+    private Task _closed = Task.CompletedTask;   // completes when the handles of all deleted files are closed
     private bool _hasWritten;
 
     public DiskOutcome Write(DiskFile file, long offset, IReadOnlyList<ReadOnlyMemory<byte>> buffers)
@@ -113,9 +114,17 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         try
         {
             RefuseAfterFailure();
-            if (_open.Remove(file, out var handle))
+            // The last handle of a deleted file frees its blocks and pages, which takes long. The journal does not wait for that.
+            if (_open.Remove(file, out var handle) && (!_hasWritten || OperatingSystem.IsWindows()))
                 handle.Dispose();
-            WithDescriptor(PathOf(file), file.IsSetAside ? DeleteSetAside : FileSync.Delete);
+            try
+            {
+                WithDescriptor(PathOf(file), file.IsSetAside ? DeleteSetAside : FileSync.Delete);
+            }
+            finally
+            {
+                _closed = _closed.ContinueWith(_ => handle?.Dispose(), TaskScheduler.Default);
+            }
             return DiskOutcome.Done;
         }
         catch (Exception e) when (DiskErrors.IsFileError(e))
@@ -218,6 +227,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
 
     private SafeFileHandle Create(DiskFile file)
     {
+        _closed.Wait();   // the file may need the space of deleted ones
         if (file.Kind == DiskFileKind.Journal)
             ReleaseReserved();
         if (file.IsSetAside)

@@ -183,7 +183,7 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
         if (_whole == 0)
             return;
         _disk.Write(effects, _file, Bytes, _arrived[new(0, _whole)]);
-        if (Progress == SnapshotProgress.Flushing)
+        if (Progress == SnapshotProgress.Flushing || SnapshotWriter.IsFlushDue(Bytes, _whole))
             _disk.Flush(effects, _file);
         Bytes += _whole;
         var rest = _arrived[new(_whole, _arrived.Length - _whole)];

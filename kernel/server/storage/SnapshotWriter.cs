@@ -52,6 +52,9 @@ internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets
     /// <summary>Whether another snapshot may begin.</summary>
     public bool Idle => Progress is not (SnapshotProgress.Writing or SnapshotProgress.Flushing) && _disk.IsIdle;
 
+    /// <summary>Returns whether a flush follows a write: every 4 MiB. The journal would wait for a flush of the whole file.</summary>
+    public static bool IsFlushDue(long offset, int length) => (offset + length) >> 22 > offset >> 22;
+
     /// <summary>Begins a snapshot of the state after an entry, with the header of the content.</summary>
     public void Begin(in SnapshotPointer pointer, ReadOnlySpan<byte> header)
     {
@@ -113,7 +116,7 @@ internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets
         if (_open == 0 || Progress is not (SnapshotProgress.Writing or SnapshotProgress.Flushing))
             return;
         _disk.Write(effects, _file, _offset, _chunks[new(0, _open)]);
-        if (Progress == SnapshotProgress.Flushing)
+        if (Progress == SnapshotProgress.Flushing || IsFlushDue(_offset, _open))
             _disk.Flush(effects, _file);
         _offset += _open;
         var rest = _chunks[new(_open, _chunks.Length - _open)];
