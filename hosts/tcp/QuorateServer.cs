@@ -127,7 +127,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         }
         if (_links is not null)
             await BindAsMember();
-        var host = new HostReporter(_folder, _files, [.. _listeners.All, .. HttpListeners], _links, _mailbox);
+        var host = new HostReporter(_folder, _files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options.Settings.Priority);
         if (_links is not null)
             _ = host.Run(_kernel.Ended);
         Operators = new(Queries, _mailbox, _folder, host, options, _listeners, _links);

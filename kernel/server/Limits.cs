@@ -251,7 +251,7 @@ public sealed record Limits
     /// <summary>Operations per multi; by default as many as fit into a frame. A longer multi is treated as malformed. Replicated.</summary>
     public int MultiOperations { get; init; } = int.MaxValue;
 
-    /// <summary>Bytes of snapshot chunks whose write has not completed. At the limit, the snapshot cursor waits.</summary>
+    /// <summary>Bytes of a snapshot on their way to the disk, or to another member. At the limit, the snapshot waits.</summary>
     public int SnapshotBytesInFlight { get; init; } = 4 << 20;
 
     /// <summary>The last value of the zxid counter. The next entry needs a new term.</summary>

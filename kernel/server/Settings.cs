@@ -21,6 +21,9 @@ public sealed record Settings
     /// </summary>
     public IReadOnlyList<EnsembleMember> Ensemble { get; init; } = [];
 
+    /// <summary>The priority of this member, 0 to 7. A leader hands the leadership over to a healthy voter with a higher one.</summary>
+    public int Priority { get; init; }
+
     /// <summary>Whether reads wait for a read index, so that they see every write acknowledged by any member before they started.</summary>
     public bool LinearizableReads { get; init; }
 
@@ -35,6 +38,9 @@ public sealed record Settings
     /// heartbeat (docs/design.md#heartbeat-interval).
     /// </summary>
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The time after which the next confirmation round or touch report does not wait for the answer to the last.</summary>
+    internal TimeSpan PipelineInterval => HeartbeatInterval / 20;
 
     /// <summary>The minimum time without a leader after which a member starts an election.</summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
@@ -169,6 +175,7 @@ public sealed record Settings
     public Settings Validated()
     {
         Demand(Id.Value >= 1, "Id must be 1 to 255");
+        Demand(Priority is >= 0 and <= 7, "Priority must be 0 to 7");
         Demand(Ensemble.Count == 0 || IsAmong(Ensemble), $"Ensemble does not name this member, {Id}");
         Demand(MinSessionTimeout > TimeSpan.Zero && MinSessionTimeout <= MaxSessionTimeout,
             "MinSessionTimeout must be positive and at most MaxSessionTimeout");

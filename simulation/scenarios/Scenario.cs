@@ -37,6 +37,9 @@ internal sealed record Scenario
     /// <summary>The settings of all members, except for the id and the list of members.</summary>
     public Settings Settings { get; init; } = new();
 
+    /// <summary>The priorities of the servers, in the order of their ids. Further servers have 0.</summary>
+    public IReadOnlyList<int> Priorities { get; init; } = [];
+
     /// <summary>The limits of all members.</summary>
     public Limits Limits { get; init; } = SmallLimits;
 
@@ -221,7 +224,8 @@ internal sealed record Scenario
         try
         {
             _ = (Limits.Validated(), NextLimits?.Validated());
-            _ = (SettingsOf(new(1)).Validated(), SettingsOf(new(1), NextSettings).Validated());
+            foreach (var id in Ids)
+                _ = (SettingsOf(id).Validated(), SettingsOf(id, NextSettings).Validated());
         }
         catch (ArgumentException e)
         {
@@ -236,6 +240,7 @@ internal sealed record Scenario
     public Settings SettingsOf(ServerId id, Settings? common = null) => (common ?? Settings) with
     {
         Id = id,
+        Priority = Priorities.ElementAtOrDefault(id.Value - 1),
         SuperDigest = ChangesMembers ? Operator.SuperDigest : Settings.SuperDigest,
         Ensemble = Members + Observers == 1
             ? []

@@ -31,6 +31,8 @@ internal static class ScenarioText
             Line($"observers {scenario.Observers}");
         if (scenario.Spares > 0)
             Line($"spares {scenario.Spares}");
+        if (scenario.Priorities.Count > 0)
+            Line($"priorities {string.Join(',', scenario.Priorities)}");
         Line($"drift {ScenarioValueText.PerMillion(scenario.Drift)}");
         if (scenario.AssumedDrift != Plain.AssumedDrift)
             Line($"reckoned {ScenarioValueText.PerMillion(scenario.AssumedDrift)}");
@@ -119,6 +121,7 @@ internal static class ScenarioText
                 "members" => _scenario with { Members = Count(rest, 1) },
                 "observers" => _scenario with { Observers = Count(rest, 0) },
                 "spares" => _scenario with { Spares = Count(rest, 0) },
+                "priorities" => _scenario with { Priorities = [.. Only(rest).Split(',').Select(ScenarioValueText.ParseInt)] },
                 "drift" => _scenario with { Drift = ScenarioValueText.ParsePerMillion(Only(rest)) },
                 "reckoned" => _scenario with { AssumedDrift = ScenarioValueText.ParsePerMillion(Only(rest)) },
                 "numbers" => _scenario with { FirstSequenceNumber = ScenarioValueText.ParseInt(Only(rest)) },

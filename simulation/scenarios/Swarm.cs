@@ -21,6 +21,8 @@ internal static class Swarm
         if (SpecialWorlds.Draw(scenario) is { } special)
             return special;
         var regular = SwarmClients.Vary(WithFaults(scenario));
+        if (scenario.Members > 1 && scenario.Choice("swarm priorities") is var priorities && priorities.Below(3) == 0)
+            regular = regular with { Priorities = [.. regular.Ids.Select(_ => priorities.Below(3))] };
         var varied = scenario.Choice("swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular);
         return Deployments.Vary(SwarmWorlds.WithWitnesses(varied));
     }

@@ -77,6 +77,7 @@ public class ScenarioTextTests
             Faults = [],
             Expectations = [],
             Core = [],
+            Priorities = parsed.Priorities,
             Zones = parsed.Zones,
             Links = parsed.Links,
             Settings = parsed.Settings,
@@ -92,6 +93,7 @@ public class ScenarioTextTests
         Assert.Equal(scenario.Zones, parsed.Zones);
         Assert.Equal(scenario.Links, parsed.Links);
         Assert.Equal(scenario.Core, parsed.Core);
+        Assert.Equal(scenario.Priorities, parsed.Priorities);
         Assert.Equal(scenario.Clients, parsed.Clients);
         Assert.Null(scenario.Check());
     }, iter: 100);

@@ -534,6 +534,14 @@ internal enum Mutants
     LaterTermDeletesSetAside,
     [Planted("The only voter", 3, "The only voter votes for another member, although its recovery takes its log for committed.")]
     OnlyVoterVotes,
+    [Planted("Priorities", 3, "A leader hands over to a member with a higher priority as soon as that is healthy.")]
+    PriorityWithoutProbation,
+    [Planted("Priorities", 3, "A leader hands over to a member with the same priority, which hands back.")]
+    EqualPrioritiesAlternate,
+    [Planted("Numbered touch reports", 3, "The answer to the oldest touch report confirms the syncs of all reports under way.")]
+    AnswerConfirmsLaterReports,
+    [Planted("The window of a snapshot", 3, "After a loss only the last portion of the window is sent again.")]
+    OnlyLastPortionRepeated,
     [Planted("Bounded disk use", 3, "The short segments of many starts make no snapshot due, so they are never deleted.")]
     StartsPileUpSegments,
     [Planted("Cutover", 3, "A restore continues a fixed number of terms after its backup, so a second restore repeats the zxids.")]

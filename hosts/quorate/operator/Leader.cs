@@ -17,11 +17,12 @@ internal static class Leader
     {
         var id = new Argument<int>("ID")
         {
-            Description = "The member that is to lead. Default: the one that is most up to date.",
+            Description = "The member that is to lead. Default: the one with the highest priority that is most up to date.",
             Arity = ArgumentArity.ZeroOrOne,
         };
         return OperatorCommand.Create(
-            "move", "Moves the leadership to another member. Clients keep their connections.", [id],
+            "move", "Moves the leadership to another member. Clients keep their connections. Priorities apply again after 10 minutes.",
+            [id],
             async (member, parsed, output, cancel) =>
             {
                 var to = parsed.GetValue(id);

@@ -56,6 +56,8 @@ internal static class Status
             0 => "0 more failures: do not stop a voter",
             var count => ReportRows.Count(count.Value, "more failure"),
         });
+        if (status.Members.Any(static member => member.Host?.Priority > 0))
+            output.Line($"priority  {string.Join(", ", status.Members.Select(static it => $"member {it.Id}: {Text(it.Host?.Priority)}"))}");
         output.Line($"data      {ReportRows.Count(status.Znodes, "znode")}, {ReportRows.Count(status.Sessions, "session")}");
         output.Line($"folder    {status.DataDir}, {Diagnosis.Bytes(status.UsedBytes)} used, {Diagnosis.Bytes(status.FreeBytes)} free");
         if (status.DataLogDir is { } journal)

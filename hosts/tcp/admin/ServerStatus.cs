@@ -123,7 +123,8 @@ internal sealed record MemberStatus
 /// <param name="FreeBytes">The free space on the device of the data folder, or of the journal if that has less, in whole MiB.</param>
 /// <param name="CertificateExpires">When its first certificate expires; null if it has none.</param>
 /// <param name="Problems">What is wrong with its files and ports, and what to do; null for nothing.</param>
-internal sealed record HostStatus(long FreeBytes, DateTimeOffset? CertificateExpires, IReadOnlyList<string>? Problems);
+/// <param name="Priority">Its priority for the leadership.</param>
+internal sealed record HostStatus(long FreeBytes, DateTimeOffset? CertificateExpires, IReadOnlyList<string>? Problems, int Priority = 0);
 
 /// <summary>The requests of a server's clients in a short time.</summary>
 internal sealed record TrafficSample

@@ -266,6 +266,8 @@ internal static class ConfigKeys
             static (d, v) => d.Ensemble.ListenOnAll = v.Boolean()),
         new("quorate.electionTimeout", "milliseconds without a leader before an election (500); up to 8 times that on slow machines",
             static (d, v) => d.ElectionTimeout = v.Number(20, Day, "milliseconds")),
+        new("quorate.priority", "0 to 7: a leader hands the leadership over to a healthy voter with a higher priority (0)",
+            static (d, v) => d.Priority = v.Number(0, 7, "the highest leads")),
         new("quorate.heartbeat", "milliseconds between two heartbeats of a leader (100, or a sixth of minSessionTimeout)",
             static (d, v) => d.Heartbeat = v.Number(1, Day, "milliseconds")),
         new("quorate.leaderlessTimeout",

@@ -69,6 +69,7 @@ internal sealed class ServerOptionsBuilder
     public int? ElectionTimeout { get; set; }
     public int? LeaderlessTimeout { get; set; }
     public int? Heartbeat { get; set; }
+    public int Priority { get; set; }
     public bool LinearizableReads { get; set; }
     public TlsOptionsBuilder Tls { get; } = new("ssl.");
     public EnsembleOptionsBuilder Ensemble { get; } = new();
@@ -186,6 +187,7 @@ internal sealed class ServerOptionsBuilder
             MaxSessionTimeout = longest,
             HeartbeatInterval = heartbeat,
             ElectionTimeout = election,
+            Priority = Priority,
             LeaderlessTimeout = leaderless,
             ContainerCheckInterval = Milliseconds(ContainerCheck) ?? defaults.ContainerCheckInterval,
             ContainerDeletesPerMinute = ContainersPerMinute ?? defaults.ContainerDeletesPerMinute,

@@ -21,6 +21,8 @@ internal enum AnswerFlags : byte
     Contradicts = 4,
     /// <summary>The member pauses repeatedly, or did so recently. It should not lead.</summary>
     Unreliable = 8,
+    /// <summary>The member has a priority, and no link with some voter.</summary>
+    LacksVoters = 16,
 }
 
 /// <summary>
@@ -30,7 +32,11 @@ internal readonly record struct FollowerAnswer
 {
     public const int Bytes = 1 + HeldEntry.Bytes + 8 + 8 + 8 + 20 + 8 + 16 + 8;
 
+    private const int PriorityShift = 5;   // in the byte of the flags, where programs without priorities send zeros and read nothing
+
     public AnswerFlags Flags { get; init; }
+    /// <summary>The priority with which the member asks for the leadership.</summary>
+    public int Priority { get; init; }
     /// <summary>The last entry up to which the log agrees with the leader's and is flushed.</summary>
     public HeldEntry Held { get; init; }
     /// <summary>The index of <see cref="Held"/>.</summary>
@@ -59,7 +65,7 @@ internal readonly record struct FollowerAnswer
     public void Write(Span<byte> body)
     {
         var fields = new FieldWriter(body);
-        fields.Byte((byte)Flags);
+        fields.Byte((byte)((int)Flags | Priority << PriorityShift));
         Held.Write(ref fields);
         fields.ULong(Received.Value);
         fields.ULong(Round);
@@ -74,9 +80,11 @@ internal readonly record struct FollowerAnswer
     public static FollowerAnswer Read(ReadOnlySpan<byte> body)
     {
         var fields = new FieldReader(body);
+        var flags = fields.Byte();
         return new()
         {
-            Flags = (AnswerFlags)fields.Byte(),
+            Flags = (AnswerFlags)(flags % (1 << PriorityShift)),
+            Priority = flags >> PriorityShift,
             Held = HeldEntry.Read(ref fields),
             Received = new(fields.ULong()),
             Round = fields.ULong(),

@@ -48,7 +48,7 @@ internal enum PeerKind : byte
     AddressQuery = 40,
     /// <summary>The answer: a membership with only the member that asked.</summary>
     Address = 41,
-    /// <summary>Asks the leader to transfer leadership to the member with this id; 0 for the most advanced one.</summary>
+    /// <summary>Asks the leader to transfer leadership to this id; 0 for any. The leader sends it on to that member.</summary>
     MoveLeadership = 42,
     /// <summary>Asks the receiver for its state, for an operator, and the answer.</summary>
     StateQuery = 43,

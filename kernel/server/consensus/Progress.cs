@@ -81,6 +81,18 @@ internal sealed class Progress(Member member, Limits limits)
     /// <summary>Whether the member pauses repeatedly, or did so recently.</summary>
     public bool IsUnreliable { get; set; }
 
+    /// <summary>The priority in its last answer.</summary>
+    public int Priority { get; set; }
+
+    /// <summary>Whether its last answer had the flag <see cref="AnswerFlags.LacksVoters"/>.</summary>
+    public bool LacksVoters { get; set; }
+
+    /// <summary>When it has been healthy for long enough to lead; never while it has no priority or is not healthy.</summary>
+    public Instant ProbationEnd { get; set; } = Instant.Never;
+
+    /// <summary>How often this member has handed over to it by priority, and when last. Each time doubles its probation.</summary>
+    public (int Count, Instant At) HandedOver { get; set; }
+
     /// <summary><see cref="FollowerAnswer.Received"/> of its last answer to a heartbeat.</summary>
     public LogIndex ReceivedBefore { get; set; }
 
@@ -151,7 +163,8 @@ internal sealed class Progress(Member member, Limits limits)
     }
 
     /// <summary>Forgets that it had caught up, since its link or the term has changed.</summary>
-    public void ForgetSync() => (SyncedAt, NeededSnapshot, _syncTarget) = (Instant.Never, false, (LogIndex.Max, default));
+    public void ForgetSync() =>
+        (SyncedAt, ProbationEnd, NeededSnapshot, _syncTarget) = (Instant.Never, Instant.Never, false, (LogIndex.Max, default));
 
     /// <summary>
     /// Updates <see cref="SyncedAt"/> after an answer. Under writes, a follower outside of the fastest majority may never hold the newest

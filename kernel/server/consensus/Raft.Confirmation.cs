@@ -5,13 +5,16 @@ namespace Quorate.Kernel.Consensus;
 /// (docs/design.md#confirmation-rounds). A round is confirmed when a quorum has answered it, and never before the opening entry is applied.
 /// </summary>
 /// <remarks>
-/// The number of a round is the last read index that was requested before it began. Every frame to followers carries it. Only one round is
-/// under way at a time. Answers from another term are ignored, so a number means one round of one leader
+/// The number of a round is the last read index that was requested before it began. Every frame to followers carries it. An answer covers
+/// all earlier rounds. Answers from another term are ignored, so a number means one round of one leader
 /// (simulation/docs/incidents.md#s-35-reused-request-number).
 /// </remarks>
 internal sealed partial class Raft
 {
     private ulong _registered, _round, _answered;
+    private Instant _nextRoundAt;
+
+    private Instant RoundDeadline => _registered == _round ? Instant.Never : _nextRoundAt;
 
     /// <summary>Requests a read index. Returns the number of the confirmation round that covers it.</summary>
     public ulong RequestReadIndex() => ++_registered;
@@ -33,15 +36,12 @@ internal sealed partial class Raft
     public bool HasAnswered(Member server, ulong round) =>
         IsSelf(server) || (_progress[server.Id.Value] is { Counts: true } peer && peer.Member.Birth == server.Birth && peer.Round >= round);
 
-    /// <summary>
-    /// Begins the next round if the present one is answered. A heartbeat always begins it, since frames of the present one may be lost.
-    /// </summary>
-    private void BeginRound(bool hasHeartbeats)
+    /// <summary>Begins the next round if the present one is answered, or takes long. So no request waits for two rounds.</summary>
+    private void BeginRound(ClockReading now)
     {
-        Invariant.Holds(_answered <= _round && _round <= _registered);
-        if (_registered == _round || (_answered < _round && !hasHeartbeats))
+        if (_registered == _round || (_answered < _round && now.Instant < _nextRoundAt))
             return;
-        _round = _registered;
+        (_round, _nextRoundAt) = (_registered, now.Instant + settings.PipelineInterval);
         CountRound();
     }
 

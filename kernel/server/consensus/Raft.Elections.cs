@@ -127,7 +127,7 @@ internal sealed partial class Raft
         _isForced = false;
         ForgetVotes();
         _preVote = Vote.Granted;
-        Ask(PeerKind.PreVote, OwnVoteRequest(Term.Next), effects);
+        Ask(PeerKind.PreVote, OwnVoteRequest(Term.Next) with { Priority = OfferedPriority }, effects);
         CountPreVotes(now);
     }
 
@@ -310,7 +310,8 @@ internal sealed partial class Raft
     }
 
     private bool Outranks(ServerId from, in VoteRequest ballot) =>
-        (ballot.LastTerm, ballot.LastIndex) != (Log.LastTerm, Log.Last) || from.Value > Self.Value;
+        (ballot.LastTerm, ballot.LastIndex) != (Log.LastTerm, Log.Last)
+        || (ballot.Priority == OfferedPriority ? from.Value > Self.Value : ballot.Priority > OfferedPriority);
 
     /// <summary>
     /// Records a frame from the leader of this term. Returns false if this member leads the term, since there cannot be another leader.

@@ -178,7 +178,9 @@ internal sealed partial class Raft
         var (applied, digest) = DigestToReport();
         var answer = new FollowerAnswer
         {
-            Flags = _answerFlags | (_pauses.IsUnreliable(now.Instant) ? AnswerFlags.Unreliable : AnswerFlags.None),
+            Flags = _answerFlags | (_pauses.IsUnreliable(now.Instant) ? AnswerFlags.Unreliable : AnswerFlags.None)
+                | (settings.Priority > 0 && LacksVoters ? AnswerFlags.LacksVoters : AnswerFlags.None),
+            Priority = OfferedPriority,
             Held = Prove(matched),
             Received = _received,
             Round = _roundHeard,

@@ -26,7 +26,7 @@ internal sealed partial class Raft
     public TimeSpan StallTimeout => 2 * ElectionTimeout;
 
     private Instant LeaderDeadline => Instant.Earlier(
-        Instant.Earlier(Instant.Earlier(_heartbeatAt, _resumeAt), _transferUntil),
+        Instant.Earlier(Instant.Earlier(_heartbeatAt, _resumeAt), Instant.Earlier(_transferUntil, RoundDeadline)),
         IsSoleVoter ? Instant.Never
             : _horizon.EffectiveDeadline(Instant.Earlier(_checkAt, Instant.Earlier(_stalledSince + StallTimeout, DiskStuckAt))));
 
@@ -52,7 +52,7 @@ internal sealed partial class Raft
         var hasHeartbeats = now.Instant >= _heartbeatAt;
         if (hasHeartbeats)
             _heartbeatAt = now.Instant + settings.HeartbeatInterval;
-        BeginRound(hasHeartbeats);
+        BeginRound(now);
         _frames.Clear();
         _framedBytes = 0;
         _resumeAt = Instant.Never;
@@ -64,6 +64,8 @@ internal sealed partial class Raft
                 SendHeartbeat(peer, hasHeartbeats, effects);
         }
         WatchForStall(now);
+        if (hasHeartbeats)
+            ReviewPriorities(now);
         ContinueTransfer(now, effects);
         StepDownIfRemoved(now, effects);
     }
@@ -245,6 +247,7 @@ internal sealed partial class Raft
         if (answer.Matched > Log.Last || answer.Received > Log.Last || answer.Round > _round)
             return;   // impossible as an answer to this leader
         peer.IsUnreliable = (answer.Flags & AnswerFlags.Unreliable) != 0;
+        (peer.Priority, peer.LacksVoters) = (answer.Priority, (answer.Flags & AnswerFlags.LacksVoters) != 0);
         NoteHeard(peer, now);
         var counted = peer.Counts;
         UpdateRepair(peer, answer);

@@ -19,9 +19,12 @@ internal sealed partial class Raft
     /// <summary>Whether leadership is being transferred. Proposals wait until the transfer ends.</summary>
     public bool IsTransferring => _transferTo != default;
 
+    /// <summary>The member that is to take over; default if there is no transfer.</summary>
+    public ServerId TransferTo => _transferTo;
+
     private bool IsTimeoutNowDue => _isTimeoutNowPending && !HasMembershipToApply;
 
-    /// <summary>Begins to transfer leadership to the most up-to-date voter. Returns false if there is none.</summary>
+    /// <summary>Begins to transfer leadership to the best successor. Returns false if there is none.</summary>
     /// <param name="now">The time.</param>
     /// <param name="isPunctual">Whether to exclude unreliable voters.</param>
     /// <param name="to">The only voter that may take over; default for any.</param>
@@ -118,8 +121,9 @@ internal sealed partial class Raft
     }
 
     /// <summary>
-    /// Finds the most up-to-date voter, and of several the one that was heard last. A voter that loses its vote with the present change
-    /// could not take over afterwards, and the transfer would never end. No change begins during a transfer (<see cref="HasRoom"/>).
+    /// Finds the healthy voter with the highest priority, else the most up-to-date one, and of several the one that was heard last. A voter
+    /// that loses its vote with the present change could not take over afterwards, and the transfer would never end. No change begins
+    /// during a transfer (<see cref="HasRoom"/>).
     /// </summary>
     /// <param name="isPunctual">Whether to exclude unreliable voters.</param>
     /// <param name="only">The only voter to consider; default for all.</param>
@@ -128,9 +132,11 @@ internal sealed partial class Raft
         Progress? best = null;
         foreach (var peer in _peers)
             if ((only == default || only == peer.Id) && Membership.KeepsVote(peer.Id) && peer.Counts && peer.Match > LogIndex.Zero
-                && !(isPunctual && peer.IsUnreliable)
-                && (best is null || peer.Match > best.Match || (peer.Match == best.Match && peer.HeardAt > best.HeardAt)))
+                && !(isPunctual && peer.IsUnreliable) && (best is null || Rank(peer).CompareTo(Rank(best)) > 0))
                 best = peer;
         return best;
+
+        static (int, ulong, long) Rank(Progress peer) =>
+            (peer.ProbationEnd == Instant.Never ? 0 : peer.Priority, peer.Match.Value, peer.HeardAt.Ticks);
     }
 }

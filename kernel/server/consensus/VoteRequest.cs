@@ -9,7 +9,8 @@ namespace Quorate.Kernel.Consensus;
 /// <param name="Forced">
 /// Whether a leader requested this election itself. The receiver then grants its vote even if it has heard the leader recently.
 /// </param>
-internal readonly record struct VoteRequest(Term Term, LogIndex LastIndex, Term LastTerm, bool Forced)
+/// <param name="Priority">The candidate's priority in a pre-vote, where programs without priorities ignore its byte; otherwise 0.</param>
+internal readonly record struct VoteRequest(Term Term, LogIndex LastIndex, Term LastTerm, bool Forced, int Priority = 0)
 {
     public const int Bytes = 17;
 
@@ -19,13 +20,13 @@ internal readonly record struct VoteRequest(Term Term, LogIndex LastIndex, Term 
         fields.UInt(Term.Value);
         fields.ULong(LastIndex.Value);
         fields.UInt(LastTerm.Value);
-        fields.Byte(Forced ? (byte)1 : (byte)0);
+        fields.Byte((byte)((Forced ? 1 : 0) | Priority << 1));
     }
 
     public static VoteRequest Read(ReadOnlySpan<byte> body)
     {
         var fields = new FieldReader(body);
-        return new(new(fields.UInt()), new(fields.ULong()), new(fields.UInt()), fields.Byte() != 0);
+        return new(new(fields.UInt()), new(fields.ULong()), new(fields.UInt()), (body[Bytes - 1] & 1) != 0, body[Bytes - 1] >> 1);
     }
 }
 

@@ -89,8 +89,8 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
 
     /// <summary>Whether a touch of its session is still to be reported to the leader.</summary>
     public bool HasTouchToReport { get; set; }
-    /// <summary>Whether its session is in the outstanding touch report.</summary>
-    public bool IsReported { get; set; }
+    /// <summary>The number of the first touch report with its session; the largest number before that.</summary>
+    public ulong FirstReport { get; set; } = ulong.MaxValue;
     /// <summary>Whether the touch report must also say that the client knows the timeout granted to its newest attachment.</summary>
     public bool ReportsFirstRequest { get; set; }
 

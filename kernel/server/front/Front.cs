@@ -320,7 +320,7 @@ internal sealed class Front
     /// </summary>
     public void Refused(SessionId session, Effects effects)
     {
-        if (_connections.FindBySession(session) is { IsReported: true } connection)
+        if (_connections.FindBySession(session) is { } connection && TouchReports.IsReported(connection))
             _connections.HangUp(connection, effects);
     }
 

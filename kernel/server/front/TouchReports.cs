@@ -16,10 +16,9 @@ internal readonly record struct TouchReport(SessionId Session, uint Attachment, 
 /// (docs/design.md#confirmed-pongs).
 /// </summary>
 /// <remarks>
-/// One report is outstanding at a time. Touches that arrive before its answer go into the next one, so the size of a report follows the
-/// round-trip time. Each report has a number that no other start of this member uses, and only an answer with the number of the outstanding
-/// report counts (docs/design.md#numbered-touch-reports). A report without an answer is repeated. This is safe, because a
-/// late touch only lengthens a session's life.
+/// Several reports can be outstanding. Each has a number that no other start of this member uses. Only an answer to the oldest one counts,
+/// since the round of a report also covers the touches of all reports before it (docs/design.md#numbered-touch-reports). A report without
+/// an answer is repeated. This is safe, because a late touch only lengthens a session's life.
 /// <para>
 /// The format of a report, little-endian: number (8 bytes), count (4), then for each touch the session (8), the attachment (4), and 1 if it
 /// is the first (1). The format of an answer: number (8), the index that must be applied first (8), the count of refused sessions (4),
@@ -31,18 +30,22 @@ internal sealed class TouchReports(Incarnation incarnation)
     public const int HeaderLength = 12, ReportLength = 13, AnswerLength = 20;
 
     private readonly List<Connection> _heard = [];
-    private readonly List<Connection> _underWay = [];
+    private readonly List<Connection> _underWay = [];   // of all outstanding reports, in order
+    private readonly Ring<(ulong Number, ulong Round, int Count, Instant SentAt)> _outstanding = new(int.MaxValue);
     // The number differs from those of all other starts of this member, also with a disk that was wiped.
     private ulong _lastNumber = ((ulong)incarnation.Starts << 40) + (uint)incarnation.Birth;
 
-    /// <summary>The number of the outstanding report; 0 if there is none.</summary>
-    public ulong Number { get; private set; }
+    /// <summary>The number of outstanding reports.</summary>
+    public int Outstanding => _outstanding.Count;
 
-    /// <summary>The round that the outstanding report confirms.</summary>
-    public ulong Round { get; private set; }
+    /// <summary>The number of the oldest outstanding report; 0 if there is none.</summary>
+    public ulong Number => Outstanding == 0 ? 0 : _outstanding[0].Number;
 
-    /// <summary>The time at which the outstanding report was last sent.</summary>
-    public Instant SentAt { get; private set; }
+    /// <summary>The round that the oldest outstanding report confirms.</summary>
+    public ulong Round => _outstanding[0].Round;
+
+    /// <summary>The time at which the oldest outstanding report was last sent.</summary>
+    public Instant SentAt => _outstanding[0].SentAt;
 
     /// <summary>Whether there are touches to report.</summary>
     public bool HasHeard => _heard.Count > 0;
@@ -66,51 +69,49 @@ internal sealed class TouchReports(Incarnation incarnation)
 
     /// <summary>
     /// Writes the next report, for rounds up to <paramref name="round"/>. Sessions beyond <paramref name="atMost"/> go into the following
-    /// report.
+    /// report. Returns whether this one confirms the rounds.
     /// </summary>
-    public void Write(Arena to, ulong round, int atMost, Instant now)
+    public bool Write(Arena to, ulong round, int atMost, Instant now)
     {
-        Invariant.Holds(Number == 0);
-        Invariant.Holds(_underWay.Count == 0);
-        Number = ++_lastNumber;
-        SentAt = now;
+        Invariant.Holds(Outstanding > 0 || _underWay.Count == 0);
         RemoveClosed(_heard);
         var count = Math.Min(_heard.Count, atMost);
         // Rounds of sessions that wait for the next report cannot be separated from the others. So this report confirms no round.
-        Round = count == _heard.Count ? round : 0;
+        _outstanding.Enqueue((++_lastNumber, count == _heard.Count ? round : 0, count, now));
         for (var i = 0; i < count; i++)
         {
             Invariant.Holds(_heard[i].HasTouchToReport);
-            (_heard[i].HasTouchToReport, _heard[i].IsReported) = (false, true);
+            (_heard[i].HasTouchToReport, _heard[i].FirstReport) = (false, Math.Min(_heard[i].FirstReport, _lastNumber));
             _underWay.Add(_heard[i]);
         }
         _heard.RemoveRange(0, count);
-        Encode(to, count);
+        Encode(to, _underWay.Count - count, count);
+        return !HasHeard;
     }
 
     /// <summary>
-    /// Writes the outstanding report again, with the same number, so that an answer to any copy counts. Sessions that were heard since
+    /// Writes the only outstanding report again, with the same number, so that an answer to any copy counts. Sessions that were heard since
     /// follow its own, to keep them alive. Their pongs still wait for the next report.
     /// </summary>
     public void Repeat(Arena to, int atMost, Instant now)
     {
-        Invariant.Holds(Number != 0);
-        SentAt = now;
+        Invariant.Holds(Outstanding == 1);
         RemoveClosed(_underWay);
         RemoveClosed(_heard);
-        Encode(to, Math.Min(_underWay.Count + _heard.Count, atMost));
+        _outstanding[0] = (Number, Round, _underWay.Count, now);
+        Encode(to, 0, Math.Min(_underWay.Count + _heard.Count, atMost));
     }
 
     // The session may be attached to another connection now. Then the leader would refuse the former attachment, and with it the session.
     private static void RemoveClosed(List<Connection> connections) => connections.RemoveAll(static connection => connection.IsGone);
 
-    private void Encode(Arena to, int count)
+    private void Encode(Arena to, int from, int count)
     {
-        Invariant.Holds(count >= _underWay.Count);
+        Invariant.Holds(from + count >= _underWay.Count);
         var header = to[to.Reserve(HeaderLength)];
-        BinaryPrimitives.WriteUInt64LittleEndian(header, Number);
+        BinaryPrimitives.WriteUInt64LittleEndian(header, _lastNumber);
         BinaryPrimitives.WriteInt32LittleEndian(header[8..], count);
-        for (var i = 0; i < count; i++)
+        for (var i = from; i < from + count; i++)
         {
             var connection = i < _underWay.Count ? _underWay[i] : _heard[i - _underWay.Count];
             var report = to[to.Reserve(ReportLength)];
@@ -120,26 +121,25 @@ internal sealed class TouchReports(Incarnation incarnation)
         }
     }
 
-    /// <summary>Ends the outstanding report, which was answered.</summary>
+    /// <summary>Returns whether the oldest outstanding report means this connection if it names its session.</summary>
+    public bool IsReported(Connection connection) => connection.FirstReport <= Number;
+
+    /// <summary>Ends the oldest outstanding report, which was answered.</summary>
     public void Answered()
     {
-        Invariant.Holds(Number != 0);
-        foreach (var connection in _underWay)
-            (connection.ReportsFirstRequest, connection.IsReported) = (false, false);
-        _underWay.Clear();
-        Number = 0;
+        var count = _outstanding.Dequeue().Count;
+        for (var i = 0; i < count; i++)
+            _underWay[i].ReportsFirstRequest = false;
+        _underWay.RemoveRange(0, count);
     }
 
-    /// <summary>Ends the outstanding report, which will not be answered. Its sessions go into the next report.</summary>
+    /// <summary>Ends all outstanding reports, whose answers will not count. Their sessions go into the next report.</summary>
     public void GiveUp()
     {
-        Number = 0;
+        _outstanding.Clear();
         foreach (var connection in _underWay)
-        {
-            connection.IsReported = false;
             if (!connection.IsGone)
                 KeepAlive(connection);
-        }
         _underWay.Clear();
     }
 

@@ -21,9 +21,9 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         public bool WantsSnapshot { get; set; }
         public bool IsEnded { get; set; }                      // the member has answered that it needs no more of the snapshot
         public SnapshotSource? Source { get; set; }
-        public long SnapshotAt { get; set; }                   // the next offset to read; −1 while an answer is outstanding
+        public SnapshotWindow Window { get; set; } = null!;    // while there is a source
         public (long Wanted, long ChunkOffset) Heard { get; set; }   // the receiver's progress in its last answer
-        public Instant SentAt { get; set; }
+        public Instant ActiveAt { get; set; }                  // the last portion that was read, or has arrived
         public Instant RepairsUntil { get; set; }              // how long a member that does not lead sends the snapshot
     }
 
@@ -32,18 +32,15 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
     private readonly CatchUp?[] _catchUps = new CatchUp?[byte.MaxValue + 1];
     private int _end = 1;   // no member with this id or a higher one has a catch-up
 
-    /// <summary>The size of a snapshot portion. It is small, so that heartbeats on the same link are not delayed.</summary>
-    private int SnapshotPortionBytes => _raft.Takes(Failpoint.SmallPortions) ? 256 : context.Limits.PeerFrameBytes / 8;
-
-    /// <summary>When a snapshot portion without an answer is sent again.</summary>
+    /// <summary>When snapshot portions without an answer are sent again.</summary>
     public Instant Deadline
     {
         get
         {
             var earliest = Instant.Never;
             for (var id = 1; id < _end; id++)
-                if (_catchUps[id] is { Source: not null, SnapshotAt: < 0 } catchUp)
-                    earliest = Instant.Earlier(earliest, catchUp.SentAt + _raft.ElectionTimeout);
+                if (_catchUps[id] is { Source.IsReading: false } catchUp)
+                    earliest = Instant.Earlier(earliest, catchUp.ActiveAt + _raft.ElectionTimeout);
             return earliest;
         }
     }
@@ -227,7 +224,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         Invariant.Holds(catchUp.Source is null && snapshot.Number > _unreadableSnapshot);
         catchUp.WantsSnapshot = false;
         catchUp.Source = new(snapshot, context.SnapshotFiles.BytesOf(snapshot.Number), context.Tickets);
-        (catchUp.SnapshotAt, catchUp.Heard) = (0, default);
+        (catchUp.Window, catchUp.Heard, catchUp.ActiveAt) = (new(context.Settings, context.Limits), default, context.Now.Instant);
         context.SnapshotFiles.Pin(snapshot.Number);
     }
 
@@ -242,12 +239,17 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
     {
         if (catchUp.Source is not { IsReading: false } source)
             return;
-        if (catchUp.SnapshotAt < 0 && context.Now.Instant - catchUp.SentAt >= _raft.ElectionTimeout)
-            // The portion or its answer was lost.
-            catchUp.SnapshotAt = catchUp.Heard.Wanted == source.Offset ? source.Offset : catchUp.Heard.ChunkOffset;
-        if (catchUp.SnapshotAt < 0 || source.Read(catchUp.SnapshotAt, SnapshotPortionBytes, effects))
+        var offset = Math.Max(source.End, catchUp.Heard.ChunkOffset);
+        if (context.Now.Instant - catchUp.ActiveAt >= _raft.ElectionTimeout)
+        {
+            // A portion or its answer was lost. The source can verify only from the last portion on, or from the start of a chunk.
+            offset = catchUp.Heard.Wanted == source.Offset ? source.Offset : catchUp.Heard.ChunkOffset;
+            catchUp.Window.Lost();
+        }
+        else if (offset >= source.Bytes || catchUp.Window.IsFull)
             return;
-        GiveSnapshotUp(catchUp, source.Problem, effects);
+        if (!source.Read(offset, _raft.Takes(Failpoint.SmallPortions) ? 256 : catchUp.Window.PortionBytes, effects))
+            GiveSnapshotUp(catchUp, source.Problem, effects);
     }
 
     private void GiveSnapshotUp(CatchUp catchUp, string? problem, Effects effects)
@@ -275,11 +277,12 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
                 case SnapshotSourceResult.NotMine:
                     continue;
                 case SnapshotSourceResult.Ready:
-                    Send(new((byte)id), source, bytes[..source.Length], effects);
-                    (catchUp.SnapshotAt, catchUp.SentAt) = (-1, context.Now.Instant);
+                    catchUp.ActiveAt = context.Now.Instant;
+                    if (source.End > catchUp.Heard.Wanted || source.End == source.Bytes)
+                        Send(new((byte)id), source, bytes[..source.Length], effects);
                     return;
                 case SnapshotSourceResult.Misplaced:
-                    catchUp.SnapshotAt = 0;
+                    (catchUp.Heard, catchUp.ActiveAt) = (default, context.Now.Instant + -_raft.ElectionTimeout);   // starts again at once
                     return;
                 default:
                     GiveSnapshotUp(catchUp, source.Problem, effects);
@@ -294,6 +297,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         new SnapshotPortion(source.Pointer.Number, source.Pointer.Position, source.Bytes, source.Offset)
             .Write(context.PeerBody[context.PeerBody.Reserve(SnapshotPortion.HeaderBytes + portion.Length)], portion);
         context.SendPeer(to, PeerKind.SnapshotChunk, context.PeerBody.Written, effects);
+        Of(to).Window.Sent(source.End, portion.Length, context.Now.Instant);
     }
 
     /// <summary>Processes a member's answer to a portion of a snapshot.</summary>
@@ -309,7 +313,11 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         switch (report.Answer)
         {
             case PortionAnswer.Continue:
-                Continue(catchUp, source, report.Wanted, report.ChunkOffset);
+                // An answer without progress causes no portion. Otherwise each duplicate would start another endless exchange.
+                if (report.Wanted > catchUp.Heard.Wanted)
+                    catchUp.ActiveAt = context.Now.Instant;
+                catchUp.Heard = (report.Wanted, report.ChunkOffset);
+                catchUp.Window.Arrived(report.Wanted, context.Now.Instant);
                 break;
             case PortionAnswer.Done:
                 catchUp.IsEnded = true;
@@ -320,19 +328,5 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
                 _raft.CatchUpFailed(from);
                 break;
         }
-    }
-
-    /// <summary>
-    /// Continues with the next portion if the answer shows progress. An answer that asks for an offset already sent belongs to a duplicate
-    /// portion, or is late. If it were followed, each duplicate would start another endless exchange of portions and answers. If a portion
-    /// was lost, it is sent again after an election timeout.
-    /// </summary>
-    private static void Continue(CatchUp catchUp, SnapshotSource source, long wanted, long chunkOffset)
-    {
-        catchUp.Heard = (wanted, chunkOffset);
-        if (wanted == source.End || (wanted > source.End && chunkOffset <= source.Offset))
-            catchUp.SnapshotAt = source.End;
-        else if (chunkOffset > source.Offset)
-            catchUp.SnapshotAt = chunkOffset;
     }
 }

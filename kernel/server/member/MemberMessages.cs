@@ -32,8 +32,8 @@ internal sealed class MemberMessages(
             case PeerKind.Confirmed when from == raft.Leader && message.Term == raft.Term:
                 readIndex.AnswerReceived(message.Body, effects);
                 break;
-            case PeerKind.MoveLeadership when message.Body.Length == 1 && raft.IsEstablishedLeader:
-                raft.Transfer(context.Now, to: new(message.Body[0]));
+            case PeerKind.MoveLeadership when message.Body.Length == 1:
+                raft.Move(new(message.Body[0]), context.Now, effects);
                 break;
             case PeerKind.StateQuery:
                 reporter.Answer(from, message.Body, effects);

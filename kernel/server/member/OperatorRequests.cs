@@ -28,7 +28,7 @@ internal sealed class OperatorRequests(
                 _raft.Transfer(context.Now);
                 break;
             case OperatorRequest.MoveLeadership when bytes.Length == 1 && _raft.IsEstablishedLeader:
-                _raft.Transfer(context.Now, to: new(bytes[0]));
+                _raft.Move(new(bytes[0]), context.Now, effects);
                 break;
             case OperatorRequest.MoveLeadership when bytes.Length == 1 && context.FollowsAnother:
                 context.SendPeer(context.Followed.Leader, PeerKind.MoveLeadership, bytes, effects);

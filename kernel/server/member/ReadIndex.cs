@@ -31,6 +31,7 @@ internal sealed class ReadIndex(ServerContext context)
     private ulong _requested, _sentToQuorum;
     private LogIndex _touchedThrough;   // the last entry that ended a recorded silence of a session: touches count after it is applied
     private Instant _reportAt = Instant.Origin;
+    private Instant _pipelineAt;        // when a further report may follow outstanding ones; never after an answer was overdue
 
     /// <summary>The number of the last confirmed request.</summary>
     public ulong Confirmed { get; private set; }
@@ -44,7 +45,7 @@ internal sealed class ReadIndex(ServerContext context)
     /// <summary>Leader only: the number of requests that are not confirmed, those of other members included.</summary>
     public int Pending => _requests.Count + _reportsToAnswer.Count;
 
-    /// <summary>When the next touch report is due, or the outstanding one is repeated.</summary>
+    /// <summary>When the next touch report is due, or an answer is overdue.</summary>
     public Instant Deadline
     {
         get
@@ -52,12 +53,13 @@ internal sealed class ReadIndex(ServerContext context)
             if (!context.FollowsAnother)
                 return Instant.Never;
             var reports = context.Front.TouchReports;
-            return reports.Number != 0 ? reports.SentAt + ReportTimeout : reports.HasHeard ? _reportAt : Instant.Never;
+            var next = _requested > Reported ? Instant.Origin : reports.HasHeard ? _reportAt : Instant.Never;
+            return reports.Number == 0 ? next : Instant.Earlier(reports.SentAt + ReportTimeout, Instant.Later(next, _pipelineAt));
         }
     }
 
     /// <summary>
-    /// The time after which a touch report is repeated. Until then no other touch reaches the leader. So the time stays well below the
+    /// The time after which a touch report is repeated. Until then no other touch may reach the leader. So the time stays well below the
     /// shortest session timeout, even if the election timeout has grown.
     /// </summary>
     private TimeSpan ReportTimeout =>
@@ -150,12 +152,12 @@ internal sealed class ReadIndex(ServerContext context)
         context.SendPeer(report.From, PeerKind.Confirmed, context.PeerBody.Written, effects);
     }
 
-    /// <summary>Processes the leader's answer to the outstanding touch report.</summary>
+    /// <summary>Processes the leader's answer to the oldest outstanding touch report.</summary>
     public void AnswerReceived(ReadOnlySpan<byte> body, Effects effects)
     {
         var reports = context.Front.TouchReports;
         if (!TouchReports.TryReadAnswer(body, out var number, out var index, _refused) || number == 0 || number != reports.Number)
-            return;   // a late answer to an earlier report does not concern the outstanding one
+            return;   // the answer is late, or an earlier report has none
         foreach (var session in _refused)
             context.Front.Refused(session, effects);
         if (reports.Round != 0)
@@ -163,7 +165,7 @@ internal sealed class ReadIndex(ServerContext context)
         reports.Answered();
     }
 
-    /// <summary>Sends the next touch report if there is something to report, or repeats the outstanding report.</summary>
+    /// <summary>Sends the next touch report if there is something to report, or repeats the touches whose answer is overdue.</summary>
     public void SendReport(Effects effects)
     {
         var reports = context.Front.TouchReports;
@@ -175,17 +177,22 @@ internal sealed class ReadIndex(ServerContext context)
             reports.GiveUp();
             Reported = Confirmed;
         }
-        if (now < Deadline && (reports.Number != 0 || _requested <= Reported))
+        if (now < Deadline)
             return;
-        _reportAt = now + _settings.HeartbeatInterval;
+        // After a loss, or while answers are slow, one report at a time carries all touches. Then a single answer confirms everything.
+        var isOverdue = reports.Number != 0 && now >= reports.SentAt + ReportTimeout;
+        if (isOverdue && reports.Outstanding > 1)
+        {
+            reports.GiveUp();
+            Reported = Confirmed;
+        }
+        (_reportAt, _pipelineAt) = (now + _settings.HeartbeatInterval, isOverdue ? Instant.Never : now + _settings.PipelineInterval);
         context.PeerBody.Clear();
         var atMost = (context.Limits.PeerFrameBytes - TouchReports.HeaderLength - PeerCodec.HeaderBytes) / TouchReports.ReportLength;
-        if (reports.Number == 0)
-            reports.Write(context.PeerBody, _requested, atMost, now);
-        else
+        if (isOverdue && reports.Number != 0)
             reports.Repeat(context.PeerBody, atMost, now);
-        if (reports.Round != 0)
-            Reported = reports.Round;
+        else if (reports.Write(context.PeerBody, _requested, atMost, now))
+            Reported = _requested;
         context.SendPeer(context.Followed.Leader, PeerKind.TouchReport, context.PeerBody.Written, effects);
         Invariant.Holds(Reported <= _requested);
     }

@@ -31,7 +31,7 @@ internal sealed class Shutdown(ServerContext context, Checkpointer checkpointer)
             context.State = ServerState.Stopped;
             return;
         }
-        context.State = ServerState.Stopping;
+        (context.State, _raft.IsStopping) = (ServerState.Stopping, true);
         if (_raft.IsEstablishedLeader && !_raft.IsAlone)
             _raft.Transfer(context.Now);   // elects a successor before the other members miss this leader
         context.Trace.Note(NoteLevel.Detail, 0, "Stopping: finishing running requests.");

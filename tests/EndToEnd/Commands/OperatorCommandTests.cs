@@ -71,6 +71,21 @@ public sealed class OperatorCommandTests
         Assert.Equal(1, (await Run(trio.Members[0], "members", "replace", "3")).Code);     // it has its data
     }
 
+    [Fact(Timeout = 640_000)]
+    public async Task The_member_with_the_highest_priority_leads_and_status_shows_the_priorities()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var trio = Trio.OfQuorate();
+        trio.Members[0].Configure("quorate.priority", "2");
+        trio.Members[1].Variables["QUORATE_PRIORITY"] = "1";
+        await trio.Start(cancel);
+        await trio.Leader(cancel, trio.Members[0]);
+        await trio.Until(
+            async () => (await Run(trio.Members[2], "status")).Output
+                .Contains("priority  member 1: 2, member 2: 1, member 3: 0", StringComparison.Ordinal),
+            "status shows the priorities", cancel);
+    }
+
     [Fact(Timeout = 300_000)]
     public async Task An_operator_may_do_everything_with_znodes_without_a_password()
     {

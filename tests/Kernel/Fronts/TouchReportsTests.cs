@@ -32,9 +32,12 @@ public class TouchReportsTests
         _reports.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
         former.State = ConnectionState.Gone;
         _reports.Heard(present);
-        Assert.Equal((true, false), (former.IsReported, present.IsReported));
+        _reports.Write(_bytes, round: 2, atMost: 10, Instant.Origin);
+        Assert.Equal((true, false), (_reports.IsReported(former), _reports.IsReported(present)));
         _reports.Answered();
-        Assert.False(former.IsReported);
+        Assert.True(_reports.IsReported(present));
+        _reports.Answered();
+        Assert.False(_reports.IsReported(present));
     }
 
     [Theory]

@@ -21,9 +21,10 @@ internal sealed class ServerWorld
     /// <param name="told">Receives the log of the members.</param>
     /// <param name="clientTold">Receives what clients receive.</param>
     /// <param name="configured">Returns the line of the second member in the configuration of the first, or null for equal lines.</param>
+    /// <param name="priorities">The priorities of the members, in the order of their ids.</param>
     public ServerWorld(
         int voters, int observers, Settings settings, Limits limits, Action<ServerId, string> told, Action<string> clientTold,
-        Func<ServerId, EnsembleMember, EnsembleMember>? configured = null)
+        Func<ServerId, EnsembleMember, EnsembleMember>? configured = null, int[]? priorities = null)
     {
         (Settings, Limits, _memberOutput, _clientOutput) = (settings, limits, told, clientTold);
         var ensemble = Enumerable.Range(1, voters + observers)
@@ -32,6 +33,7 @@ internal sealed class ServerWorld
             _members.Add(member.Id.Value, new(this, settings with
             {
                 Id = member.Id,
+                Priority = priorities?[member.Id.Value - 1] ?? 0,
                 Ensemble = configured is null ? ensemble : [.. ensemble.Select(line => configured(member.Id, line))],
             }));
         foreach (var member in All)

@@ -1,0 +1,44 @@
+namespace Quorate.Kernel.Members;
+
+/// <summary>The portions of a snapshot that are in flight (docs/design.md#the-window-of-a-snapshot).</summary>
+internal sealed class SnapshotWindow(Settings settings, Limits limits)
+{
+    private readonly int _least = limits.PeerFrameBytes / 8;
+    private readonly Ring<(long End, int Bytes, Instant At)> _sent = new(int.MaxValue);
+    private long _bytes = limits.PeerFrameBytes / 8, _inFlight, _furthest;
+    private TimeSpan _shortestDelay = TimeSpan.MaxValue;
+
+    /// <summary>The size of the next portion. It is a part of the window, so that heartbeats pass between portions.</summary>
+    public int PortionBytes => (int)Math.Min(_bytes / 4, _least);
+
+    /// <summary>Whether the next portion has to wait for an answer.</summary>
+    public bool IsFull => _inFlight + PortionBytes > _bytes;
+
+    /// <summary>Records a portion that was sent. One that is repeated has no time, since an answer may belong to its first copy.</summary>
+    public void Sent(long end, int bytes, Instant now)
+    {
+        _sent.Enqueue((end, bytes, end - bytes < _furthest ? Instant.Never : now));
+        (_inFlight, _furthest) = (_inFlight + bytes, Math.Max(_furthest, end));
+    }
+
+    /// <summary>Records that everything before an offset has arrived. The window grows unless portions have waited in a queue.</summary>
+    public void Arrived(long offset, Instant now)
+    {
+        while (_sent.Count > 0 && _sent[0].End <= offset)
+        {
+            var (_, bytes, at) = _sent.Dequeue();
+            if (at != Instant.Never && now - at < _shortestDelay)
+                _shortestDelay = now - at;
+            var hasQueued = at != Instant.Never && now - at - _shortestDelay > settings.HeartbeatInterval;
+            _bytes = Math.Max(_least, Math.Min(_bytes + (hasQueued ? -bytes / 4 : bytes), limits.SnapshotBytesInFlight));
+            _inFlight -= bytes;
+        }
+    }
+
+    /// <summary>Takes all portions in flight for lost.</summary>
+    public void Lost()
+    {
+        _sent.Clear();
+        (_bytes, _inFlight) = (_least, 0);
+    }
+}
