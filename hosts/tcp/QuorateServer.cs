@@ -91,7 +91,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _folder = new(options.DataDir, options.DataLogDir ?? options.DataDir, options.ConfigFile, options.Peers is not null);
         foreach (var note in _folder.Notes)
             HostLog.Note(log, note.Level, note.Text);
-        _mailbox = new(MailboxInputs, Math.Min(options.Limits.QueuedRequestBytes, MemoryBasedLimits.Available / 32));
+        var poller = OperatingSystem.IsLinux() ? new SocketPoller() : null;
+        _mailbox = new(MailboxInputs, Math.Min(options.Limits.QueuedRequestBytes, MemoryBasedLimits.Available / 32), poller);
         _connectionLimiter = new(options.Limits.ConnectionsPerAddress, options.Limits.Connections);
         _links = options.Peers is null ? null : new(options.Peers, settings, options.Limits, Limits.PeerFrameBytesMax, _mailbox, log);
         var sasl = options.Sasl is null ? null : new SaslExchanges(options.Sasl, options.Limits.SaslExchanges, _mailbox, _clientLog);

@@ -91,15 +91,20 @@ internal sealed class ClientListener : IListener
         _ = Serve(socket, remote);
     }
 
+    /// <summary>Starts the receive loop. It does not wait for the end, since each waiting method takes memory for each client.</summary>
     private async Task Serve(Socket socket, IPEndPoint remote)
     {
         try
         {
             socket.NoDelay = true;
-            if (_tls is null || (AcceptsPlain && !await _tls.IsWanted(socket)))
-                await Serve(new PlainTransport(socket), remote, ReadOnlyMemory<byte>.Empty);
-            else if (await _tls.Handshake(socket, remote, _services.Refused) is var (transport, verifiedIdentities))
-                await Serve(transport, remote, verifiedIdentities);
+            var connection = _tls is null || (AcceptsPlain && !await _tls.IsWanted(socket))
+                ? (_services.Mailbox.Poller is { } poller ? new PolledTransport(socket, poller) : new PlainTransport(socket), default)
+                : await _tls.Handshake(socket, remote, _services.Refused);
+            if (connection is var (transport, verifiedIdentities))
+            {
+                _ = new ClientSocket(transport, remote, verifiedIdentities, _services) { Ended = Release }.Run();
+                return;
+            }
         }
         catch (Exception e) when (Transport.IsEnd(e))
         {
@@ -109,18 +114,13 @@ internal sealed class ClientListener : IListener
         {
             HostLog.ConnectionBroke(_services.Log, e, remote);
         }
-        finally
+        Release();
+
+        void Release()
         {
             socket.Dispose();
             _limiter.Leave(remote.Address);
             HostMeters.Connections.Add(-1);
         }
-    }
-
-    private async Task Serve(Transport transport, IPEndPoint remote, ReadOnlyMemory<byte> verifiedIdentities)
-    {
-        var gone = new TaskCompletionSource();
-        await new ClientSocket(transport, remote, verifiedIdentities, _services) { Ended = gone.SetResult }.Run();
-        await gone.Task;
     }
 }

@@ -56,6 +56,7 @@ internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mai
                 + "Give the server at least the memory that it had before, then start it again."
             : $"the kernel failed: {_exception.Message}");
         _started.TrySetResult();
+        mailbox.Poller?.Finish();
     }
 
     bool IInlineConsumer<QueuedInput>.Process(ReadOnlySpan<QueuedInput> items)

@@ -21,9 +21,10 @@ namespace Quorate.Hosts.Tcp;
 /// While the consumer waits, it can let producers do its work, which needs no wake-up at all: <see cref="TryProcessInline"/>. Only one
 /// thread at a time processes items, and no item overtakes another.
 /// </para>
+/// <para>With a poller, the consumer waits in that. Before it takes items, it completes the receives of sockets, which add theirs.</para>
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "A sender may set the event after the mailbox was closed: its finalizer frees it.")]
-internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct, IQueueItem
+internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? poller = null) where T : struct, IQueueItem
 {
     private readonly object _gate = new();
     private readonly AutoResetEvent _wakeUp = new(false);
@@ -36,6 +37,9 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
     private bool _isWaiting;   // the queue is empty, and the consumer has no reason to wake
     private bool _isProcessingInline;
     private bool _closed;
+
+    /// <summary>The sockets that the consumer serves; null if it serves none.</summary>
+    public SocketPoller? Poller => poller;
 
     /// <summary>Whether the queue is closed and empty.</summary>
     public bool IsOver
@@ -60,30 +64,17 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
     /// <summary>Adds an item; waits while the queue is full. Returns false if the queue is closed.</summary>
     public async ValueTask<bool> Put(T item)
     {
-        while (true)
+        while (!TryPut(in item, out var room))
         {
-            if (TryPut(in item, out var room))
-                return true;
             if (room is null)
                 return false;
             await room;
         }
+        return true;
     }
 
     /// <summary>Adds an item even if the queue is full. Returns false if the queue is closed.</summary>
-    public bool PutUrgent(in T item)
-    {
-        bool signals;
-        lock (_gate)
-        {
-            if (_closed)
-                return false;
-            signals = Add(in item);
-        }
-        if (signals)
-            _wakeUp.Set();
-        return true;
-    }
+    public bool PutUrgent(in T item) => PutAllUrgent(new(in item));
 
     /// <summary>Adds several items at once, even if the queue is full. Returns false if the queue is closed.</summary>
     public bool PutAllUrgent(ReadOnlySpan<T> items)
@@ -97,7 +88,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
                 signals |= Add(in item);
         }
         if (signals)
-            _wakeUp.Set();
+            Signal();
         return true;
     }
 
@@ -108,7 +99,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
         if (BeginInline() is not { } consumer)
             return false;
         if (EndInline(mayWait: consumer.Process(items)))
-            _wakeUp.Set();
+            Signal();
         return true;
     }
 
@@ -121,8 +112,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
     /// </returns>
     public int Take(T[] into, TimeSpan timeout, IInlineConsumer<T>? inline = null)
     {
-        if (timeout > TimeSpan.Zero && BeginWait(inline))
-            Wait(timeout);
+        Wait(timeout > TimeSpan.Zero && BeginWait(inline) ? timeout : TimeSpan.Zero);
         while (true)
         {
             lock (_gate)
@@ -143,7 +133,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
             _closed = true;
             ReleaseProducers(int.MaxValue);
         }
-        _wakeUp.Set();
+        Signal();
     }
 
     private bool TryPut(in T item, out Task? room)
@@ -165,7 +155,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
         }
         // Outside the lock, which the consumer needs at once.
         if (signals)
-            _wakeUp.Set();
+            Signal();
         return true;
     }
 
@@ -205,10 +195,23 @@ internal sealed class Mailbox<T>(int capacity, long weightMax) where T : struct,
     {
         // Rounded up: a consumer that woke before its deadline would find nothing due and wait again.
         var milliseconds = Math.Ceiling(timeout.TotalMilliseconds);
-        if (milliseconds >= int.MaxValue)
+        if (poller is not null)
+        {
+            poller.Wait((int)Math.Min(milliseconds, int.MaxValue));
+            lock (_gate)
+                _isWaiting = false;   // or each input of this round would run as a batch of its own
+            poller.Receive();
+        }
+        else if (milliseconds >= int.MaxValue)
             _wakeUp.WaitOne();
-        else
+        else if (milliseconds > 0)
             _wakeUp.WaitOne((int)milliseconds);
+    }
+
+    private void Signal()
+    {
+        _wakeUp.Set();
+        poller?.Wake();
     }
 
     /// <summary>Adds an item. Returns whether the consumer must be signalled; one signal is enough for any number of items.</summary>

@@ -3,22 +3,18 @@ using System.Net.Sockets;
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A plain TCP connection.</summary>
-internal sealed class PlainTransport : Transport
+internal class PlainTransport(Socket socket) : Transport
 {
-    private readonly Socket _socket;
+    /// <summary>The socket.</summary>
+    protected Socket Socket { get; } = socket;
 
-    public PlainTransport(Socket socket)
-    {
-        _socket = socket;
-        // Makes Send return without blocking. Asynchronous operations are not affected.
-        _socket.Blocking = false;
-    }
-
-    public override ValueTask<int> Receive(Memory<byte> buffer) => _socket.ReceiveAsync(buffer, SocketFlags.None);
+    public override ValueTask<int> Receive(Memory<byte> buffer) => Socket.ReceiveAsync(buffer, SocketFlags.None);
 
     public override int TrySend(ReadOnlySpan<byte> bytes)
     {
-        var sent = _socket.Send(bytes, SocketFlags.None, out var error);
+        if (Socket.Blocking)
+            Socket.Blocking = false;   // asynchronous operations are not affected
+        var sent = Socket.Send(bytes, SocketFlags.None, out var error);
         return error switch
         {
             SocketError.Success => sent,
@@ -27,13 +23,13 @@ internal sealed class PlainTransport : Transport
         };
     }
 
-    public override ValueTask<int> Send(ReadOnlyMemory<byte> bytes) => _socket.SendAsync(bytes, SocketFlags.None);
+    public override ValueTask<int> Send(ReadOnlyMemory<byte> bytes) => Socket.SendAsync(bytes, SocketFlags.None);
 
     public override ValueTask Shutdown()
     {
         try
         {
-            _socket.Shutdown(SocketShutdown.Both);
+            Socket.Shutdown(SocketShutdown.Both);
         }
         catch (Exception e) when (IsEnd(e))
         {
@@ -42,5 +38,5 @@ internal sealed class PlainTransport : Transport
         return ValueTask.CompletedTask;
     }
 
-    public override void Dispose() => _socket.Dispose();
+    public override void Dispose() => Socket.Dispose();
 }

@@ -10,20 +10,28 @@ using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts;
 
+/// <summary>The sockets of .NET, as on Windows and macOS.</summary>
+public sealed class PortableClientSocketTests() : ClientSocketTests(isPolled: false);
+
+/// <summary>Sockets that the kernel thread polls, as on Linux.</summary>
+public sealed class PolledClientSocketTests() : ClientSocketTests(isPolled: true);
+
 /// <summary>Real sockets. The test replaces the kernel thread.</summary>
-public sealed class ClientSocketTests : IDisposable
+public abstract class ClientSocketTests : IDisposable
 {
     private const int FrameBytesMax = 10_000;
 
     private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-    private readonly Mailbox<QueuedInput> _mailbox = new(64, 1 << 20);
+    private readonly Mailbox<QueuedInput> _mailbox;
     private readonly Socket _client = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
     private readonly ClientSocket _socket;
     private readonly TaskCompletionSource _gone = new();
     private readonly QueuedInput[] _one = new QueuedInput[1];
 
-    public ClientSocketTests()
+    protected ClientSocketTests(bool isPolled)
     {
+        Assert.SkipWhen(isPolled && !OperatingSystem.IsLinux(), "epoll needs Linux");
+        _mailbox = new(64, 1 << 20, isPolled ? new() : null);
         _listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         _listener.Listen();
         _client.Connect(_listener.LocalEndPoint!);
@@ -31,7 +39,8 @@ public sealed class ClientSocketTests : IDisposable
         var accepted = _listener.Accept();
         var services = new ClientServices(_mailbox, new(1000, 100_000, 1_000_000), FrameBytesMax, NullLogger.Instance);
         var remote = (IPEndPoint)accepted.RemoteEndPoint!;
-        _socket = new(new PlainTransport(accepted), remote, default, services) { Ended = _gone.SetResult };
+        var transport = isPolled ? new PolledTransport(accepted, _mailbox.Poller!) : new PlainTransport(accepted);
+        _socket = new(transport, remote, default, services) { Ended = _gone.SetResult };
         _ = _socket.Run();
     }
 
@@ -39,6 +48,7 @@ public sealed class ClientSocketTests : IDisposable
     {
         _client.Dispose();
         _listener.Dispose();
+        GC.SuppressFinalize(this);
     }
 
     [Fact]
@@ -215,7 +225,7 @@ public sealed class ClientSocketTests : IDisposable
     /// <summary>Returns the next input and processes it at once.</summary>
     private QueuedInput Next()
     {
-        for (var timeout = 0; timeout < 600; timeout++)
+        for (var timeout = Environment.TickCount64 + 60_000; Environment.TickCount64 < timeout;)
         {
             if (_mailbox.Take(_one, TimeSpan.FromMilliseconds(100)) == 0)
                 continue;

@@ -69,9 +69,4 @@ public sealed class SocketInputsTests
             return true;
         }
     }
-
-    private sealed class IgnoringConsumer : IInlineConsumer<QueuedInput>
-    {
-        public bool Process(ReadOnlySpan<QueuedInput> items) => true;
-    }
 }
