@@ -3,6 +3,8 @@ import math
 from dataclasses import dataclass, field
 from statistics import median
 
+FLOOR = 'floor'
+
 
 @dataclass
 class Row:
@@ -11,11 +13,18 @@ class Row:
     values: dict = field(default_factory=dict)  # by the name of the server, one value for each round
 
     def advantages(self, ours, rival):
-        """Returns how many times better our server was in each round. Empty if the rival was not measured."""
-        return [theirs / mine if self.unit else mine / theirs for mine, theirs in zip(self.values[ours], self.values.get(rival, []))]
+        """Returns how many times better our server was in each round. Empty if one of the two was not measured."""
+        pairs = zip(self.values.get(ours, []), self.values.get(rival, []))
+        return [theirs / mine if self.unit else mine / theirs for mine, theirs in pairs if mine and theirs]
+
+    def multiples(self, ours, rival):
+        """Returns our value divided by the other one, for each round."""
+        return [1 / ratio if self.unit else ratio for ratio in self.advantages(ours, rival)]
 
 
 def rounded(number, digits):
+    if number == 0:
+        return '0'
     decimals = digits - 1 - math.floor(math.log10(number))
     return f'{round(number, decimals):,.{max(decimals, 0)}f}'
 
@@ -27,12 +36,13 @@ def table(title, names, rows):
         return f'{rounded(median(row.values[name]), 3)} {row.unit}'.strip() if name in row.values else '–'
 
     def advantage(row, rival):
-        if not (ratios := row.advantages(ours, rival)):
+        if not (ratios := (row.multiples if rival == FLOOR else row.advantages)(ours, rival)):
             return '–'
-        spread = f' ({rounded(min(ratios), 2)}–{rounded(max(ratios), 2)})' if len(ratios) > 1 else ''
-        return f'**{rounded(median(ratios), 2)}**{spread}'
+        digits = 3 if rival == FLOOR else 2
+        spread = f' ({rounded(min(ratios), digits)}–{rounded(max(ratios), digits)})' if len(ratios) > 1 else ''
+        return f'**{rounded(median(ratios), digits)}**{spread}'
 
-    lines = [[title, ours, *(cell for rival in rivals for cell in (rival, 'times better'))]]
+    lines = [[title, ours, *(cell for rival in rivals for cell in (rival, 'times the floor' if rival == FLOOR else 'times better'))]]
     lines += [[row.label, value(row, ours), *(cell(row, rival) for rival in rivals for cell in (value, advantage))] for row in rows]
     header, *body = (f'| {" | ".join(line)} |' for line in lines)
     return '\n'.join([header, '|---|' + '---:|' * (len(lines[0]) - 1), *body])
@@ -40,13 +50,14 @@ def table(title, names, rows):
 
 def chart(names, rows):
     """Draws a bar from 1 to each median on a logarithmic axis, and a line from the worst round to the best."""
-    ours, *rivals = names
-    width, left, right, top, bar, gap = 900, 430, 850, 64, 14, 12
-    colors = ['#3b75af', '#e8a33d']
+    ours, *rivals = (name for name in names if name != FLOOR)
+    rows = [row for row in rows if any(row.advantages(ours, rival) for rival in rivals)]
+    width, left, right, top, bar, gap = 1000, 530, 950, 64, 14, 12
+    colors = ['#3b75af', '#e8a33d', '#888']
     pitch = bar * len(rivals) + gap
     bottom = top + pitch * len(rows)
     exponents = [math.log2(ratio) for row in rows for rival in rivals for ratio in row.advantages(ours, rival)]
-    low, high = math.floor(min(0, *exponents)), math.ceil(max(1, *exponents))
+    low, high = math.floor(min([0, *exponents])), math.ceil(max([1, *exponents]))
 
     def x(ratio):
         return round(left + (right - left) * (math.log2(ratio) - low) / (high - low), 1)
@@ -60,8 +71,8 @@ def chart(names, rows):
         parts.append(f'<path d="M{x(ratio)} {top}V{bottom}" stroke="{"#333" if ratio == 1 else "#ddd"}"/>')
         parts.append(f'<text x="{x(ratio)}" y="{bottom + 18}" text-anchor="middle" fill="#555">{ratio:g}</text>')
     for index, rival in enumerate(rivals):
-        parts.append(f'<rect x="{560 + 170 * index}" y="16" width="12" height="12" fill="{colors[index]}"/>')
-        parts.append(f'<text x="{578 + 170 * index}" y="26">than {rival}</text>')
+        parts.append(f'<rect x="{490 + 170 * index}" y="16" width="12" height="12" fill="{colors[index]}"/>')
+        parts.append(f'<text x="{508 + 170 * index}" y="26">than {rival}</text>')
     for line, row in enumerate(rows):
         parts.append(f'<text x="{left - 12}" y="{top + pitch * (line + 0.5) + 4}" text-anchor="end">{row.label}</text>')
         for index, rival in enumerate(rivals):

@@ -1,11 +1,16 @@
-"""Starts Quorate, ZooKeeper and etcd on 127.0.0.1. Each has its default settings, and flushes a write before its reply."""
+"""Starts Quorate, ZooKeeper, etcd and the floor on 127.0.0.1. The first three have their default settings, and flush each write."""
+import contextlib
 import http.client
+import os
 import platform
 import re
+import resource
 import shutil
+import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import time
 from pathlib import Path
 
@@ -13,6 +18,8 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 OUT = ROOT / 'artifacts' / 'compare'
 START_SECONDS_MAX = 120
+KEYS = 10_000  # KEYS_PER_PARENT of load/load.h
+FAILURES = (subprocess.CalledProcessError, OSError)
 
 
 def say(text):
@@ -32,11 +39,67 @@ def build_quorate():
     return OUT / 'native' / 'quorate'
 
 
+def prepare(options):
+    """Makes the folders, compiles the C programs, and lets this process and its children have as many files as the system allows."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # unwinds, so that the servers end too
+    _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+    OUT.mkdir(parents=True, exist_ok=True)
+    options.data.mkdir(parents=True, exist_ok=True)
+    if not shutil.which('cc'):
+        sys.exit('The load generator needs a C compiler. On Debian: apt-get install gcc libc6-dev')
+    for name, *sources in (('load', *(HERE / 'load').glob('*.c')), ('floor', HERE / 'floor.c'),
+                           ('redirect.so', '-shared', '-fPIC', HERE / 'redirect.c')):
+        subprocess.run(['cc', '-O2', '-Wall', '-Wextra', '-o', OUT / name, *sources], check=True)
+
+
+def load_command(scenario, members, **options):
+    """Returns the command line of the load generator. It watches the last of the members."""
+    return [str(OUT / 'load'), scenario, f'--protocol={members[0].product.protocol}', f'--pid={members[-1].process.pid}',
+            *(f'--port={member.port}' for member in members), *(f'--{name}={value}' for name, value in options.items())]
+
+
+def load(scenario, members, **options):
+    """Runs a scenario of the load generator, and returns the numbers that it prints."""
+    return [float(number) for number in subprocess.check_output(load_command(scenario, members, **options)).split()]
+
+
+def load_until_served(scenario, members, **options):
+    """Repeats a scenario until it succeeds."""
+    deadline = time.monotonic() + START_SECONDS_MAX
+    while (result := subprocess.run(load_command(scenario, members, **options), stderr=subprocess.PIPE, text=True)).returncode != 0:
+        if time.monotonic() > deadline:
+            raise OSError(f'{members[0].product.name} does not serve on port {members[0].port}: {result.stderr}')
+        time.sleep(0.02)
+
+
+@contextlib.contextmanager
+def started(products, size, options, adjust=lambda members: None, **settings):
+    """Starts an empty ensemble of each product. Yields the members by product."""
+    with tempfile.TemporaryDirectory(dir=options.data) as folder, contextlib.ExitStack() as running:
+        ensembles = {}
+        for index, product in enumerate(products):
+            ensembles[product] = product.members(Path(folder, str(index)), options.port + 10 * index, size, **settings)
+            adjust(ensembles[product])
+            for member in ensembles[product]:
+                running.callback(member.kill)
+                member.start()
+        for members in ensembles.values():
+            for member in members:
+                member.wait_until_serving()
+        yield ensembles
+
+
+def leader_last(members):
+    return sorted(members, key=lambda member: member.wait_until_serving() == 'leader')
+
+
 class Member:
     """A server process with its folder and its port for clients."""
 
-    def __init__(self, product, folder, port, command):
-        self.product, self.log, self.port, self.command = product, folder / 'log', port, command
+    def __init__(self, product, folder, port, command, peer_ports=()):
+        self.product, self.folder, self.log, self.port, self.command = product, folder, folder / 'log', port, command
+        self.peer_ports, self.environment = peer_ports, dict(os.environ)
         self.process = None
 
     def start(self):
@@ -44,7 +107,7 @@ class Member:
             if probe.connect_ex(('127.0.0.1', self.port)) == 0:
                 raise OSError(f'port {self.port} is in use. Choose other ports with --port.')
         with self.log.open('a') as log:
-            self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.environment)
 
     def kill(self):
         if self.process:
@@ -52,7 +115,7 @@ class Member:
             self.process.wait()
 
     def wait_until_serving(self):
-        """Returns the mode: leader, follower or standalone."""
+        """Returns the mode: leader, follower, observer or standalone."""
         deadline = time.monotonic() + START_SECONDS_MAX
         while self.process.poll() is None and time.monotonic() < deadline:
             try:
@@ -60,20 +123,52 @@ class Member:
                     return mode
             except OSError:
                 pass  # The port is not open yet.
-            time.sleep(0.1)
+            time.sleep(0.05)
         raise OSError(f'{self.product.name} does not serve on port {self.port}. Its log ends with:\n{self.log.read_text()[-2000:]}')
 
     def resident_mib(self):
         return int(re.search(r'VmRSS:\s*(\d+)', Path(f'/proc/{self.process.pid}/status').read_text())[1]) / 1024
 
+    def cpu_seconds(self):
+        user, system = Path(f'/proc/{self.process.pid}/stat').read_text().rpartition(')')[2].split()[11:13]
+        return (int(user) + int(system)) / os.sysconf('SC_CLK_TCK')
 
-class ZooCfgProduct:
-    """A server that reads a zoo.cfg. Quorate and ZooKeeper get the same one."""
+    def ask(self, word, timeout=10):
+        """Returns the answer to a four-letter word."""
+        with socket.create_connection(('127.0.0.1', self.port), timeout) as connection:
+            connection.sendall(word.encode())
+            return connection.makefile().read()
+
+
+class Product:
     protocol = 'zookeeper'
+    warm_up_factor = 1
+    filling = {'connections': 4, 'outstanding': 64}  # the fastest way to create keys
+
+    def settle(self, member):
+        """Nothing is left to do after writes."""
+
+
+class Floor(Product):
+    name = 'floor'
 
     def members(self, folder, port, size):
-        """Prepares an ensemble that uses up to nine ports."""
-        peers = [f'server.{i + 1}=127.0.0.1:{port + 3 + i}:{port + 6 + i}' for i in range(size) if size > 1]
+        """Prepares one process for any size."""
+        folder.mkdir()
+        return [Member(self, folder, port, [OUT / 'floor', str(port)])]
+
+    def mode(self, member):
+        socket.create_connection(('127.0.0.1', member.port)).close()
+        return 'standalone'
+
+
+class ZooCfgProduct(Product):
+    """A server that reads a zoo.cfg. Quorate and ZooKeeper get the same one."""
+
+    def members(self, folder, port, size, lines=()):
+        """Prepares an ensemble that uses three ports for each member. Members after the third are observers."""
+        ports = [(port + size + i, port + 2 * size + i) for i in range(size)]
+        peers = [f'server.{i + 1}=127.0.0.1:{ports[i][0]}:{ports[i][1]}{":observer" if i >= 3 else ""}' for i in range(size) if size > 1]
         members = []
         for i in range(size):
             home = folder.resolve() / f'member-{i + 1}'
@@ -82,26 +177,19 @@ class ZooCfgProduct:
                 (home / 'data' / 'myid').write_text(f'{i + 1}\n')
             (home / 'zoo.cfg').write_text('\n'.join([
                 f'dataDir={home / "data"}', f'clientPort={port + i}', 'clientPortAddress=127.0.0.1', 'maxClientCnxns=0',
-                'tickTime=2000', 'initLimit=10', 'syncLimit=5', 'admin.enableServer=false', *peers, '']))
-            members.append(Member(self, home, port + i, [*self.command, home / 'zoo.cfg']))
+                'tickTime=2000', 'initLimit=10', 'syncLimit=5', 'admin.enableServer=false', *lines, *peers, '']))
+            members.append(Member(self, home, port + i, [*self.command, home / 'zoo.cfg'], ports[i]))
         return members
 
     def mode(self, member):
-        with socket.create_connection(('127.0.0.1', member.port), timeout=2) as connection:
-            connection.sendall(b'srvr')
-            found = re.search(r'Mode: (leader|follower|standalone)', connection.makefile().read())
-            return found and found[1]
-
-    def settle(self, member):
-        """Nothing is left to do after writes."""
+        # ZooKeeper may never answer a connection that arrives during its start.
+        found = re.search(r'Mode: (leader|follower|observer|standalone)', member.ask('srvr', timeout=0.5))
+        return found and found[1]
 
 
 class Quorate(ZooCfgProduct):
-    name = 'Quorate'
-    warm_up_factor = 1
-
-    def __init__(self, binary):
-        self.command = [binary.resolve(), 'serve']
+    def __init__(self, binary, name='Quorate'):
+        self.name, self.command = name, [binary.resolve(), 'serve']
 
 
 class ZooKeeper(ZooCfgProduct):
@@ -112,21 +200,25 @@ class ZooKeeper(ZooCfgProduct):
         self.command = ['java', '-cp', class_path, 'org.apache.zookeeper.server.quorum.QuorumPeerMain']
 
 
-class Etcd:
+class Etcd(Product):
     protocol = 'etcd'
-    warm_up_factor = 1
+    filling = {'connections': 4, 'batch': 100}
 
     def __init__(self):
         self.name = 'etcd ' + re.search(r'Version: (\S+)', subprocess.check_output(['etcd', '--version'], text=True))[1]
 
     def members(self, folder, port, size):
-        assert size == 1
-        folder.mkdir()
-        clients, peers = f'http://127.0.0.1:{port}', f'http://127.0.0.1:{port + 1}'
-        return [Member(self, folder, port, [
-            'etcd', f'--data-dir={folder / "data"}', '--logger=zap', '--log-level=error', f'--listen-client-urls={clients}',
-            f'--advertise-client-urls={clients}', f'--listen-peer-urls={peers}', f'--initial-advertise-peer-urls={peers}',
-            f'--initial-cluster=default={peers}'])]
+        peers = [f'http://127.0.0.1:{port + size + i}' for i in range(size)]
+        cluster = ','.join(f'{i}={peer}' for i, peer in enumerate(peers))
+        members = []
+        for i, peer in enumerate(peers):
+            home, clients = folder / f'member-{i + 1}', f'http://127.0.0.1:{port + i}'
+            home.mkdir(parents=True)
+            members.append(Member(self, home, port + i, [
+                'etcd', f'--name={i}', f'--data-dir={home / "data"}', '--logger=zap', '--log-level=error',
+                f'--listen-client-urls={clients}', f'--advertise-client-urls={clients}', f'--listen-peer-urls={peer}',
+                f'--initial-advertise-peer-urls={peer}', f'--initial-cluster={cluster}']))
+        return members
 
     def mode(self, member):
         return 'standalone' if self._succeeds(member, 'GET', '/health') else None

@@ -1,4 +1,4 @@
-// What the loop in load.c and the two protocols share.
+// What the scenarios and the two protocols share.
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -6,13 +6,43 @@
 
 enum
 {
-    VALUE_BYTES = 100,
     KEYS_PER_PARENT = 10000,
+    VALUE_BYTES_MAX = 1000000,
     // So few requests always fit into the send buffer of a socket, and into the initial window of HTTP/2.
     OUTSTANDING_MAX = 64,
+    SESSION_SECONDS = 30,
+    PING_SECONDS = SESSION_SECONDS / 3,
+    SILENCE_SECONDS_MAX = 60,
+    PORTS_MAX = 16,
+    EVENTS_MAX = 512,
 };
 
-typedef enum { CREATE, GET, SET, LIST } Operation;
+typedef enum
+{
+    CREATE,
+    GET,
+    SET,
+    LIST,
+    WATCH,        // asks for an event at the next change of a key
+    WATCH_LIST,   // does what a client needs to know the children of a parent, now and after each event
+    LEASE,        // makes sure that the connection has something that expires without pings
+    PING,
+    // Only ZooKeeper's protocol has these.
+    CREATE_EPHEMERAL,
+    RESTORE_WATCH,
+    SYNC,
+} Operation;
+
+// A path is /ppp/kkkkkkk: the number of the parent and that of the key. The lists are those of the parent.
+enum { PARENT_BYTES = 4, NAME_BYTES = 7, PATH_BYTES = PARENT_BYTES + 1 + NAME_BYTES, PATH_BYTES_MAX = 1024 };
+
+typedef struct
+{
+    Operation operation;
+    int key;
+    int keys;       // the length of a LIST; the keys that one CREATE of etcd writes
+    int name_bytes; // 0 for NAME_BYTES
+} Request;
 
 typedef struct
 {
@@ -24,45 +54,76 @@ typedef struct
 {
     int socket;
     Buffer input, output;
-    uint32_t sent, answered;
-    void *state; // belongs to the protocol
+    uint32_t sent, answered; // without pings
+    uint32_t pings;          // that have no answer yet
+    uint32_t events;
+    size_t received_bytes;
+    size_t listed_bytes;     // how much the client knows of the list that it watches
+    void *state;             // belongs to the protocol
 } Connection;
 
 typedef struct
 {
-    // Makes a connected socket ready for requests.
+    // The first three append to the output.
+    // Opens a session, or attaches the one that the connection had before.
     void (*open)(Connection *);
+    void (*request)(Connection *, Request);
+    // Ends the session, so that it does not expire during a later measurement.
+    void (*close)(Connection *);
     // Creates the parent of a key. Null if keys need none.
     void (*create_parent)(Connection *, int key);
-    // Appends a request to the output.
-    void (*request)(Connection *, Operation, int key);
-    // Checks the first frame, and counts it as answered if it ends a reply. Returns its length, or 0 if it is incomplete.
-    size_t (*read_frame)(Connection *, Operation, const uint8_t *bytes, size_t length);
-    // Ends the session, so that it does not expire during a later measurement. Null if there are no sessions.
-    void (*close)(Connection *);
+    // Checks the first frame, and counts it in the connection. Returns its length, or 0 if it is incomplete.
+    size_t (*read_frame)(Connection *, const uint8_t *bytes, size_t length);
 } Protocol;
 
-extern const Protocol zookeeper, etcd;
-extern uint8_t value[VALUE_BYTES];
+typedef struct
+{
+    const Protocol *protocol;
+    int ports[PORTS_MAX], port_count;
+    int pid, connections, outstanding, first, keys, batch, value_bytes;
+    double seconds;
+} Options;
 
-// A path is /ppp/kkkkkkk: the number of the parent and that of the key.
-enum { PARENT_BYTES = 4, PATH_BYTES = 12 };
-void format_path(char path[PATH_BYTES], int key);
-// Writes a slash and the number with leading zeros.
-void format_segment(char *segment, int length, int number);
+extern const Protocol zookeeper, etcd;
+extern Options options;
+extern uint8_t value[VALUE_BYTES_MAX];
 
 _Noreturn void fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 double seconds_now(void);
+// The CPU time of all threads of the process options.pid; 0 without it.
+double server_cpu_seconds(void);
+// Writes the path of a key, and returns its length.
+size_t format_path(char path[PATH_BYTES_MAX], int key, int name_bytes);
 
 void append(Buffer *, const void *bytes, size_t length);
 void append_int(Buffer *, int32_t);
 void write_int(uint8_t *bytes, int32_t);
 int32_t read_int(const uint8_t *bytes);
 
-// These return false if the server refuses or closes the connection, or is silent for the time given to dial.
+// These return false if the server refuses or closes the connection, or is silent for the time given to dial. With 0, nothing blocks.
 bool dial(Connection *, int port, int timeout_seconds);
 bool send_output(Connection *);
-bool receive_input(Connection *);
+bool receive_frames(Connection *);
+// Sends the output, and waits for all replies.
+bool exchange(Connection *);
 
-// Kills the leader while a session writes, and returns the longest time between two acknowledged writes in seconds.
-double measure_failover(int leader_pid, const int *ports, int port_count);
+// Connections, spread over options.ports. If one is lost, the program fails.
+typedef struct
+{
+    Connection *connections;
+    int count, epoll;
+} Pool;
+
+Pool open_pool(int count);
+void close_pool(Pool *);
+void send_request(Connection *, Request);
+void call(Connection *, Request);
+void call_on_each(Pool *, Request);
+void create_parent(Connection *, int key);
+// Receives on the connections that are ready within a time, and writes them to the array. Returns their number.
+int receive_ready(Pool *, int timeout_ms, Connection *ready[EVENTS_MAX]);
+
+// The scenarios: see the usage in load.c.
+void create_parents(void), create_keys(void), measure_gets(void), measure_sets(void), measure_lists(void);
+void measure_waits(void), measure_failover(void), measure_syncs(void), read_once(void), write_once(void);
+void measure_notifications(void), measure_storm(void), measure_idling(void), run_fleet(void);

@@ -1,27 +1,26 @@
 // ZooKeeper's protocol (kernel/docs/protocol.md). Each reply must have the next xid, no error, and the expected length.
-#include "load.h"
-#include <signal.h>
+#include "zookeeper.h"
+#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-enum { OP_CREATE = 1, OP_GET_DATA = 4, OP_SET_DATA = 5, OP_GET_CHILDREN = 8, OP_CLOSE_SESSION = -11 };
-enum { SESSION_TIMEOUT_MS = 30000, PASSWORD_BYTES = 16, ALL_PERMISSIONS = 31, ANY_VERSION = -1 };
+enum { OP_CREATE = 1, OP_GET_DATA = 4, OP_SET_DATA = 5, OP_SYNC = 9, OP_PING = 11, OP_GET_CHILDREN2 = 12, OP_SET_WATCHES = 101 };
+enum { OP_CLOSE_SESSION = -11, NOTIFICATION_XID = -1, PING_XID = -2, NODE_EXISTS = -110 };
+enum { PASSWORD_BYTES = 16, ALL_PERMISSIONS = 31, ANY_VERSION = -1, PERSISTENT = 0, EPHEMERAL = 1 };
 
 // Offsets in frames, which begin with their length.
 enum { REPLY_XID = 4, REPLY_ZXID = 8, REPLY_ERROR = 16, REPLY_BODY = 20, CONNECT_TIMEOUT = 8, CONNECT_ID = 12, CONNECT_PASSWORD = 24 };
 enum { STAT_VERSION = 32, STAT_BYTES = 68 };
 
-static const size_t body_bytes[] = {
-    [CREATE] = 4 + PATH_BYTES,
-    [GET] = 4 + VALUE_BYTES + STAT_BYTES,
-    [SET] = STAT_BYTES,
-    [LIST] = 4 + KEYS_PER_PARENT * (4 + PATH_BYTES - PARENT_BYTES - 1),
-};
+#define ANY_LENGTH SIZE_MAX
 
-// All zeros ask for a new session.
 typedef struct
 {
-    uint8_t zxid[8], id[8], password[PASSWORD_BYTES];
+    uint8_t zxid[8], id[8], password[PASSWORD_BYTES]; // all zeros ask for a new session
+    uint8_t watched_zxid[8];
+    // Outstanding requests are alike.
+    Operation operation;
+    size_t body_bytes;
+    int version;
 } Session;
 
 static void append_buffer(Buffer *output, const void *bytes, size_t length)
@@ -34,7 +33,7 @@ static size_t begin_request(Connection *connection, int opcode)
 {
     size_t start = connection->output.length;
     append_int(&connection->output, 0);
-    append_int(&connection->output, (int32_t)++connection->sent);
+    append_int(&connection->output, opcode == OP_PING ? PING_XID : (int32_t)++connection->sent);
     append_int(&connection->output, opcode);
     return start;
 }
@@ -44,177 +43,158 @@ static void end_frame(Buffer *output, size_t start)
     write_int(output->bytes + start, (int32_t)(output->length - start - 4));
 }
 
-static void request_path(Connection *connection, Operation operation, const char *path, size_t path_bytes)
+// Returns the length that the body of the reply must have.
+static size_t append_body(Buffer *output, const Session *session, Request request, const char *path, size_t path_bytes)
 {
-    static const int opcodes[] = {[CREATE] = OP_CREATE, [GET] = OP_GET_DATA, [SET] = OP_SET_DATA, [LIST] = OP_GET_CHILDREN};
-    Buffer *output = &connection->output;
-    size_t start = begin_request(connection, opcodes[operation]);
+    size_t value_bytes = (size_t)options.value_bytes;
+    if (request.operation == RESTORE_WATCH)
+    {
+        append(output, session->watched_zxid, sizeof session->watched_zxid);
+        append_int(output, 1); // data watches
+    }
     append_buffer(output, path, path_bytes);
-    switch (operation)
+    switch (request.operation)
     {
     case CREATE:
-        append_buffer(output, value, VALUE_BYTES);
+    case CREATE_EPHEMERAL:
+        append_buffer(output, value, value_bytes);
         append_int(output, 1); // entries of the ACL
         append_int(output, ALL_PERMISSIONS);
         append_buffer(output, "world", 5);
         append_buffer(output, "anyone", 6);
-        append_int(output, 0); // persistent
-        break;
+        append_int(output, request.operation == CREATE ? PERSISTENT : EPHEMERAL);
+        return 4 + path_bytes;
     case SET:
-        append_buffer(output, value, VALUE_BYTES);
+        append_buffer(output, value, value_bytes);
         append_int(output, ANY_VERSION);
-        break;
+        return STAT_BYTES;
     case GET:
+    case WATCH:
+        append(output, &(bool){request.operation == WATCH}, 1);
+        return 4 + value_bytes + STAT_BYTES;
     case LIST:
-        append(output, "", 1); // no watch
-        break;
+    case WATCH_LIST:
+        append(output, &(bool){request.operation == WATCH_LIST}, 1);
+        return request.operation == LIST ? 4 + (size_t)request.keys * (4 + NAME_BYTES) + STAT_BYTES : ANY_LENGTH;
+    case RESTORE_WATCH:
+        append_int(output, 0); // watches of missing znodes
+        append_int(output, 0); // child watches
+        return 0;
+    default:
+        return 4 + path_bytes;
     }
-    end_frame(output, start);
 }
 
-static void request(Connection *connection, Operation operation, int key)
+static void request_path(Connection *connection, Request request, const char *path, size_t path_bytes)
 {
-    char path[PATH_BYTES];
-    format_path(path, key);
-    request_path(connection, operation, path, operation == LIST ? PARENT_BYTES : PATH_BYTES);
+    static const int opcodes[] = {
+        [CREATE] = OP_CREATE, [CREATE_EPHEMERAL] = OP_CREATE, [GET] = OP_GET_DATA, [WATCH] = OP_GET_DATA, [SET] = OP_SET_DATA,
+        [LIST] = OP_GET_CHILDREN2, [WATCH_LIST] = OP_GET_CHILDREN2, [RESTORE_WATCH] = OP_SET_WATCHES, [SYNC] = OP_SYNC};
+    Session *session = connection->state;
+    size_t start = begin_request(connection, opcodes[request.operation]);
+    session->operation = request.operation;
+    session->body_bytes = append_body(&connection->output, session, request, path, path_bytes);
+    end_frame(&connection->output, start);
 }
 
-static size_t frame_bytes(const uint8_t *bytes, size_t length)
+static void request(Connection *connection, Request request)
 {
-    return length >= 4 && length - 4 >= (uint32_t)read_int(bytes) ? 4 + (size_t)read_int(bytes) : 0;
+    if (request.operation == PING)
+    {
+        connection->pings++;
+        end_frame(&connection->output, begin_request(connection, OP_PING));
+    }
+    else if (request.operation != LEASE)
+    {
+        char path[PATH_BYTES_MAX];
+        size_t path_bytes = format_path(path, request.key, request.name_bytes);
+        request_path(connection, request, path, request.operation == LIST || request.operation == WATCH_LIST ? PARENT_BYTES : path_bytes);
+    }
 }
 
-static void check_reply(Connection *connection, const uint8_t *frame, size_t expected_body_bytes)
+static void create_parent_of(Connection *connection, int key)
 {
-    size_t length = 4 + (size_t)read_int(frame);
-    if (length < REPLY_BODY || read_int(frame + REPLY_XID) != (int32_t)++connection->answered)
-        fail("a frame of %zu bytes is not the next reply", length);
-    if (read_int(frame + REPLY_ERROR) != 0)
-        fail("the server answers with error %d", read_int(frame + REPLY_ERROR));
-    if (length - REPLY_BODY != expected_body_bytes)
-        fail("a reply has %zu bytes instead of %zu", length - REPLY_BODY, expected_body_bytes);
-}
-
-static size_t read_frame(Connection *connection, Operation operation, const uint8_t *bytes, size_t length)
-{
-    size_t frame = frame_bytes(bytes, length);
-    if (frame > 0)
-        check_reply(connection, bytes, body_bytes[operation]);
-    return frame;
-}
-
-// Sends the only outstanding request. Returns the reply, which is valid until the next call, or null if the connection is lost.
-static const uint8_t *exchange(Connection *connection)
-{
-    if (!send_output(connection))
-        return NULL;
-    while (frame_bytes(connection->input.bytes, connection->input.length) == 0)
-        if (!receive_input(connection))
-            return NULL;
-    connection->input.length = 0;
-    return connection->input.bytes;
-}
-
-static void expect_reply(Connection *connection, size_t expected_body_bytes)
-{
-    const uint8_t *reply = exchange(connection);
-    if (!reply)
-        fail("the server has closed a connection or does not answer");
-    check_reply(connection, reply, expected_body_bytes);
-}
-
-static bool attach(Connection *connection, Session *session)
-{
-    Buffer *output = &connection->output;
-    append_int(output, 0);
-    append_int(output, 0); // the version of the protocol
-    append(output, session->zxid, sizeof session->zxid);
-    append_int(output, SESSION_TIMEOUT_MS);
-    append(output, session->id, sizeof session->id);
-    append_buffer(output, session->password, PASSWORD_BYTES);
-    append(output, "", 1); // not read-only
-    end_frame(output, 0);
-    const uint8_t *reply = exchange(connection);
-    if (!reply)
-        return false;
-    if (4 + read_int(reply) < CONNECT_PASSWORD + PASSWORD_BYTES || read_int(reply + CONNECT_TIMEOUT) <= 0)
-        fail("the server refuses the session");
-    memcpy(session->id, reply + CONNECT_ID, sizeof session->id);
-    memcpy(session->password, reply + CONNECT_PASSWORD, PASSWORD_BYTES);
-    return true;
+    char path[PATH_BYTES_MAX];
+    format_path(path, key, 0);
+    request_path(connection, (Request){.operation = CREATE}, path, PARENT_BYTES);
 }
 
 static void open_session(Connection *connection)
 {
-    if (!attach(connection, &(Session){0}))
-        fail("the server opens no session");
+    if (!connection->state)
+        connection->state = calloc(1, sizeof(Session));
+    Session *session = connection->state;
+    Buffer *output = &connection->output;
+    append_int(output, 0);
+    append_int(output, 0); // the version of the protocol
+    append(output, session->zxid, sizeof session->zxid);
+    append_int(output, 1000 * SESSION_SECONDS);
+    append(output, session->id, sizeof session->id);
+    append_buffer(output, session->password, PASSWORD_BYTES);
+    append(output, "", 1); // not read-only
+    end_frame(output, 0);
+    connection->sent++;
 }
 
 static void close_session(Connection *connection)
 {
+    ((Session *)connection->state)->body_bytes = 0;
     end_frame(&connection->output, begin_request(connection, OP_CLOSE_SESSION));
-    expect_reply(connection, 0);
 }
 
-static void create_parent(Connection *connection, int key)
+static void read_session(Session *session, const uint8_t *frame, size_t length)
 {
-    char path[PATH_BYTES];
-    format_path(path, key);
-    request_path(connection, CREATE, path, PARENT_BYTES);
-    expect_reply(connection, 4 + PARENT_BYTES);
+    if (length < CONNECT_PASSWORD + PASSWORD_BYTES || read_int(frame + CONNECT_TIMEOUT) <= 0)
+        fail("the server refuses a session, or it has expired");
+    memcpy(session->id, frame + CONNECT_ID, sizeof session->id);
+    memcpy(session->password, frame + CONNECT_PASSWORD, PASSWORD_BYTES);
 }
 
-const Protocol zookeeper = {open_session, create_parent, request, read_frame, close_session};
-
-// Tries the members in turn. It waits less than the usual clients, so that the pause is that of the servers.
-static void attach_to_any(Connection *connection, Session *session, const int *ports, int port_count)
+static void read_reply(Connection *connection, const uint8_t *frame, size_t body_bytes)
 {
-    for (double start = seconds_now(); seconds_now() - start < SESSION_TIMEOUT_MS / 1000; usleep(20000))
-        for (int i = 0; i < port_count; i++)
-        {
-            if (dial(connection, ports[i], 2) && attach(connection, session))
-                return;
-            close(connection->socket);
-        }
-    fail("no member accepts the session within its timeout");
+    Session *session = connection->state;
+    int error = read_int(frame + REPLY_ERROR);
+    if (read_int(frame + REPLY_XID) != (int32_t)++connection->answered)
+        fail("a frame with xid %d is not the next reply", read_int(frame + REPLY_XID));
+    if (error == NODE_EXISTS && session->operation == CREATE_EPHEMERAL)
+        return; // the first reply was lost with its connection
+    if (error != 0)
+        fail("the server answers with error %d", error);
+    if (session->body_bytes == ANY_LENGTH)
+        connection->listed_bytes = body_bytes;
+    else if (body_bytes != session->body_bytes)
+        fail("a reply has %zu bytes instead of %zu", body_bytes, session->body_bytes);
+    memcpy(session->zxid, frame + REPLY_ZXID, sizeof session->zxid);
+    if (session->operation == WATCH)
+        memcpy(session->watched_zxid, session->zxid, sizeof session->zxid);
+    else if (session->operation == SET && body_bytes == STAT_BYTES)
+        session->version = read_int(frame + REPLY_BODY + STAT_VERSION);
 }
 
-double measure_failover(int leader_pid, const int *ports, int port_count)
+static size_t read_frame(Connection *connection, const uint8_t *bytes, size_t available)
 {
-    enum { WRITES_BEFORE = 200, WRITES_AFTER = 200, PAUSE_MICROSECONDS = 5000 };
-    Connection connection = {0};
-    Session session = {0};
-    char path[PATH_BYTES];
-    format_segment(path, PATH_BYTES, leader_pid);
-    attach_to_any(&connection, &session, ports, port_count);
-    request_path(&connection, CREATE, path, PATH_BYTES);
-    expect_reply(&connection, body_bytes[CREATE]);
-
-    double longest = 0, last = 0;
-    for (int acknowledged = 0, version = 0; acknowledged < WRITES_BEFORE + WRITES_AFTER;)
+    if (available < 4 || available - 4 < (uint32_t)read_int(bytes))
+        return 0;
+    size_t length = 4 + (size_t)read_int(bytes);
+    if (connection->answered == 0)
     {
-        request_path(&connection, SET, path, PATH_BYTES);
-        const uint8_t *reply = exchange(&connection);
-        if (!reply)
-        {
-            close(connection.socket);
-            attach_to_any(&connection, &session, ports, port_count);
-            continue;
-        }
-        check_reply(&connection, reply, STAT_BYTES);
-        if (read_int(reply + REPLY_BODY + STAT_VERSION) <= version)
-            fail("the acknowledged write of version %d is lost", version);
-        version = read_int(reply + REPLY_BODY + STAT_VERSION);
-        memcpy(session.zxid, reply + REPLY_ZXID, sizeof session.zxid);
-
-        double now = seconds_now();
-        if (++acknowledged > WRITES_BEFORE && now - last > longest)
-            longest = now - last;
-        last = now;
-        if (acknowledged == WRITES_BEFORE && kill(leader_pid, SIGKILL) != 0)
-            fail("cannot kill the leader, process %d", leader_pid);
-        usleep(PAUSE_MICROSECONDS);
+        read_session(connection->state, bytes, length);
+        connection->answered++;
     }
-    close_session(&connection);
-    return longest;
+    else if (length < REPLY_BODY)
+        fail("a frame of %zu bytes is no reply", length);
+    else if (read_int(bytes + REPLY_XID) == NOTIFICATION_XID)
+        connection->events++;
+    else if (read_int(bytes + REPLY_XID) == PING_XID)
+        connection->pings--;
+    else
+        read_reply(connection, bytes, length - REPLY_BODY);
+    return length;
 }
+
+int last_written_version(const Connection *connection)
+{
+    return ((const Session *)connection->state)->version;
+}
+
+const Protocol zookeeper = {open_session, request, close_session, create_parent_of, read_frame};

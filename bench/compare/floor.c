@@ -1,0 +1,129 @@
+// The floor: what Linux charges for a request, whatever the server does. One thread polls, receives once and sends once.
+// It speaks just enough of ZooKeeper's protocol for load/. It stores nothing but the lengths that replies must have, and writes only
+// their headers: a body is whatever the buffer holds.
+#include <arpa/inet.h>
+#include <netinet/tcp.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+enum { OP_CREATE = 1, OP_GET_DATA = 4, OP_SET_DATA = 5, OP_GET_CHILDREN2 = 12, NOTIFICATION_XID = -1 };
+enum { REQUEST_XID = 4, REQUEST_OPCODE = 8, REQUEST_PATH = 12, REPLY_BODY = 20, STAT_BYTES = 68, CONNECT_REPLY_BYTES = 41 };
+enum { PARENT_BYTES = 4, PARENTS_MAX = 1000, SOCKETS_MAX = 1 << 16, EVENTS_MAX = 1024, BUFFER_BYTES = 16 << 20 };
+
+static struct { int value_bytes, list_bytes; } parents[PARENTS_MAX];
+static struct { bool has_session; char *rest; size_t rest_bytes; } connections[SOCKETS_MAX];
+static int watchers[SOCKETS_MAX], watcher_count; // of any znode
+static char input[BUFFER_BYTES], output[BUFFER_BYTES];
+
+static int read_int(const char *bytes)
+{
+    uint32_t big_endian;
+    memcpy(&big_endian, bytes, 4);
+    return (int)ntohl(big_endian);
+}
+
+static size_t write_header(char *frame, int xid, int body_bytes)
+{
+    uint32_t header[] = {htonl((uint32_t)(REPLY_BODY - 4 + body_bytes)), htonl((uint32_t)xid), 0, 0, 0};
+    memcpy(frame, header, sizeof header);
+    return REPLY_BODY + (size_t)body_bytes;
+}
+
+static void notify_watchers(int path_bytes)
+{
+    char frame[REPLY_BODY + 64] = {0};
+    size_t length = write_header(frame, NOTIFICATION_XID, 12 + path_bytes);
+    for (int i = 0; i < watcher_count; i++)
+        send(watchers[i], frame, length, MSG_NOSIGNAL);
+    watcher_count = 0;
+}
+
+// Returns the length of the body of the reply.
+static int answer(int socket, const char *request)
+{
+    int opcode = read_int(request + REQUEST_OPCODE);
+    if (4 + read_int(request) == REQUEST_PATH)
+        return 0; // a ping, or the end of a session
+    int path_bytes = read_int(request + REQUEST_PATH);
+    const char *path = request + REQUEST_PATH + 4, *after_path = path + path_bytes;
+    int parent = (path[1] - '0') * 100 + (path[2] - '0') * 10 + (path[3] - '0');
+    switch (opcode)
+    {
+    case OP_CREATE:
+        parents[parent].value_bytes = read_int(after_path);
+        parents[parent].list_bytes += path_bytes > PARENT_BYTES ? 4 + path_bytes - PARENT_BYTES - 1 : 0;
+        return 4 + path_bytes;
+    case OP_GET_DATA:
+        if (*after_path && watcher_count < SOCKETS_MAX)
+            watchers[watcher_count++] = socket;
+        return 4 + parents[parent].value_bytes + STAT_BYTES;
+    case OP_SET_DATA:
+        if (watcher_count > 0)
+            notify_watchers(path_bytes);
+        return STAT_BYTES;
+    case OP_GET_CHILDREN2:
+        return 4 + parents[parent].list_bytes + STAT_BYTES;
+    default:
+        return 0;
+    }
+}
+
+static bool serve(int socket)
+{
+    size_t length = connections[socket].rest_bytes, at = 0, written = 0;
+    if (length > 0)
+        memcpy(input, connections[socket].rest, length);
+    ssize_t received = recv(socket, input + length, BUFFER_BYTES - length, 0);
+    if (received <= 0)
+        return false;
+    length += (size_t)received;
+    for (; length - at >= 4 && length - at - 4 >= (size_t)read_int(input + at); at += 4 + (size_t)read_int(input + at))
+    {
+        if (connections[socket].has_session)
+        {
+            written += write_header(output + written, read_int(input + at + REQUEST_XID), answer(socket, input + at));
+            continue;
+        }
+        connections[socket].has_session = true;
+        written = write_header(output, 0, CONNECT_REPLY_BYTES - REPLY_BODY);
+        output[11] = 1; // a timeout above 0 grants the session
+    }
+    if ((connections[socket].rest_bytes = length - at) > 0)
+        connections[socket].rest = memcpy(realloc(connections[socket].rest, length - at), input + at, length - at);
+    return written == 0 || send(socket, output, written, MSG_NOSIGNAL) == (ssize_t)written;
+}
+
+int main(int count, char **arguments)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    address.sin_port = htons(count == 2 ? (uint16_t)atoi(arguments[1]) : 0);
+    int listener = socket(AF_INET, SOCK_STREAM, 0), epoll = epoll_create1(0);
+    setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+    setsockopt(listener, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)); // accepted sockets inherit it
+    if (address.sin_port == 0 || bind(listener, (struct sockaddr *)&address, sizeof address) != 0 || listen(listener, SOMAXCONN) != 0)
+    {
+        fputs("usage: floor FREE_PORT\n", stderr);
+        return 1;
+    }
+    epoll_ctl(epoll, EPOLL_CTL_ADD, listener, &(struct epoll_event){.events = EPOLLIN, .data.fd = listener});
+    for (struct epoll_event events[EVENTS_MAX];;)
+        for (int i = 0, ready = epoll_wait(epoll, events, EVENTS_MAX, -1); i < ready; i++)
+        {
+            int socket = events[i].data.fd;
+            if (socket != listener)
+            {
+                if (!serve(socket))
+                    close(socket);
+            }
+            else if ((socket = accept(listener, NULL, NULL)) >= 0 && socket < SOCKETS_MAX)
+            {
+                connections[socket].has_session = false;
+                connections[socket].rest_bytes = 0;
+                epoll_ctl(epoll, EPOLL_CTL_ADD, socket, &(struct epoll_event){.events = EPOLLIN, .data.fd = socket});
+            }
+        }
+}

@@ -1,0 +1,168 @@
+// A part of a fleet: sessions that each create an ephemeral, from the first key on, and watch key 0. They ping and reconnect as
+// ZooKeeper's Java client does. A session that has expired ends the program.
+//
+// It prints "watching" when all sessions watch, and "notified TIME RECONNECTS" when all have their event; the time is that of
+// CLOCK_MONOTONIC. After a line on standard input, all watch again. It ends with standard input.
+#include "load.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+enum { WATCHED_KEY = 0, STARTING_MAX = 100, TICK_MS = 10 };
+
+typedef enum { DOWN, DIALING, ATTACHING, UP } Link;
+typedef enum { NEEDS_EPHEMERAL, NEEDS_WATCH, WATCHING, NOTIFIED, PHASES } Phase;
+
+typedef struct
+{
+    Connection connection;
+    Link link;
+    Phase phase;
+    bool awaits_next_phase;
+    int member;
+} Session;
+
+static Session *sessions;
+static double *due; // apart from the sessions, since each tick reads all of it
+static int epoll, in_phase[PHASES], reconnects;
+
+static double random_fraction(void)
+{
+    return (double)random() / RAND_MAX;
+}
+
+static void enter(Session *session, Phase phase)
+{
+    in_phase[session->phase]--;
+    session->phase = phase;
+    if (++in_phase[phase] < options.connections || phase < WATCHING)
+        return;
+    if (phase == WATCHING)
+        puts("watching");
+    else
+        printf("notified %.3f %d\n", seconds_now(), reconnects);
+    reconnects = 0;
+}
+
+static void disconnect(Session *session)
+{
+    close(session->connection.socket);
+    reconnects += session->link == UP;
+    session->link = DOWN;
+    session->awaits_next_phase = false;
+    due[session - sessions] = seconds_now() + random_fraction();
+}
+
+static void connect_to_next(Session *session)
+{
+    // Each client has shuffled the members in its own way.
+    if (options.port_count > 1)
+        session->member = (session->member + 1 + (int)(random() % (options.port_count - 1))) % options.port_count;
+    session->link = DIALING;
+    due[session - sessions] = seconds_now() + (double)SESSION_SECONDS / options.port_count;
+    if (dial(&session->connection, options.ports[session->member], 0))
+        epoll_ctl(epoll, EPOLL_CTL_ADD, session->connection.socket, &(struct epoll_event){.events = EPOLLOUT, .data.ptr = session});
+    else
+        disconnect(session);
+}
+
+// Takes note of the replies and events that have arrived, and sends the next request.
+static void proceed(Session *session)
+{
+    Connection *connection = &session->connection;
+    int index = (int)(session - sessions);
+    if (session->link == ATTACHING && connection->answered > 0)
+    {
+        session->link = UP;
+        due[index] = seconds_now() + PING_SECONDS * (session->phase == NEEDS_EPHEMERAL ? random_fraction() : 1);
+        if (session->phase == WATCHING)
+            zookeeper.request(connection, (Request){.operation = RESTORE_WATCH, .key = WATCHED_KEY});
+    }
+    if (session->link == UP && connection->answered == connection->sent)
+    {
+        if (session->awaits_next_phase)
+            enter(session, session->phase + 1);
+        if ((session->awaits_next_phase = session->phase < WATCHING))
+            zookeeper.request(connection, session->phase == NEEDS_EPHEMERAL
+                ? (Request){.operation = CREATE_EPHEMERAL, .key = options.first + index}
+                : (Request){.operation = WATCH, .key = WATCHED_KEY});
+    }
+    if (connection->events > 0 && session->phase == WATCHING)
+        enter(session, NOTIFIED);
+    connection->events = 0;
+    if (!send_output(connection))
+        disconnect(session);
+}
+
+static void on_ready(Session *session)
+{
+    if (session->link == DIALING)
+    {
+        epoll_ctl(epoll, EPOLL_CTL_MOD, session->connection.socket, &(struct epoll_event){.events = EPOLLIN, .data.ptr = session});
+        session->link = ATTACHING;
+        zookeeper.open(&session->connection);
+        proceed(session);
+    }
+    else if (session->link != DOWN)
+        (receive_frames(&session->connection) ? proceed : disconnect)(session);
+}
+
+static void on_due(Session *session)
+{
+    if (session->link == DOWN)
+        connect_to_next(session);
+    else if (session->link != UP || session->connection.pings > 0)
+        disconnect(session);
+    else
+    {
+        due[session - sessions] += PING_SECONDS;
+        zookeeper.request(&session->connection, (Request){.operation = PING});
+        proceed(session);
+    }
+}
+
+static void watch_again(void)
+{
+    char line[64];
+    if (read(STDIN_FILENO, line, sizeof line) <= 0)
+        exit(0);
+    for (Session *session = sessions; session < sessions + options.connections; session++)
+    {
+        enter(session, NEEDS_WATCH);
+        if (session->link == UP)
+            proceed(session);
+    }
+}
+
+void run_fleet(void)
+{
+    srandom((unsigned)options.first);
+    sessions = calloc((size_t)options.connections, sizeof *sessions);
+    due = calloc((size_t)options.connections, sizeof *due);
+    in_phase[NEEDS_EPHEMERAL] = options.connections;
+    epoll = epoll_create1(0);
+    epoll_ctl(epoll, EPOLL_CTL_ADD, STDIN_FILENO, &(struct epoll_event){.events = EPOLLIN});
+    double tick = 0;
+    for (int started = 0;;)
+    {
+        for (; started < options.connections && started - (options.connections - in_phase[NEEDS_EPHEMERAL]) < STARTING_MAX; started++)
+        {
+            sessions[started].member = started % options.port_count;
+            connect_to_next(&sessions[started]);
+        }
+        struct epoll_event events[EVENTS_MAX];
+        for (int i = 0, ready = epoll_wait(epoll, events, EVENTS_MAX, TICK_MS); i < ready; i++)
+            if (events[i].data.ptr)
+                on_ready(events[i].data.ptr);
+            else
+                watch_again();
+        double now = seconds_now();
+        if (now < tick)
+            continue;
+        tick = now + TICK_MS / 1000.0;
+        for (int i = 0; i < started; i++)
+            if (due[i] <= now)
+                on_due(&sessions[i]);
+    }
+}

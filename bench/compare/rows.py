@@ -1,0 +1,236 @@
+"""The rows of the comparison, in groups that share their servers. docs/zookeeper.md describes each of them."""
+import os
+import subprocess
+import threading
+import time
+from typing import NamedTuple
+
+from report import FLOOR, Row
+from servers import FAILURES, KEYS, Floor, leader_last, load, load_command, load_until_served, say, started
+
+SMALL = {'keys': KEYS}
+LIST_500 = {'first': KEYS, 'keys': 500}
+LIST_5000 = {'first': 2 * KEYS, 'keys': 5000}
+LARGE = {'first': 3 * KEYS, 'keys': 1, 'bytes': 100_000}
+PROVIDERS = {'first': 4 * KEYS, 'keys': 100}
+
+
+class Rate(NamedTuple):
+    subject: str
+    shape: str
+    scenario: str
+    keys: dict
+    connections: int
+    outstanding: int
+    shows_cpu: bool = False
+
+
+RATES = {
+    'get': Rate('reads', '50 connections with 10 requests each', 'get', SMALL, 50, 10),
+    'get-many': Rate('reads', '1,000 connections with one request each', 'get', SMALL, 1000, 1, shows_cpu=True),
+    'get-one': Rate('reads', 'one client that waits for each reply', 'get', SMALL, 1, 1),
+    'get-large': Rate('reads of 100 KB', '10 connections', 'get', LARGE, 10, 1, shows_cpu=True),
+    'list-500': Rate('lists of 500 children', '10 connections', 'list', LIST_500, 10, 1, shows_cpu=True),
+    'list-5000': Rate('lists of 5,000 children', '10 connections', 'list', LIST_5000, 10, 1, shows_cpu=True),
+    'list-10000': Rate('lists of 10,000 children', '10 connections', 'list', SMALL, 10, 1),
+    'set': Rate('writes', '50 connections with 10 requests each', 'set', SMALL, 50, 10),
+    'set-many': Rate('writes', '1,000 connections with one request each', 'set', SMALL, 1000, 1),
+    'set-one': Rate('writes', 'one client that waits for each reply', 'set', SMALL, 1, 1),
+}
+
+
+class Comparison:
+    """The rows that are measured so far, and what has failed."""
+
+    def __init__(self, products, options):
+        self.products, self.options, self.rows, self.failures = products, options, [], []
+        self.services = [product for product in products if not isinstance(product, Floor)]
+
+    def wants(self, *names):
+        return any(name in self.options.rows for name in names)
+
+    def scaled(self, count):
+        return max(1, round(count * self.options.scale))
+
+    def add(self, label, unit=''):
+        self.rows.append(Row(label, unit))
+        return self.rows[-1]
+
+    def fail(self, what, problem):
+        self.failures.append(f'{what}: {problem}')
+        say(f'Failed: {self.failures[-1]}')
+
+    def alternate(self, rows, products, rounds, measure):
+        """Measures each product once in a round, with a value for each row. A product that fails keeps no value.
+
+        Each round begins with another product, since a machine can become slower or faster.
+        """
+        failed = []
+        for turn in range(rounds):
+            for index in range(len(products)):
+                if (product := products[(turn + index) % len(products)]) in failed:
+                    continue
+                try:
+                    for row, value in zip(rows, measure(product)):
+                        row.values.setdefault(product.name, []).append(value)
+                except FAILURES as problem:
+                    self.fail(f'{rows[0].label}, {product.name}', problem)
+                    failed.append(product)
+        for row in rows:
+            for product in failed:
+                row.values.pop(product.name, None)
+            say(f'{row.label}: {row.values}')
+
+
+def create(members, **keys):
+    load('create', members, **members[0].product.filling, **keys)
+    members[0].product.settle(members[0])
+
+
+def measure_rate(members, rate, seconds):
+    result = load(rate.scenario, members, **rate.keys, connections=rate.connections, outstanding=rate.outstanding, seconds=seconds)
+    if rate.scenario == 'set':
+        members[0].product.settle(members[0])
+    return result
+
+
+def one_server(comparison):
+    options, rates = comparison.options, [rate for name, rate in RATES.items() if comparison.wants(name)]
+    with started(comparison.products, 1, options) as servers:
+        for product, members in servers.items():
+            say(f'Warming {product.name} up.')
+            for keys in (SMALL, LIST_500, LIST_5000, LARGE):
+                create(members, **keys)
+            for rate in (RATES['set'], RATES['list-10000'], RATES['get']):
+                if comparison.wants('notify') or any(rate.scenario == wanted.scenario for wanted in rates):
+                    measure_rate(members, rate, options.seconds * product.warm_up_factor)
+
+        for rate in rates:
+            rows = [comparison.add(f'{rate.subject} per second, {rate.shape}')]
+            if rate.shows_cpu:
+                rows.append(comparison.add(f'CPU time for each of these {rate.subject}', 'µs'))
+            comparison.alternate(
+                rows, comparison.products, options.rounds, lambda product: measure_rate(servers[product], rate, options.seconds))
+
+        if comparison.wants('notify'):
+            watchers = comparison.scaled(5000)
+            comparison.alternate(
+                [comparison.add(f'last of {watchers:,} notifications', 'ms')], comparison.products, options.rounds,
+                lambda product: load('notify', servers[product], connections=watchers))
+
+        if comparison.wants('storm'):
+            row = comparison.add('bytes for each of 20 consumers while 100 providers start in 5 s', 'lists')
+            row.values[FLOOR] = [1]
+            comparison.alternate(
+                [row], comparison.services, 1, lambda product: load('storm', servers[product], **PROVIDERS, connections=20, seconds=5))
+
+
+def idle_sessions(comparison):
+    options, sessions = comparison.options, comparison.scaled(18_000)
+
+    def idle(product):
+        with started([product], 1, options) as servers:
+            return load('idle', servers[product], connections=sessions, seconds=4 * options.seconds)
+
+    rows = [comparison.add(f'CPU time for {sessions:,} idle sessions', '% of a core'), comparison.add('memory with these sessions', 'MiB')]
+    comparison.alternate(rows, comparison.products, 1, idle)
+
+
+class DiskProbe(threading.Thread):
+    """Overwrites and flushes a block every 5 ms, as a journal does, and keeps the longest time that this took."""
+
+    def __init__(self, path):
+        super().__init__(daemon=True)
+        self.path, self.ended, self.longest_ms = path, threading.Event(), 0
+
+    def run(self):
+        with self.path.open('wb', buffering=0) as file:
+            while not self.ended.wait(0.005):
+                start = time.monotonic()
+                os.pwrite(file.fileno(), bytes(4096), 0)
+                os.fdatasync(file.fileno())
+                self.longest_ms = max(self.longest_ms, 1000 * (time.monotonic() - start))
+
+    def __enter__(self):
+        self.start()
+        return self
+
+    def __exit__(self, *_):
+        self.ended.set()
+        self.join()
+
+
+def seconds_to_read(folder):
+    start = time.monotonic()
+    for path in filter(lambda path: path.is_file(), folder.rglob('*')):
+        with path.open('rb', buffering=0) as file:
+            while file.read(1 << 20):
+                pass
+    return time.monotonic() - start
+
+
+def large_tree(comparison):
+    third = max(2, comparison.scaled(1_000_000))
+    grows = comparison.wants('growth', 'restart')
+    rows = [comparison.add(f'memory with {third:,} znodes', 'MiB')]
+    if grows:
+        rows += [waits := comparison.add(f'longest wait of a writer while the tree grows to {3 * third:,} znodes', 'ms'),
+                 restarts := comparison.add('restart with these znodes', 's')]
+
+    def grow(product):
+        with started([product], 1, comparison.options) as servers:
+            [server] = members = servers[product]
+            create(members, keys=1)
+            writer = subprocess.Popen(load_command('waits', members), stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+            with writer, DiskProbe(server.folder / 'probe') as disk:
+                create(members, first=1, keys=third - 1)
+                memory = server.resident_mib()
+                if grows:
+                    create(members, first=third, keys=2 * third)
+                longest, _ = writer.communicate()
+            if writer.returncode != 0:
+                raise subprocess.CalledProcessError(writer.returncode, writer.args)
+            if not grows:
+                return [memory]
+
+            server.kill()
+            start = time.monotonic()
+            server.start()
+            server.wait_until_serving()
+            load_until_served('read', members, first=3 * third - 1)
+            restart = time.monotonic() - start
+            if product is comparison.products[0]:
+                server.kill()
+                waits.values[FLOOR], restarts.values[FLOOR] = [disk.longest_ms], [seconds_to_read(server.folder / 'data')]
+            return memory, float(longest), restart
+
+    comparison.alternate(rows, comparison.services, 1, grow)
+
+
+def three_members(comparison):
+    options = comparison.options
+    products = [product for product in comparison.services if product.protocol == 'zookeeper']
+    with started(comparison.products if comparison.wants('set-three') else products, 3, options) as ensembles:
+        for members in ensembles.values():
+            create(members, **SMALL)
+
+        if comparison.wants('set-three'):
+            rate = RATES['set']._replace(connections=200, outstanding=16)
+            for product, members in ensembles.items():
+                say(f'Warming three members of {product.name} up.')
+                measure_rate(members, rate, 2 * options.seconds * product.warm_up_factor)
+            comparison.alternate(
+                [comparison.add('writes per second, three members, 200 connections with 16 requests each')], comparison.products,
+                options.rounds, lambda product: measure_rate(ensembles[product], rate, options.seconds))
+
+        def pause(product):
+            *_, leader = members = leader_last(ensembles[product])
+            result = load('failover', members)
+            leader.kill()
+            leader.start()
+            leader.wait_until_serving()
+            return result
+
+        if comparison.wants('failover'):
+            row = comparison.add('pause between writes when the leader of three servers is killed', 'ms')
+            comparison.alternate([row], products, options.rounds, pause)
