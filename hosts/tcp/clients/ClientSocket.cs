@@ -180,7 +180,7 @@ internal sealed class ClientSocket : ScheduledConnection
                 if (Held() is { } release)
                     await release;
                 if (held == buffer.Length)
-                    buffer = Larger(buffer, held);
+                    buffer = ReceiveBuffers.Double(buffer);
                 if (!_hungUp)   // an evicted connection must not take its memory again
                     Count(buffer.Length);
                 var received = await _inputs.Receive(buffer.AsMemory(held));
@@ -197,9 +197,7 @@ internal sealed class ClientSocket : ScheduledConnection
                 var kind = Split(buffer.AsSpan(0, held), out var whole);
                 if (whole > 0)
                 {
-                    var next = ReceiveBuffers.Rent(_receiveBytes);
-                    if (held - whole > next.Length)
-                        next = Larger(next, 0, held - whole);
+                    var next = ReceiveBuffers.Rent(Math.Max(_receiveBytes, held - whole));
                     buffer.AsSpan(whole, held - whole).CopyTo(next);
                     held -= whole;
                     var isWord = kind == FrameKind.FourLetterWord;
@@ -338,18 +336,6 @@ internal sealed class ClientSocket : ScheduledConnection
             _receiveBytes = Math.Clamp(_receiveBytes * 2, ReceiveBuffers.UsualBytes, ReceiveBytesMax);
         else if (filled < _receiveBytes / 4)
             _receiveBytes = Math.Max(_receiveBytes / 2, ReceiveBytesMin);
-    }
-
-    /// <summary>
-    /// Returns a larger buffer. It grows with the bytes received, not with the announced length, since a client can announce any length at
-    /// no cost.
-    /// </summary>
-    private static byte[] Larger(byte[] buffer, int held, int wanted = 0)
-    {
-        var larger = ReceiveBuffers.Rent(Math.Max(buffer.Length * 2, wanted));
-        buffer.AsSpan(0, held).CopyTo(larger);
-        ReceiveBuffers.Return(buffer);
-        return larger;
     }
 
     private QueuedInput Opened()

@@ -147,7 +147,7 @@ internal sealed class PeerSocket
             while (true)
             {
                 if (held == buffer.Length)
-                    buffer = Larger(buffer, held, buffer.Length * 2);
+                    buffer = ReceiveBuffers.Double(buffer);
                 var received = await _inputs.Receive(buffer.AsMemory(held));
                 if (received == 0)
                     return ("it closed the connection", false);
@@ -208,13 +208,5 @@ internal sealed class PeerSocket
             _receiveBytes = Math.Min(_receiveBytes * 2, ReceiveBytesMax);
         else if (filled < _receiveBytes / 4)
             _receiveBytes = Math.Max(_receiveBytes / 2, ReceiveBytesMin);
-    }
-
-    private static byte[] Larger(byte[] buffer, int held, int wanted)
-    {
-        var larger = ReceiveBuffers.Rent(wanted);
-        buffer.AsSpan(0, held).CopyTo(larger);
-        ReceiveBuffers.Return(buffer);
-        return larger;
     }
 }

@@ -33,6 +33,15 @@ internal static class ReceiveBuffers
         return GC.AllocateUninitializedArray<byte>(size);
     }
 
+    /// <summary>Replaces a full buffer. It grows with the bytes received, since a peer can announce any length at no cost.</summary>
+    public static byte[] Double(byte[] full)
+    {
+        var larger = Rent(full.Length * 2);
+        full.CopyTo(larger, 0);
+        Return(full);
+        return larger;
+    }
+
     /// <summary>Returns a buffer to the pool.</summary>
     public static void Return(byte[] buffer)
     {
