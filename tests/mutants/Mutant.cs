@@ -594,6 +594,12 @@ internal enum Mutants
     HiddenProcessIsDead,
     [Planted("The fence", 3, "A witness believes a session file that was copied from another machine.")]
     CopiedFileIsProof,
+    [Planted("Fleets", 3, "A change fires all watches of a znode, but only the first 24 watchers get the event.")]
+    LateWatchersForgotten,
+    [Planted("Fleets", 3, "A touch report with 16 or more sessions is sent again at once, so the load of a busy moment never ends.")]
+    LargeReportsRepeated,
+    [Planted("Fleets", 3, "The leader confirms a whole touch report, but touches only its first 16 sessions.")]
+    LargeReportsTruncated,
 }
 
 /// <summary>The description of a planted bug.</summary>
