@@ -117,11 +117,11 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
 
     private void WriteLeftOut(AdminText text)
     {
-        if (_leftOut == 0)
-            return;
-        text.Add("... and "u8).Add(_leftOut).Add(" more"u8).Line();
-        text.Cut?.Invoke(_lines.Length + _hiddenBytes > limits.ListingBytes
-            ? new("quorate.maxListingBytes", limits.ListingBytes) : new("quorate.maxListingLines", limits.ListingLines));
+        if (_leftOut > 0)
+            text.Add("... and "u8).Add(_leftOut).Add(" more"u8).Line();
+        if (_leftOut > 0 && IsFull)   // otherwise only paths are missing that the caller may not see
+            text.Cut?.Invoke(_lines.Length + _hiddenBytes > limits.ListingBytes
+                ? new("quorate.maxListingBytes", limits.ListingBytes) : new("quorate.maxListingLines", limits.ListingLines));
     }
 
     /// <summary>Keeps the line that was just written, or removes it if the list is full.</summary>

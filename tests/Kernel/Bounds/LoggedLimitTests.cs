@@ -46,10 +46,18 @@ public class LoggedLimitTests
         var world = World.Serving(limits: Base with { ListingLines = 1 }, settings: new() { FourLetterWordsAllowed = ["cons"] });
         world.Client();
         world.Client();
-        var caller = world.Open();
-        caller.IgnoresReplies = true;
-        world.Deliver(InputKind.ClientFourLetterWord, caller.Id.Value, "cons"u8);
+        Ask(world, "cons"u8);
         Assert.Equal(1, Lines(world, "quorate.maxListingLines (1)"));
+    }
+
+    [Fact]
+    public void A_path_that_the_caller_may_not_see_exceeds_no_limit()
+    {
+        var world = World.Serving(limits: Base, settings: new() { FourLetterWordsAllowed = ["dump"] });
+        world.Client().Ephemeral("/secret").Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/secret", users: 1, anyone: 0))
+            .SendAll().Expect("create /secret", "setACL");
+        Ask(world, "dump"u8);
+        Assert.Equal(0, Lines(world, "quorate.maxListing"));
     }
 
     [Fact]
@@ -67,6 +75,13 @@ public class LoggedLimitTests
         w.Bool(false);
     }
     );
+
+    private static void Ask(World world, ReadOnlySpan<byte> word)
+    {
+        var caller = world.Open();
+        caller.IgnoresReplies = true;
+        world.Deliver(InputKind.ClientFourLetterWord, caller.Id.Value, word);
+    }
 
     private static int Lines(World world, string text) => world.Notes.Count(note => note.Contains(text, StringComparison.Ordinal));
 }
