@@ -58,12 +58,19 @@ internal static class Tools
         ? Path.GetDirectoryName(Directory.EnumerateFiles("/usr/lib/postgresql", "initdb", SearchOption.AllDirectories).FirstOrDefault())
         : null;
 
+    public static string? ClickHouse { get; } = Candidates("clickhouse-server", "/usr/sbin/clickhouse-server").FirstOrDefault();
+
+    public static string? Patroni { get; } = Candidates("patroni").FirstOrDefault();
+
     /// <summary>Where bench/compare/zookeeper-classpath puts Apache's jars.</summary>
-    public static string ZooKeeper39Folder { get; } = Path.Combine(
-        Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } cache
-            ? cache
-            : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache"),
-        "quorate", "zookeeper-3.9.4");
+    public static string ZooKeeper39Folder { get; } = InCache("zookeeper-3.9.4");
+
+    /// <summary>Where bench/applications/package puts the packages of conda-forge.</summary>
+    public static string SolrPackage { get; } = InCache("apache-solr-9.10.1");
+
+    public static string FlinkPackage { get; } = InCache("apache-flink-libraries-2.2.0");
+
+    public static string SparkPackage { get; } = InCache("pyspark-4.1.2");
 
     private static bool HasZooKeeper => Java is not null && File.Exists($"{JarFolder}/zookeeper.jar");
 
@@ -92,6 +99,18 @@ internal static class Tools
 
     public static void NeedZooKeeper39() =>
         Need(Java is not null && Directory.Exists(ZooKeeper39Folder), "a JRE and ZooKeeper 3.9.4 (run bench/compare/zookeeper-classpath)");
+
+    /// <summary>Skips the test without a JDK, or without the folder of a package that bench/applications/package knows by a name.</summary>
+    public static void NeedPackage(string folder, string name)
+    {
+        NeedJava();
+        Need(Directory.Exists(folder), $"{Path.GetFileName(folder)} (run bench/applications/package {name})");
+    }
+
+    public static void NeedClickHouse() => Need(ClickHouse is not null, "clickhouse-server");
+
+    public static void NeedPatroni() => Need(
+        Patroni is not null && PostgreSqlFolder is not null && PythonWithKazoo is not null, "patroni, python3-kazoo and postgresql");
 
     public static void NeedPrometheus() => Need(Prometheus is not null && PromTool is not null, "prometheus");
 
@@ -160,6 +179,12 @@ internal static class Tools
             Assert.True(present, $"not installed, but required with CI=true: {package}");
         Assert.SkipUnless(present, $"not installed: {package}");
     }
+
+    private static string InCache(string name) => Path.Combine(
+        Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } cache
+            ? cache
+            : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache"),
+        "quorate", name);
 
     private static IEnumerable<string> Candidates(params string[] names) =>
         from name in names

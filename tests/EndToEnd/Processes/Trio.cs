@@ -37,6 +37,10 @@ internal sealed class Trio : IAsyncDisposable
     public static Trio OnAnyLinks(params (string Key, string Value)[] more) =>
         On(static ports => NamespaceLinks.TryCreate(ports, out _) ?? (MemberLinks)new ProxyLinks(ports), more);
 
+    /// <summary>Creates three members of any kind of server.</summary>
+    public static Trio Of(Func<IReadOnlyDictionary<string, string>, ServerProcess> create, params (string Key, string Value)[] more) =>
+        Make((settings, _) => create(settings), FreePorts(), links: null, more);
+
     public static Trio OfZooKeeper() =>
         Make(static (settings, _) => new ZooKeeperProcess(settings), FreePorts(), links: null, ("initLimit", "120"), ("syncLimit", "60"));
 
