@@ -18,7 +18,13 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
     public IReadOnlyList<HttpPort> Open => [.. _open];
 
     /// <inheritdoc/>
-    public Task StartingAsync(CancellationToken cancellationToken)
+    public Task StartingAsync(CancellationToken cancellationToken) => options.BeforeServing is null ? Listen() : Task.CompletedTask;
+
+    /// <inheritdoc/>
+    /// <remarks>A ZooKeeper that the server follows has these ports, too.</remarks>
+    public Task StartedAsync(CancellationToken cancellationToken) => options.BeforeServing is null ? Task.CompletedTask : Listen();
+
+    private Task Listen()
     {
         var http = options.Http!;
         foreach (var address in new[] { http.Admin, http.Metrics }.OfType<ListenAddress>())
@@ -44,9 +50,6 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
 
     /// <inheritdoc/>
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    /// <inheritdoc/>
-    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <inheritdoc/>
     public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -71,6 +71,12 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// </summary>
     public void ReloadFiles() => _files?.Reload();
 
+    /// <inheritdoc cref="ServerListeners.TryBind"/>
+    internal string? TryBind() => _listeners!.TryBind();
+
+    /// <summary>Passes an operator's request to the kernel.</summary>
+    internal void Request(OperatorRequest request, ReadOnlySpan<byte> bytes) => _mailbox!.PutUrgent(QueuedInput.Of(request, bytes));
+
     /// <inheritdoc/>
     /// <remarks>Runs on the thread pool, so that the server does not depend on the caller's synchronization context.</remarks>
     public Task StartAsync(CancellationToken cancellationToken) => Task.Run(() => Start(cancellationToken), cancellationToken);
@@ -105,7 +111,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             ReservedDescriptors = options.Limits.ReservedDescriptors,
         };
         _listeners = new(options, _links is null ? null : _links.Listen, Listener(services, tls), log);
-        if (_links is null)
+        if (_links is null && options.BeforeServing is null)
             _listeners.Bind();
 
         var files = new DiskFiles(_folder.Path, _folder.LogPath, settings.SegmentBytes, options.SlowFlush, log);
@@ -126,8 +132,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             _disk.Stop();
             throw new StartRefusedException(await _kernel.Ended ?? "The server stopped while it was starting.");
         }
-        if (_links is not null)
-            await BindAsMember();
+        await TakePorts(cancellationToken);
         var host = new HostReporter(_folder, _files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options.Settings.Priority);
         if (_links is not null)
             _ = host.Run(_kernel.Ended);
@@ -192,17 +197,21 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     }
 
     /// <summary>Binds the ports of a member. Its log must have been read, since a reconfig may have changed the ports.</summary>
-    private async Task BindAsMember()
+    private async Task TakePorts(CancellationToken cancellationToken)
     {
         try
         {
+            await (options.BeforeServing?.Invoke(this, cancellationToken) ?? Task.CompletedTask);
             _listeners!.Bind();
+            new TakeoverFiles(_folder!.Path, _folder.LogPath).RefuseOutdated();
         }
-        catch (StartRefusedException)
+        catch (Exception e)
         {
             _mailbox!.PutUrgent(QueuedInput.Of(OperatorRequest.Stop));
-            await _kernel!.Ended.WaitAsync(options.StopTimeout);
+            var failure = await _kernel!.Ended.WaitAsync(options.StopTimeout, CancellationToken.None);
             _disk!.Stop();
+            if (e is ServerEndedException or IOException or UnauthorizedAccessException)
+                throw new StartRefusedException(failure ?? e.Message, e);
             throw;
         }
     }

@@ -79,6 +79,15 @@ public enum OperatorRequest : ulong
     /// bytes, and ignores more than 16 KiB.
     /// </summary>
     DescribeHost = 10,
+    /// <summary>
+    /// Stop all writes for good, and close all client connections, on any member. Repeat the request until
+    /// <see cref="Server.WritesAreStopped"/>.
+    /// </summary>
+    StopWrites = 11,
+    /// <summary>Append transactions of ZooKeeper, each after its length. Only a server of <c>quorate import --follow</c> does.</summary>
+    Import = 12,
+    /// <summary>End the import, because ZooKeeper has ended. The bytes are its accepted epoch: 4 bytes, little-endian.</summary>
+    TakeOver = 13,
 }
 
 /// <summary>An input to a server, with its time. Valid only during the step that receives it.</summary>

@@ -48,6 +48,7 @@ public sealed class Server : IReplica
     private readonly AdminView _admin;
     private readonly EnsembleReporter _reporter;
     private readonly FormatUpgrade _upgrade;
+    private readonly Takeover _takeover;
     private BacklogState _backlog;
     private bool _isStarted, _hasSubmitted;
 
@@ -89,7 +90,8 @@ public sealed class Server : IReplica
         _upgrade = new(_context, _reporter);
         _memberMessages = new(_context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter);
         _diskCompletions = new(_context, _bootstrap, _logWriter, _checkpointer, _catchUp, _installer);
-        _operatorRequests = new(_context, _checkpointer, Backup, _upkeep, _shutdown, _reporter, _upgrade);
+        _takeover = new(_context, _applier, _logWriter, _checkpointer);
+        _operatorRequests = new(_context, _checkpointer, Backup, _upkeep, _shutdown, _reporter, _upgrade, _proposer, _takeover);
     }
 
     /// <summary>The state of the server.</summary>
@@ -142,6 +144,12 @@ public sealed class Server : IReplica
 
     /// <summary>The number of open sessions.</summary>
     public int SessionCount => _context.Machine.Sessions.Count;
+
+    /// <summary>The number of open sessions whose passwords everybody can compute: imported ones, and those of a probation.</summary>
+    public int GuessableSessionCount => _context.Machine.Sessions.Guessable;
+
+    /// <summary>Whether this member has applied <see cref="OperatorRequest.StopWrites"/>. It serves no clients any more.</summary>
+    public bool WritesAreStopped => _context.Machine.WritesAreStopped;
 
     /// <summary>The backup that an operator has requested.</summary>
     public OnlineBackup Backup { get; }
@@ -230,7 +238,7 @@ public sealed class Server : IReplica
             case InputKind.ClientOpened:
                 front.Opened(connection, input.Bytes, _context.Now, effects);
                 break;
-            case InputKind.ClientFrame or InputKind.ClientAuth or InputKind.ClientSasl when _context.IsNonMember:
+            case InputKind.ClientFrame or InputKind.ClientAuth or InputKind.ClientSasl when _context.IsNonMember || WritesAreStopped:
                 effects.HangUp(connection);
                 break;
             case InputKind.ClientFrame or InputKind.ClientAuth when State is ServerState.Looking or ServerState.Serving:
@@ -302,6 +310,10 @@ public sealed class Server : IReplica
     private void Advance(Effects effects)
     {
         if (!_context.IsRecovered || State is ServerState.Failed)
+            return;
+        if (_raft.IsImporting)
+            _takeover.Advance(effects);
+        if (_raft.IsImporting)
             return;
         _proposer.OpenTerm();                      // the first entry of a new leader comes before all others of its term
         _logWriter.CountUnflushed();
@@ -380,7 +392,7 @@ public sealed class Server : IReplica
             _upkeep.Deadline, _raft.NextDeadline, _bootstrap.HelloAt, _catchUp.Deadline, _leaderless.Deadline, _readIndex.Deadline,
             _forwarder.Deadline, _pendingReconfig.Deadline(now), _checkpointer.Deadline, _logWriter.Deadline])
             next = Instant.Earlier(next, deadline);
-        if (Leads && State is ServerState.Serving)
+        if (Leads && State is ServerState.Serving && !WritesAreStopped)
             next = Instant.Earlier(next, _deadline.PauseCheckBefore(_context.Front.Expiry.NextDeadline));
         if (!_raft.IsAlone)
             next = Instant.Earlier(next, now + _context.Settings.HeartbeatInterval);   // so that a follower detects its own pauses

@@ -167,6 +167,15 @@ public sealed record Settings
     /// <summary>The output lines of the four-letter word envi after zookeeper.version, as key=value.</summary>
     public IReadOnlyList<string> EnviLines { get; init; } = [];
 
+    /// <summary>
+    /// The time until which new sessions get the passwords that ZooKeeper accepts, so that they survive an export. Everybody can compute
+    /// them. The clock and the setting of the leader count.
+    /// </summary>
+    public WallTime ProbationEnd { get; init; }
+
+    /// <summary>Whether the server begins by following ZooKeeper, on a folder that was imported for that.</summary>
+    internal bool FollowsZooKeeper { get; init; }
+
     /// <summary>The newest format version that the server offers and accepts from members. Tests lower it for an older release.</summary>
     internal uint NewestFormat { get; init; } = FormatVersion.Newest;
 

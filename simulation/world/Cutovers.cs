@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Text;
 using Quorate.Kernel;
 using Quorate.Kernel.Importing;
+using Quorate.Kernel.Machines;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Times;
 
@@ -77,7 +78,7 @@ internal sealed class Cutovers(World world) : IEventTarget
                 _formerPasswords.TryAdd(session.Id, session.Password);
         var cutover = import.CutoverAt(target.Clock.Read(world.Now).Wall);
         Replace(target, effects => import.Begin(world.Seed + (ulong)Count, cutover, effects), import.Completed, cutover.Wait);
-        _tellCheckers = () => world.Checkers.CutOver(BootstrapState.Index, losesWrites: false);
+        _tellCheckers = () => world.Checkers.CutOver(FolderImport.Index, losesWrites: false);
     }
 
     /// <summary>Gives the right password of an imported session the value that the client would have from ZooKeeper.</summary>
@@ -85,7 +86,7 @@ internal sealed class Cutovers(World world) : IEventTarget
     {
         if (Kernel.Wire.ConnectRequest.TryRead(frame, out var request) && _formerPasswords.TryGetValue(request.Session, out var former)
             && BinaryPrimitives.TryReadUInt128BigEndian(request.Password, out var given) && given == former)
-            ZooKeeperPassword.Of(request.Session).CopyTo(frame[frame.IndexOf(request.Password)..]);
+            BinaryPrimitives.WriteUInt128BigEndian(frame[frame.IndexOf(request.Password)..], ZooKeeperPassword.Of(request.Session));
     }
 
     /// <inheritdoc/>

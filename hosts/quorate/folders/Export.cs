@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Quorate.Cli.Operator;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 
@@ -33,33 +34,41 @@ internal static class Export
         };
         var wait = RunningMember.Wait();
         var noWait = CutoverWait.Option();
+        var stopWrites = new Option<bool>("--stop-writes")
+        {
+            Description = "First stop the running ensemble for good, so that no write can be missing. It then serves no clients.",
+        };
         var command = new Command("export", """
             Writes the data of an ensemble as the data folder of a ZooKeeper server. ZooKeeper 3.5 to 3.9 starts on it.
 
-            To move to ZooKeeper, stop all members, and export the one with the newest state. An export from a running member or from a
-            backup lacks all later writes, although clients were told that they succeeded. Quorate's own files are not changed.
+            To move to ZooKeeper, name any running member, and add --stop-writes. Without it, an export from a running member or from a
+            backup lacks all later writes, although clients were told that they succeeded.
 
             Znodes keep their Stat and ACL. Zxids continue in a later epoch, so ZooKeeper accepts clients that were connected to
-            Quorate. Their sessions end, and their ephemerals are left out. Clients may act on their locks for a session timeout
-            after Quorate has stopped, so the command waits for the longest one, and at least 4 s.
+            Quorate. Imported sessions and those of a probation continue. The others end, and their ephemerals are left out. Their
+            clients may act on their locks for a session timeout, so the command waits for the longest one, and at least 4 s.
 
             Exit code 0: done. 1: refused, nothing was written. 2: the folder could not be written.
-            """) { source, to, logs, wait, noWait };
+            """) { source, to, logs, stopWrites, wait, noWait };
         command.SetAction((parsed, cancel) => Run(
             Path.GetFullPath(parsed.GetRequiredValue(source)), parsed.GetValue(logs), parsed.GetRequiredValue(to),
-            TimeSpan.FromSeconds(parsed.GetValue(wait)), parsed.GetValue(noWait), cancel));
+            TimeSpan.FromSeconds(parsed.GetValue(wait)), parsed.GetValue(noWait), parsed.GetValue(stopWrites), cancel));
         return command;
     }
 
-    private static async Task<int> Run(string source, string? logs, string to, TimeSpan waitMax, bool noWait, CancellationToken cancel)
+    private static async Task<int> Run(
+        string source, string? logs, string to, TimeSpan waitMax, bool noWait, bool stopWrites, CancellationToken cancel)
     {
         try
         {
             var target = new ZooKeeperDataDir(to);
             var isRunning = Directory.Exists(source) && DataFolder.HolderOf(source) is not null;
             var isStopped = Directory.Exists(source) && !isRunning;
+            if (stopWrites)
+                using (var member = new RunningMember(MemberFolder.OfRunning(source), waitMax))
+                    await member.StopWrites(cancel);
             // While the ensemble runs, the time that the clients need has not begun.
-            var wait = new CutoverWait(isSkipped: noWait || isRunning);
+            var wait = new CutoverWait(isSkipped: noWait || (isRunning && !stopWrites));
             var export = isStopped ? new(StoppedMember.Read(source, logs), wait.Began)
                 : isRunning ? await OfRunning(source, waitMax, wait.Began, cancel)
                 : File.Exists(source) ? Of(BackupFile.Read(source), source, wait.Began)
@@ -74,10 +83,10 @@ internal static class Export
                     + "Stop all members, make sure that nothing restarts them, and run the command again.");
             target.Write(export);
             Print(summary, cutover, source, target.DataDir);
-            if (!isStopped)
+            if (!export.IsFinal)
                 Console.WriteLine($"Warning: Writes after the {(isRunning ? "start of this command" : "backup")} are missing at ZooKeeper, "
-                    + "although they were acknowledged. To lose none, stop all members and export the one with the newest state.");
-            wait.Print(cutover, hasAllSessions: isStopped && summary.IsComplete);
+                    + "although they were acknowledged. To lose none, export a running member with --stop-writes.");
+            wait.Print(cutover, hasAllSessions: export.IsFinal && summary.IsComplete);
             return 0;
         }
         catch (StartRefusedException e)
@@ -124,7 +133,7 @@ internal static class Export
             yield return $"Left out: {ReportRows.Count(cutover.SessionsEnded, "session")}, "
                 + $"with {ReportRows.Count(cutover.EphemeralsDeleted, "ephemeral")}. Clients get new sessions.";
         if (summary.Sessions > 0)
-            yield return $"{ReportRows.Count(summary.Sessions, "session")} imported from ZooKeeper can be continued there.";
+            yield return $"{ReportRows.Count(summary.Sessions, "session")} can be continued at ZooKeeper.";
         if (summary.TtlZnodes > 0)
             yield return $"{ReportRows.Count(summary.TtlZnodes, "znode")} with a time to live: "
                 + "set extendedTypesEnabled=true in every zoo.cfg. Without it ZooKeeper deletes them when it starts.";

@@ -1,7 +1,5 @@
-using System.Buffers.Binary;
 using System.CommandLine;
 using System.Globalization;
-using System.Security.Cryptography;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 
@@ -44,60 +42,74 @@ internal static class Import
         {
             Description = "Do not compare the tree with the digests ZooKeeper logged.",
         };
+        Option<bool> follow = new("--follow") { Description = "Import while ZooKeeper runs, follow its logs, and serve after a takeover." };
+        Option<bool> takeOver = new("--take-over") { Description = "Tell the follower to take over as soon as ZooKeeper has ended." };
+        Option<bool> dryRun = new("--dry-run") { Description = "Only say what would not work: settings, JVM options, ACLs and sizes." };
         var noWait = CutoverWait.Option();
         var command = new Command("import", """
-            Imports the data of a ZooKeeper server into a new data folder. Stop ZooKeeper first.
+            Imports the data of a ZooKeeper server into a new data folder. Stop ZooKeeper first, or use --follow.
 
             Znodes keep their Stat, sessions their id and password, ephemerals their session. Clients that reach the new server within their
             session timeout continue their sessions. ZooKeeper's files are not changed.
 
             Zxids continue in an epoch that follows from the clock. The command takes at least 2 s, so that each import gets a later one.
-            """) { from, logs, to, trustEmpty, trustSnapshot, ignoreDigests, noWait };
-        command.SetAction((parsed, cancel) => Run(
-            parsed.GetRequiredValue(from),
-            parsed.GetValue(logs),
-            parsed.GetValue(to),
-            new()
+
+            To move without a pause, run --dry-run, --follow and then --take-over with the zoo.cfg of each member. Then stop ZooKeeper.
+            """) { from, logs, to, trustEmpty, trustSnapshot, ignoreDigests, noWait, dryRun, follow, takeOver };
+        var log = new LogOptions(command);
+        command.SetAction(async (parsed, cancel) =>
+        {
+            var (sources, modes) = (parsed.GetRequiredValue(from), new[] { dryRun, follow, takeOver }.Where(parsed.GetValue).ToArray());
+            var options = new ImportOptions
             {
                 TrustEmpty = parsed.GetValue(trustEmpty),
                 TrustSnapshot = parsed.GetValue(trustSnapshot),
                 IgnoreDigests = parsed.GetValue(ignoreDigests),
-            },
-            new(parsed.GetValue(noWait)),
-            cancel));
+            };
+            try
+            {
+                if (modes is [])
+                    return await Run(sources, parsed.GetValue(logs), parsed.GetValue(to), options, new(parsed.GetValue(noWait)), cancel);
+                if (modes is not [var mode] || sources is not [var config] || (parsed.GetValue(to) ?? parsed.GetValue(logs)) is not null
+                    || !File.Exists(config))
+                    throw new StartRefusedException($"{modes[0].Name} takes the zoo.cfg of one member, and no other folder or mode.");
+                if (mode == follow)
+                    return await new Follower(() => Serve.Configure(config, []), options).Run(it => log.Configure(it, parsed), cancel);
+                if (mode == takeOver)
+                    Follower.TakeOver(Serve.Configure(config, []));
+                return mode == takeOver || DryRun.Check(config, options) ? 0 : Refused;
+            }
+            catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)
+            {
+                await Console.Error.WriteLineAsync($"quorate: {e.Message}");
+                return Refused;
+            }
+        });
         return command;
     }
 
     private static async Task<int> Run(
         string[] from, string? logs, string? to, ImportOptions options, CutoverWait wait, CancellationToken cancel)
     {
-        try
+        var files = Source(from, logs, to);
+        using var folder = DataFolder.ForImport(to ?? files.DataDir, files.DataDir);
+        var import = files.Read(options);
+        if (import.Summary is { } summary)
+            PrintNotes(summary);
+        if (import.Refusal is { } refusal)
+            throw new StartRefusedException(refusal);
+        var cutover = import.CutoverAt(wait.Began);
+        await wait.Pass(cutover, cancel);
+        if (Write(import, cutover, folder) is { } failure)
         {
-            var files = Source(from, logs, to);
-            using var folder = DataFolder.ForImport(to ?? files.DataDir, files.DataDir);
-            var import = files.Read(options);
-            if (import.Summary is { } summary)
-                PrintNotes(summary);
-            if (import.Refusal is { } refusal)
-                throw new StartRefusedException(refusal);
-            var cutover = import.CutoverAt(wait.Began);
-            await wait.Pass(cutover, cancel);
-            if (Write(import, cutover, folder) is { } failure)
-            {
-                await Console.Error.WriteLineAsync($"quorate: {failure} Nothing was imported; delete what was written to {folder.Path}.");
-                return Failed;
-            }
-            Print(import.Summary!, files.DataDir, folder.Path, from is [var config] && File.Exists(config) && to is null ? config : null);
-            wait.Print(cutover, hasAllSessions: true);
-            Console.WriteLine("If other servers have served clients after these data were written, their sessions are missing. "
-                + "Then stop them, and wait for their longest session timeout before you start the new ones.");
-            return 0;
+            await Console.Error.WriteLineAsync($"quorate: {failure} Nothing was imported; delete what was written to {folder.Path}.");
+            return Failed;
         }
-        catch (StartRefusedException e)
-        {
-            await Console.Error.WriteLineAsync($"quorate: {e.Message}");
-            return Refused;
-        }
+        Print(import.Summary!, files.DataDir, folder.Path, from is [var config] && File.Exists(config) && to is null ? config : null);
+        wait.Print(cutover, hasAllSessions: true);
+        Console.WriteLine("If other servers have served clients after these data were written, their sessions are missing. "
+            + "Then stop them, and wait for their longest session timeout before you start the new ones.");
+        return 0;
     }
 
     private static ZooKeeperFiles Source(string[] from, string? logs, string? to)
@@ -134,16 +146,14 @@ internal static class Import
 
     private static string? Write(FolderImport import, Cutover cutover, DataFolder folder)
     {
-        using var log = new ConsoleLog(LogFormats.Detect());
-        using var disk = new DiskFiles(folder.Path, folder.LogPath, segmentBytes: 0, TimeSpan.MaxValue, log.CreateLogger(""));
         var effects = new Effects();
-        var seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
-        import.Begin(seed, cutover, effects);
-        new DirectDisk(disk).Run(effects, (ticket, outcome, _, next) => import.Completed(ticket, outcome, next));
+        import.Begin(NewFolder.Seed(), cutover, effects);
+        NewFolder.Write(folder, effects, import.Completed);
         return import.IsDurable ? null : import.Failure ?? "The data folder could not be written.";
     }
 
-    private static void PrintNotes(ImportSummary summary)
+    /// <summary>Prints what the operator should know about the data.</summary>
+    public static void PrintNotes(ImportSummary summary)
     {
         foreach (var note in summary.Notes)
             Console.WriteLine($"Note: {note}");
@@ -160,12 +170,18 @@ internal static class Import
     private static void Print(ImportSummary summary, string from, string to, string? config)
     {
         Console.WriteLine($"Imported {Path.GetFullPath(from)} into {to}.");
+        PrintSummary(summary);
+        ReportRows.WriteOwner(to);
+        ReportRows.Write("serve it", config is null ? $"quorate serve --dataDir {to}" : $"quorate serve {config}");
+    }
+
+    /// <summary>Prints what was read.</summary>
+    public static void PrintSummary(ImportSummary summary)
+    {
         ReportRows.Write("snapshot", summary.Snapshot.Length == 0 ? "none" : summary.Snapshot);
         ReportRows.Write("log", ReportRows.Count(summary.Transactions, "transaction"));
         ReportRows.Write("znodes", summary.Znodes.ToString(CultureInfo.InvariantCulture));
         ReportRows.Write("sessions", $"{summary.Sessions}, with {ReportRows.Count(summary.Ephemerals, "ephemeral")}");
         ReportRows.Write("last zxid", summary.LastZxid.ToString());
-        ReportRows.WriteOwner(to);
-        ReportRows.Write("serve it", config is null ? $"quorate serve --dataDir {to}" : $"quorate serve {config}");
     }
 }

@@ -1,6 +1,4 @@
-using System.Buffers.Binary;
 using System.CommandLine;
-using System.Security.Cryptography;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 
@@ -63,8 +61,7 @@ internal static class Restore
                 throw new StartRefusedException(
                     $"{file} comes from the stopped member {summary.Member} of the ensemble {summary.Members}. Writes that the others "
                     + "acknowledged without it are missing. To accept their loss, add --unconfirmed.");
-            var seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
-            var restore = new FolderRestore(backup, seed, wait.Began, keepSessions);
+            var restore = new FolderRestore(backup, NewFolder.Seed(), wait.Began, keepSessions);
             if (restore.Cutover is not { } cutover)
                 throw new StartRefusedException($"{file}: {restore.Refusal}");
             using var folder = DataFolder.ForRestore(to);
@@ -87,11 +84,9 @@ internal static class Restore
 
     private static string? Write(FolderRestore restore, DataFolder folder)
     {
-        using var log = new ConsoleLog(LogFormats.Detect());
-        using var disk = new DiskFiles(folder.Path, folder.LogPath, segmentBytes: 0, TimeSpan.MaxValue, log.CreateLogger(""));
         var effects = new Effects();
         restore.Begin(effects);
-        new DirectDisk(disk).Run(effects, (ticket, outcome, _, next) => restore.Completed(ticket, outcome, next));
+        NewFolder.Write(folder, effects, restore.Completed);
         return restore.IsDurable ? null : restore.Failure ?? "The data folder could not be written.";
     }
 

@@ -72,6 +72,19 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
     public Task CommitUpgrade(CancellationToken cancel) => Call("commit-upgrade", cancel);
 
+    /// <summary>Stops all writes of the ensemble for good, and waits until this member has applied the earlier ones.</summary>
+    /// <exception cref="StartRefusedException">The ensemble has not confirmed it. The message says why.</exception>
+    public async Task StopWrites(CancellationToken cancel)
+    {
+        while (await Call("stop-writes", cancel) != Ready)
+        {
+            if (_waited.Elapsed > waitMax)
+                throw new StartRefusedException($"The ensemble has not stopped writes within {waitMax.TotalSeconds:0} s, but still may. "
+                    + "It needs a leader, and an upgrade must be committed. See quorate status, and run the command again.");
+            await Task.Delay(RetryEvery / 10, cancel);
+        }
+    }
+
     /// <summary>Returns the transport for sessions as the operator of a server, who may do everything.</summary>
     public static TcpTransport TransportTo(string folder) => TcpTransport.Over(async (_, closed) =>
     {

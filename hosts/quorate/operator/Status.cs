@@ -59,6 +59,10 @@ internal static class Status
         if (status.Members.Any(static member => member.Host?.Priority > 0))
             output.Line($"priority  {string.Join(", ", status.Members.Select(static it => $"member {it.Id}: {Text(it.Host?.Priority)}"))}");
         output.Line($"data      {ReportRows.Count(status.Znodes, "znode")}, {ReportRows.Count(status.Sessions, "session")}");
+        if (status.ProbationUntil is { } end)
+            output.Line($"probation until {ReportRows.Time(end.ToUnixTimeMilliseconds())}: new sessions get ZooKeeper's passwords");
+        if (status.GuessableSessions > 0)
+            output.Line($"passwords {ReportRows.Count(status.GuessableSessions, "session")} with ZooKeeper's, which anybody can compute");
         output.Line($"folder    {status.DataDir}, {Diagnosis.Bytes(status.UsedBytes)} used, {Diagnosis.Bytes(status.FreeBytes)} free");
         if (status.DataLogDir is { } journal)
             output.Line($"journal   {journal}");

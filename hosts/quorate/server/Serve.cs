@@ -57,18 +57,17 @@ internal static class Serve
                     given.Add((key.Name[2..], value, null));
             foreach (var set in parsed.GetValue(sets) ?? [])
                 given.Add(set.Split('=', 2) is [var key, var value] ? (key, value, sets.Name) : (set, "", sets.Name));
-            return Run(parsed.GetValue(file), given, logging => log.Configure(logging, parsed), cancellation);
+            return Run(() => Configure(parsed.GetValue(file), given), logging => log.Configure(logging, parsed), cancellation);
         });
         return command;
     }
 
     /// <summary>Returns the data folder that the command uses in the current folder if it gets no arguments.</summary>
     /// <exception cref="StartRefusedException">The configuration is wrong.</exception>
-    public static string DataDir() => Configure(null, [], new ConfigurationBuilder().AddJsonFile(
-        Path.GetFullPath(SettingsName), optional: true).Build().GetSection(ZooConfig.Section)).DataDir;
+    public static string DataDir() => Configure(null, []).DataDir;
 
-    private static async Task<int> Run(
-        string? file, List<(string Key, string Value, string? Option)> given, Action<ILoggingBuilder> log, CancellationToken cancellation)
+    /// <summary>Runs a server until it is stopped. Returns the exit code.</summary>
+    public static async Task<int> Run(Func<ServerOptions> configure, Action<ILoggingBuilder> log, CancellationToken cancellation)
     {
         // A write beyond ulimit -f then fails with an error that is logged. By default the signal kills the process without a message.
         using var limit = OperatingSystem.IsWindows()
@@ -76,10 +75,8 @@ internal static class Serve
             : PosixSignalRegistration.Create(FileSizeExceeded, static signal => signal.Cancel = true);
         try
         {
+            var options = configure();
             var builder = Host.CreateEmptyApplicationBuilder(new());
-            builder.Configuration.AddJsonFile(SettingsName, optional: true);
-            var options = Configure(file, given, builder.Configuration.GetSection(ZooConfig.Section));
-
             log(builder.Logging);
             builder.Services.Configure<ConsoleLifetimeOptions>(static lifetime => lifetime.SuppressStatusMessages = true);
             builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = options.StopTimeout + TimeSpan.FromSeconds(5));
@@ -114,9 +111,12 @@ internal static class Serve
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static void AddHttpPorts(IServiceCollection services, ServerOptions options) => services.AddHttpPorts(options);
 
-    private static ServerOptions Configure(
-        string? file, List<(string Key, string Value, string? Option)> given, IConfigurationSection section)
+    /// <summary>Reads the options from a zoo.cfg, ./appsettings.json, the environment and the command line.</summary>
+    /// <exception cref="StartRefusedException">The configuration is wrong.</exception>
+    public static ServerOptions Configure(string? file, List<(string Key, string Value, string? Option)> given)
     {
+        var section = new ConfigurationBuilder().AddJsonFile(Path.GetFullPath(SettingsName), optional: true).Build()
+            .GetSection(ZooConfig.Section);
         var config = new ZooConfig();
         if (file is not null)
             config.AddFile(file);

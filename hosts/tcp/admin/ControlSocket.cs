@@ -19,6 +19,7 @@ namespace Quorate.Hosts.Tcp;
 /// <para><c>move ID</c>: leadership is transferred to this member, or with 0 to the most advanced one. The reply is <c>ready</c>.</para>
 /// <para><c>probe ID ADDRESS</c>: the reply is <c>ready</c> if that server answers at the peer address, otherwise the reason.</para>
 /// <para><c>commit-upgrade</c>: the upgrade is committed if the last status had no obstacles. The reply is <c>ready</c>.</para>
+/// <para><c>stop-writes</c>: the reply is <c>ready</c> if the ensemble has stopped all writes, otherwise <c>pending</c>.</para>
 /// <para><c>log-level NAME</c>: the log has messages of this level and above. The reply is <c>ready</c>.</para>
 /// <para><c>client</c>: after the reply <c>ready</c> the connection is one of a ZooKeeper client, as the super user who may also change the
 /// members.</para>
@@ -130,6 +131,9 @@ internal sealed class ControlSocket : IDisposable
                     break;
                 case ["probe", var id, var address] when byte.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var of):
                     await Send(stream, await _queries.Probe(new(of), address) ?? "ready", over);
+                    break;
+                case ["stop-writes"]:
+                    await Send(stream, await _queries.StopWrites() ? "ready" : "pending", over);
                     break;
                 case ["commit-upgrade"]:
                     _queries.CommitUpgrade();

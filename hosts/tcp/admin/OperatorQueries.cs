@@ -6,6 +6,8 @@ internal sealed class OperatorQueries(
     ServerListeners listeners, PeerLinks? links)
 {
     private const string ReadMetric = "readlatency", WriteMetric = "updatelatency";
+    private const string WritesStopped = "The ensemble serves no clients, because quorate export --stop-writes has stopped it. "
+        + "Stop all members, and start ZooKeeper on the export.";
 
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
@@ -28,11 +30,13 @@ internal sealed class OperatorQueries(
         links is not null && PeerAddress.TryParse(address, out var parsed) ? await links.Probe(id, parsed) : "that is no peer address";
 
     /// <summary>Requests a transfer of leadership; 0 for the most advanced member.</summary>
-    public void MoveLeadership(byte to)
+    public void MoveLeadership(byte to) => mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.MoveLeadership, bytes: [to]));
+
+    /// <summary>Requests the end of all writes. Returns whether this member has applied it.</summary>
+    public Task<bool> StopWrites()
     {
-        var bytes = ReceiveBuffers.Rent(1);
-        bytes[0] = to;
-        mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.MoveLeadership, bytes, length: 1));
+        mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.StopWrites));
+        return queries.Ask(static server => server.WritesAreStopped);
     }
 
     /// <summary>Requests the commit of an upgrade. The server decides by the answers to the last <see cref="Status"/>.</summary>
@@ -71,10 +75,10 @@ internal sealed class OperatorQueries(
         var begun = SystemClock.Instant();
         while (!await queries.Ask(static server => server.ReportEnsemble().IsComplete) && SystemClock.Instant() - begun < AnswerTimeout)
             await Task.Delay(LookInterval);
-        var (report, list, sessions, znodes) =
-            await queries.Ask(static server => (server.ReportEnsemble(), server.MemberList, server.SessionCount, server.ZnodeCount));
+        var (report, list, sessions, guessable, znodes, isStopped) = await queries.Ask(static server => (server.ReportEnsemble(),
+            server.MemberList, server.SessionCount, server.GuessableSessionCount, server.ZnodeCount, server.WritesAreStopped));
         var own = host.Examine();
-        var status = Read(report, own) with { Sessions = sessions, Znodes = znodes };
+        var status = Read(report, own) with { Sessions = sessions, GuessableSessions = guessable, Znodes = znodes };
         status = status with { Members = await Task.WhenAll(status.Members.Select(WithLink)) };
         var awaited = await Task.WhenAll(options.Settings.Ensemble
             .Where(line => report.Members.Count == 0 && line.Id != report.Id && links?.IsLinked(line.Id) == false)
@@ -86,6 +90,7 @@ internal sealed class OperatorQueries(
                 .. Diagnosis.SetupProblems(status, options, list, listeners.Peers),
                 .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
                 .. own.Problems!,
+                .. isStopped ? [WritesStopped] : Array.Empty<string>(),
             ],
         };
     }
@@ -116,6 +121,8 @@ internal sealed class OperatorQueries(
             Id = report.Id.Value,
             Leader = report.Leader == default ? null : report.Leader.Value,
             Term = report.Term.Value,
+            ProbationUntil = DateTimeOffset.FromUnixTimeMilliseconds(options.Settings.ProbationEnd.Milliseconds) is var end
+                && end > DateTimeOffset.UtcNow ? end : null,
             Missing = report.Missing,
             FailuresSurvived = report.FailuresSurvived,
             DataDir = folder.Path,

@@ -20,6 +20,12 @@ internal sealed record ServerStatus
 
     public int Sessions { get; init; }
 
+    /// <summary>The number of sessions with ZooKeeper's passwords, which everybody can compute.</summary>
+    public int GuessableSessions { get; init; }
+
+    /// <summary>The end of the probation in this server's configuration; null if there is none, or it is over.</summary>
+    public DateTimeOffset? ProbationUntil { get; init; }
+
     public int Znodes { get; init; }
 
     public required string DataDir { get; init; }

@@ -184,6 +184,8 @@ internal static class ConfigKeys
         new("skipACL", "yes: access control lists are ignored (no)", static (d, v) => d.SkipAcl = v.YesOrNo()),
         new("readonlymode.enabled", "true: a member without a leader serves reads to clients that accept a read-only server (false)",
             static (d, v) => d.ReadOnlyMode = v.Boolean()),
+        new("quorate.probationUntil", "time until which new sessions get ZooKeeper's guessable passwords, to survive an export (none)",
+            static (d, v) => d.ProbationEnd = v.Time()),
         new("audit.enable", "true: the log says which client has changed or tried to change what (false)",
             static (d, v) => d.Audit = v.Boolean()),
         new("quorate.recordingBytes",

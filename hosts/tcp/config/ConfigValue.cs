@@ -10,6 +10,11 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="Origin">The source: a file with the line number, an environment variable, or an option.</param>
 internal sealed record ConfigValue(string Key, string Value, string Origin)
 {
+    /// <summary>Reads a date, with or without a time. Without an offset it is in UTC.</summary>
+    public WallTime Time() => DateTimeOffset.TryParseExact(
+        Value, ["yyyy-MM-dd", "yyyy-MM-ddTHH:mmK", "yyyy-MM-ddTHH:mm:ssK"], CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal,
+        out var time) && time.Year >= 1970 ? new(time.ToUnixTimeMilliseconds()) : throw Refused("a time such as 2027-01-31T18:00Z");
+
     /// <summary>Reads an integer within a range; <paramref name="what"/> describes it in the error message.</summary>
     public int Number(int min, int max, string what) => (int)Number((long)min, max, what);
 

@@ -53,6 +53,9 @@ public sealed record ServerOptions
     /// <summary>How long the server may take to finish outstanding work when it is stopped.</summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
+    /// <summary>What runs after recovery, while another program still has the ports; null for nothing. It binds them at its end.</summary>
+    internal Func<QuorateServer, CancellationToken, Task>? BeforeServing { get; init; }
+
     /// <summary>The HTTP ports for operators; null for none.</summary>
     internal HttpOptions? Http { get; init; }
 

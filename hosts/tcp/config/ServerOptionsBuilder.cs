@@ -42,6 +42,7 @@ internal sealed class ServerOptionsBuilder
     public long RecordingBytes { get; set; }
     public string? RecordingDir { get; set; }
     public bool ReadOnlyMode { get; set; }
+    public WallTime ProbationEnd { get; set; }
     public bool Reconfig { get; set; }
     public int? ContainerCheck { get; set; }
     public int? ContainersPerMinute { get; set; }
@@ -208,6 +209,7 @@ internal sealed class ServerOptionsBuilder
             EnforceQuota = EnforceQuota,
             SkipAcl = SkipAcl,
             ReadOnlyMode = ReadOnlyMode,
+            ProbationEnd = ProbationEnd,
             ReconfigEnabled = Reconfig,
             StandaloneEnabled = Ensemble.StandaloneEnabled,
             SuperDigest = SuperDigest,

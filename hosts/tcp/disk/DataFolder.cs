@@ -83,6 +83,11 @@ public sealed class DataFolder : IDisposable
     /// <exception cref="StartRefusedException">The folder cannot be used. The message says why and what to do.</exception>
     public static DataFolder ForRestore(string dataDir) => Fresh(dataDir, source: null, "restore");
 
+    /// <summary>Opens and locks the folders of a ZooKeeper server, for a member that follows it.</summary>
+    /// <exception cref="StartRefusedException">The folders cannot be used. The message says why and what to do.</exception>
+    internal static DataFolder ForFollowing(string dataDir, string dataLogDir) =>
+        new(dataDir, dataLogDir, isImport: true, config: null, isMember: false);
+
     private static DataFolder Fresh(string dataDir, string? source, string verb)
     {
         var folder = new DataFolder(dataDir, dataDir, isImport: true, config: null, isMember: false);

@@ -12,18 +12,26 @@ internal static class RunningZooKeeper
     private const string Processes = "/proc";
     private const string MainClass = "org.apache.zookeeper.server.";
 
-    /// <summary>Returns the id of a process that uses one of the folders; null if there is none.</summary>
+    /// <summary>The variables from which a JVM takes options.</summary>
+    private static readonly string[] OptionVariables = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
+
+    /// <summary>Returns the ids of the processes that use one of the folders.</summary>
     /// <param name="folders">The full paths of <c>version-2</c> folders.</param>
-    public static string? On(params string[] folders)
-    {
-        if (!Directory.Exists(Processes))
-            return null;
-        foreach (var process in Directory.EnumerateDirectories(Processes))
-            if (int.TryParse(Path.GetFileName(process), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-                && id != Environment.ProcessId && Uses(process, folders))
-                return Path.GetFileName(process);
-        return null;
-    }
+    public static List<string> On(params string[] folders) => !Directory.Exists(Processes) ? [] :
+        [.. Directory.EnumerateDirectories(Processes).Select(static process => Path.GetFileName(process))
+            .Where(id => id.All(char.IsAsciiDigit) && Uses(Path.Combine(Processes, id), folders))];
+
+    /// <summary>Returns the system properties that the options of a JVM set.</summary>
+    public static IEnumerable<(string Key, string Value)> Properties(string id) =>
+        from option in Words(Path.Combine(Processes, id, "environ")).Select(static variable => variable.Split('=', 2))
+            .Where(static variable => OptionVariables.Contains(variable[0])).SelectMany(static variable => variable[^1].Split(' '))
+            .Concat(Words(Path.Combine(Processes, id, "cmdline")))
+        where option.StartsWith("-D", StringComparison.Ordinal)
+        let pair = option[2..].Split('=', 2)
+        select (pair[0], pair is [_, var value] ? value : "");
+
+    private static string[] Words(string file) =>
+        Try(() => File.ReadAllText(file).Split('\0', StringSplitOptions.RemoveEmptyEntries)) ?? [];
 
     /// <summary>
     /// Whether a process is a ZooKeeper server that uses one of the folders. Processes that have ended, or that this user may not inspect,
@@ -31,7 +39,7 @@ internal static class RunningZooKeeper
     /// </summary>
     private static bool Uses(string process, string[] folders)
     {
-        var words = Try(() => File.ReadAllText(Path.Combine(process, "cmdline")).Split('\0', StringSplitOptions.RemoveEmptyEntries)) ?? [];
+        var words = Words(Path.Combine(process, "cmdline"));
         return words.Length > 0 && Path.GetFileName(words[0]) == "java"
             // Each of the two may fail by itself: the configuration may have been moved since the start.
             && (Try(() => HasOpen(process, folders)) || Try(() => IsConfiguredFor(process, words, folders)));

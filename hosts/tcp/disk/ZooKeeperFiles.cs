@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.IO.Compression;
 
 namespace Quorate.Hosts.Tcp;
@@ -37,13 +38,18 @@ internal sealed class ZooKeeperFiles
     /// <exception cref="StartRefusedException">The file cannot be read.</exception>
     public static (string? DataDir, string? DataLogDir) Folders(string config)
     {
+        var pairs = Pairs(config);
+        return (pairs.FindLast(static pair => pair.Key == "dataDir").Value, pairs.FindLast(static pair => pair.Key == "dataLogDir").Value);
+    }
+
+    /// <summary>Reads the keys and values of a zoo.cfg.</summary>
+    /// <exception cref="StartRefusedException">The file cannot be read.</exception>
+    public static List<(string Key, string Value, int Line)> Pairs(string config)
+    {
         try
         {
             using var text = new StreamReader(config);
-            var pairs = PropertiesFile.Read(text);
-            return (
-                pairs.FindLast(static pair => pair.Key == "dataDir").Value,
-                pairs.FindLast(static pair => pair.Key == "dataLogDir").Value);
+            return PropertiesFile.Read(text);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
@@ -54,22 +60,52 @@ internal sealed class ZooKeeperFiles
     /// <summary>The folder of the snapshots, which contains version-2.</summary>
     public string DataDir { get; }
 
+    /// <summary>Whether a dataDir or dataLogDir has a folder of ZooKeeper.</summary>
+    public static bool AreIn(string folder) => Directory.Exists(Path.Combine(folder, Version2));
+
+    /// <summary>Returns the ids of the ZooKeeper processes on this machine that use the folders.</summary>
+    public List<string> Processes() => RunningZooKeeper.On(_snapshots, _logs);
+
+    public IEnumerable<string> SnapshotNames() => Names(_snapshots);
+
+    public IEnumerable<string> LogNames() => Names(_logs);
+
+    /// <summary>Reads the newest epoch that the server has accepted; 0 if it was never in an ensemble.</summary>
+    public uint AcceptedEpoch() => EpochNames.Select(name => Path.Combine(_snapshots, name)).Max(static path =>
+        File.Exists(path) && uint.TryParse(Bytes(path, SnapshotCompression.None), CultureInfo.InvariantCulture, out var epoch) ? epoch : 0);
+
+    /// <summary>Reads a part of a log. It is shorter at the end of the file, and empty if the file is gone.</summary>
+    public ReadOnlySpan<byte> ReadLog(string name, long offset, int length)
+    {
+        var bytes = new byte[length];
+        try
+        {
+            using var log = File.OpenHandle(Path.Combine(_logs, name), share: FileShare.ReadWrite | FileShare.Delete);
+            return bytes.AsSpan(0, RandomAccess.Read(log, bytes, offset));
+        }
+        catch (FileNotFoundException)
+        {
+            return [];
+        }
+    }
+
     /// <summary>Throws an exception if a ZooKeeper server uses the folders, since the import would miss its later writes.</summary>
     /// <exception cref="StartRefusedException">A process on this machine uses the folders.</exception>
     public void RefuseRunning()
     {
-        if (RunningZooKeeper.On(_snapshots, _logs) is { } process)
+        if (Processes() is [var process, ..])
             throw new StartRefusedException($"ZooKeeper, process {process}, still runs on {DataDir}. Stop it first, then import.");
     }
 
     /// <summary>Reads which transactions the server has logged, for a comparison with other members of its ensemble.</summary>
+    /// <param name="after">Only logs that begin after this transaction are read.</param>
     /// <exception cref="StartRefusedException">A file cannot be read.</exception>
-    public ZooKeeperHistory History()
+    public ZooKeeperHistory History(Zxid after = default)
     {
         var history = new ZooKeeperHistory(DataDir, Names(_snapshots), Names(_logs));
         if (Path.Combine(_snapshots, CurrentEpoch) is var epoch && File.Exists(epoch))
             history.AddEpoch(Bytes(epoch, SnapshotCompression.None));
-        foreach (var file in history.Logs)
+        foreach (var file in history.Logs.Where(log => log.Zxid > after))
             history.AddLog(file, Bytes(Path.Combine(_logs, file.Name), SnapshotCompression.None));
         return history;
     }

@@ -26,6 +26,7 @@ internal sealed class BatchRunner : IBatchRunner
     private readonly ClientsToFlush _unflushed = new();
     private readonly List<ClientSocket> _closing = [];
     private IReadOnlyList<EnsembleMember> _contacts = [];
+    private readonly bool _waitsForOthers;
     private MemberList? _list;
 
     /// <summary>Connects a kernel with the parts of the host.</summary>
@@ -44,13 +45,14 @@ internal sealed class BatchRunner : IBatchRunner
         _backups = backups;
         _queries = queries;
         _links = links;
+        _waitsForOthers = links is not null || options.BeforeServing is not null;
         _listeners = listeners;
         _refused = services.Refused;
         _sasl = sasl;
         _recorder = recorder;
     }
 
-    public bool HasStarted => _server.State is ServerState.Serving || (_server.State is ServerState.Looking && _links is not null);
+    public bool HasStarted => _server.State is ServerState.Serving || (_server.State is ServerState.Looking && _waitsForOthers);
 
     public bool HasEnded => _server.State is ServerState.Stopped or ServerState.Failed;
 

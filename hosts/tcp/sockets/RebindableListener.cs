@@ -195,6 +195,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         }
     }
 
-    private static bool IsTaken(StartRefusedException e) =>
+    /// <summary>Whether a port could not be bound because another socket has it.</summary>
+    public static bool IsTaken(StartRefusedException e) =>
         e.InnerException is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse };
 }

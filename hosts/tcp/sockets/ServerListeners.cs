@@ -50,14 +50,30 @@ internal sealed class ServerListeners : IDisposable
     {
         // A name server may be slow, and the kernel thread takes the lock.
         var list = Volatile.Read(ref _list);
-        Bind(_peers, _peers is null ? null : MemberListPorts.Peers(_options, list));
         Bind(_clients, MemberListPorts.Clients(_options, list));
         Bind(_secureClients, _options.SecureClients);
+        // Last, because a running ZooKeeper has its peer port only while it leads.
+        Bind(_peers, _peers is null ? null : MemberListPorts.Peers(_options, list));
         lock (_gate)
         {
             _isBound = true;
             if (_list != list)
                 Follow(_list!);
+        }
+    }
+
+    /// <summary>Binds the ports that are not bound yet. Returns why one of them is still missing; null if none is.</summary>
+    /// <exception cref="StartRefusedException">A port cannot be bound although no other program has it.</exception>
+    public string? TryBind()
+    {
+        try
+        {
+            Bind();
+            return All.Any(static listener => listener.Address is null) ? "The name of this member is not known yet." : null;
+        }
+        catch (StartRefusedException e) when (RebindableListener.IsTaken(e))
+        {
+            return "A port is still in use.";
         }
     }
 
@@ -106,8 +122,8 @@ internal sealed class ServerListeners : IDisposable
 
     private void Bind(RebindableListener? listener, ListenAddress? address)
     {
-        if (address is not null)
-            listener?.Bind(address, isMember: _peers is not null);
+        if (address is not null && listener is { Address: null, Problem: null })
+            listener.Bind(address, isMember: _peers is not null);
     }
 
     private void Move(RebindableListener? listener, ListenAddress? address, MemberList? former)

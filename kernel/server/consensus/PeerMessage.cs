@@ -53,6 +53,8 @@ internal enum PeerKind : byte
     /// <summary>Asks the receiver for its state, for an operator, and the answer.</summary>
     StateQuery = 43,
     State = 44,
+    /// <summary>Asks the leader to stop all writes, for an operator.</summary>
+    StopWrites = 45,
 }
 
 /// <summary>The identity of a member in its frames.</summary>

@@ -74,7 +74,7 @@ internal sealed partial class Raft
     /// Whether this member may start an election: it may be needed as leader, holds what it acknowledged, and has applied all committed
     /// memberships.
     /// </summary>
-    private bool MayCampaign => MayBeNeeded && IsIntact && !HasMembershipToApply;
+    private bool MayCampaign => MayBeNeeded && IsIntact && !HasMembershipToApply && !IsImporting;
 
     /// <summary>
     /// Whether this member may vote for another. The only voter elects itself instead. Another leader could replace entries that recovery

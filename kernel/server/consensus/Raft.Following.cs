@@ -58,6 +58,8 @@ internal sealed partial class Raft
         if (entries.Header.Round > _roundHeard)
             _roundHeard = entries.Header.Round;
         _answerFlags = AnswerFlags.None;
+        if (IsOverruled(previous.Index, previous.Term))
+            return;
         if (previous.Index > Log.Last
             || (Log.Knows(previous.Index) && previous.Index > Committed && Log.TermAt(previous.Index) != previous.Term))
             Reject(previous);
@@ -74,7 +76,7 @@ internal sealed partial class Raft
     private void TakeEntries(ref AppendReader entries, ClockReading now)
     {
         var agreed = entries.Header.Previous.Index;
-        while (_answerFlags == AnswerFlags.None && entries.TryNext(out var entry))
+        while (_answerFlags == AnswerFlags.None && entries.TryNext(out var entry) && !IsOverruled(entry.Index, entry.Term))
         {
             if (entry.Index < Log.Base)
                 agreed = entry.Index;   // applied long ago
@@ -91,7 +93,7 @@ internal sealed partial class Raft
             }
         }
         // Committed entries agree with the log of every leader.
-        if (agreed < Committed)
+        if (agreed < Committed && !IsCommitAssumed)
             agreed = Committed;
         if (agreed > _received)
             _received = agreed;

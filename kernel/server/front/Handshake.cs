@@ -133,6 +133,7 @@ internal sealed class Handshake(
         connection.Row = context.Machine.Sessions.Find(outcome.Session);
         connection.Attachment = outcome.Attachment;
         connection.TimeoutMilliseconds = context.Machine.Sessions[connection.Row].TimeoutMilliseconds;
+        connection.Password = context.Machine.Sessions[connection.Row].Password;   // during a probation not the proposed one
         connection.AwaitsFirstRequest = command.Kind == CommandKind.Attach;
         connections.Bind(connection);
     }

@@ -16,15 +16,17 @@ internal sealed class BootstrapImage
     private readonly SuperblockState _state;
     private readonly OfflineSnapshot _snapshot;
     private readonly Superblock _superblock;
+    private readonly ulong _chain;
     private bool _isPointed;
 
     /// <summary>Prepares to write a state. Nothing is written before <see cref="Begin"/>.</summary>
     /// <param name="machine">The state; it is not changed.</param>
     /// <param name="state">The content of the superblock, without the snapshot.</param>
-    public BootstrapImage(Machine machine, SuperblockState state)
+    /// <param name="chain">The chain value of its position; null for the one that follows from the digest.</param>
+    public BootstrapImage(Machine machine, SuperblockState state, ulong? chain = null)
     {
         var tickets = new DiskTickets();
-        _state = state;
+        (_state, _chain) = (state, chain ?? (ulong)machine.Digest.Value);
         _snapshot = new(machine, tickets);
         _superblock = new(tickets, found: null);
     }
@@ -38,7 +40,7 @@ internal sealed class BootstrapImage
     /// <summary>Begins writing.</summary>
     public void Begin(Effects effects)
     {
-        _snapshot.Begin(number: 1, chain: (ulong)_snapshot.Digest.Value, effects);
+        _snapshot.Begin(number: 1, _chain, effects);
         Continue(effects);
     }
 

@@ -1,3 +1,5 @@
+using Quorate.Kernel.Machines;
+
 namespace Quorate.Kernel.Importing;
 
 /// <summary>The comparison of the imported tree with the digests in ZooKeeper's snapshot and log.</summary>
@@ -17,7 +19,7 @@ internal sealed class DigestCheck(bool ignore)
     {
         // A server that has applied nothing since its start writes zxid 0 and no digest. A digest older than the snapshot is that of
         // another tree.
-        if (snapshot.Digest is not { Version: ZooKeeperDigest.Version } found || found.Zxid == Zxid.Zero || found.Zxid < zxid)
+        if (snapshot.Digest is not { Version: TxnDigest.KnownVersion } found || found.Zxid == Zxid.Zero || found.Zxid < zxid)
             return;
         _awaited = found;
         _snapshot = snapshot.File;
@@ -38,7 +40,7 @@ internal sealed class DigestCheck(bool ignore)
             return null;
         }
         _awaited = null;
-        if (ignore || digest is not { Version: ZooKeeperDigest.Version } expected)
+        if (ignore || digest is not { Version: TxnDigest.KnownVersion } expected)
             return null;
         if (expected.Value != actual)
             return _possibleError ?? record.Error("the tree's digest is not the one that ZooKeeper logged with it", Remedy);

@@ -13,4 +13,10 @@ public sealed record ImportOptions
 
     /// <summary>Whether to ignore ZooKeeper's own digests.</summary>
     public bool IgnoreDigests { get; init; }
+
+    /// <summary>The limits of the server that gets the data.</summary>
+    internal Limits Limits { get; init; } = new();
+
+    /// <summary>The number of newest transactions to leave out if possible; null if ZooKeeper has stopped.</summary>
+    internal int? HeldBack { get; init; }
 }

@@ -1,23 +1,23 @@
 using System.Buffers.Binary;
+using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Importing;
 
 /// <summary>ZooKeeper's digest of its tree, version 2: the sum of a CRC-32 for each znode (docs/semantics.md#tree-digest).</summary>
 internal static class ZooKeeperDigest
 {
-    /// <summary>The only version whose rules are known. Digests of other versions are not compared.</summary>
-    public const int Version = 2;
-
     private const int StatLength = 5 * sizeof(long) + 3 * sizeof(int) + sizeof(long);
 
     /// <summary>
     /// Returns the contribution of a znode. Znodes below /zookeeper contribute nothing, because a server changes some of them without a
     /// transaction.
     /// </summary>
-    public static uint Of(ImportedNode node)
+    public static uint Of(Tree tree, int slot)
     {
-        if (node.Path.Span.StartsWith("/zookeeper/"u8))
+        var path = slot == Tree.Root ? [] : tree.PathOf(slot);
+        if (path.StartsWith("/zookeeper/"u8))
             return 0;
+        var node = tree.ZnodeOf(slot);
         Span<byte> stat = stackalloc byte[StatLength];
         BinaryPrimitives.WriteInt64BigEndian(stat, node.Czxid.Value);
         BinaryPrimitives.WriteInt64BigEndian(stat[8..], node.Mzxid.Value);
@@ -28,6 +28,6 @@ internal static class ZooKeeperDigest
         BinaryPrimitives.WriteInt32BigEndian(stat[44..], node.Cversion);
         BinaryPrimitives.WriteInt32BigEndian(stat[48..], node.Aversion);
         BinaryPrimitives.WriteInt64BigEndian(stat[52..], node.Owner);
-        return Crc32.Of(stat, Crc32.Of(node.Data.Span, Crc32.Of(node.Path.Span)));
+        return Crc32.Of(stat, Crc32.Of(tree.DataOf(slot, out _), Crc32.Of(path)));
     }
 }

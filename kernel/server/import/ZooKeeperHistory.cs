@@ -1,4 +1,5 @@
 using Quorate.Kernel.Importing;
+using Quorate.Kernel.Machines;
 
 namespace Quorate.Kernel;
 

@@ -16,7 +16,8 @@ internal sealed class ZooKeeperImport
     private readonly Queue<ZooKeeperFile> _queue = new();
     private ZooKeeperState? _state;
     private Zxid _seen;
-    private Zxid _snapshotZxid, _lastLogged;
+    private Zxid _snapshotZxid;
+    private LogPlace? _lastRecord;
     private ImportError? _firstError;
 
     /// <summary>Begins an import.</summary>
@@ -36,8 +37,11 @@ internal sealed class ZooKeeperImport
     /// <summary>The reason why the folder cannot be imported, or null.</summary>
     public ImportError? Error { get; private set; }
 
-    /// <summary>The imported tree, when no more files are wanted and there is no error.</summary>
-    public ImportedTree? Tree { get; private set; }
+    /// <summary>The imported state, when no more files are wanted and there is no error.</summary>
+    public ZooKeeperState? State { get; private set; }
+
+    /// <summary>The reader for the transactions after the imported ones.</summary>
+    public ZooKeeperTail Tail() => new(State!.LastZxid, _lastRecord, _options.Limits.FrameBytes);
 
     /// <summary>The name of the snapshot that was used; empty if there was none.</summary>
     public string Snapshot { get; private set; } = "";
@@ -49,7 +53,7 @@ internal sealed class ZooKeeperImport
     public ImportError? MissingLogs => _options.TrustSnapshot || (_folder.Logs.Count > 0 && !EndsBeforeSnapshot) ? null : Missing(
         _folder.Logs.Count == 0
             ? "There are snapshots but no log, so what was written after the last snapshot may be missing"
-            : $"The logs end at zxid {_lastLogged}, before the snapshot {Snapshot}, so what was written after it may be missing",
+            : $"The logs end at zxid {LastLogged}, before the snapshot {Snapshot}, so what was written after it may be missing",
         "Name the zoo.cfg instead of the folder, or the folder of the logs with --dataLogDir. "
             + "If the server had no logs, say so with --trust-snapshot.");
 
@@ -57,7 +61,9 @@ internal sealed class ZooKeeperImport
     /// Whether the logs lack the transaction with the zxid of the snapshot. ZooKeeper logs each transaction before a snapshot can hold it.
     /// A snapshot at the beginning of an epoch has a zxid without a transaction.
     /// </summary>
-    private bool EndsBeforeSnapshot => _lastLogged < _snapshotZxid && _snapshotZxid.Counter > 0;
+    private bool EndsBeforeSnapshot => LastLogged < _snapshotZxid && _snapshotZxid.Counter > 0;
+
+    private Zxid LastLogged => _lastRecord?.Header.Zxid ?? Zxid.Zero;
 
     /// <summary>The number of transactions applied from the logs.</summary>
     public int Transactions => _state?.Applied ?? 0;
@@ -81,7 +87,7 @@ internal sealed class ZooKeeperImport
     {
         ImportError? flaw = null;
         if (ZooKeeperSnapshot.LooksComplete(bytes.Span) && ZooKeeperSnapshot.TryRead(file.Name, bytes, out var snapshot, out flaw))
-            _state = ZooKeeperState.Load(snapshot, file.Zxid, _options.IgnoreDigests, out flaw);
+            flaw = (_state = new(snapshot, file.Zxid, _options.IgnoreDigests)).Flaw;
         else
             flaw ??= new(file.Name, bytes.Length, "The snapshot is incomplete", ImportError.AnotherCopy);
         if (flaw is not null)
@@ -118,14 +124,32 @@ internal sealed class ZooKeeperImport
     private void Replay(ZooKeeperFile file, ReadOnlySpan<byte> bytes)
     {
         var log = new ZooKeeperLog(file.Name, bytes);
-        while (Error is null && log.MoveNext())
+        var isGrowing = _options.HeldBack is not null && _queue.Count == 0;
+        var last = isGrowing ? LastToImport(log) : new(long.MaxValue);
+        while (Error is null && log.MoveNext() && log.Current.Header.Zxid <= last)
         {
-            _lastLogged = log.Current.Header.Zxid;
+            _lastRecord = log.Current.Place;
             Error = _state!.Apply(log.Current);
         }
+        if (isGrowing)
+            return;   // ZooKeeper may be writing its end
         Error ??= log.Error;
         if (log.Note is { } note)
             _notes.Add(note);
+    }
+
+    /// <summary>Returns the transaction of the newest log after which <see cref="Tail"/> can read the rest.</summary>
+    private Zxid LastToImport(ZooKeeperLog log)
+    {
+        var (previous, last) = (_state!.LastZxid.Value, _state.FuzzyEnd.Value);
+        while (log.MoveNext())
+        {
+            var zxid = log.Current.Header.Zxid.Value;
+            if (zxid > previous + 1 || !ZooKeeperTail.IsEntry(log.Current, _options.Limits.FrameBytes))
+                last = Math.Max(last, zxid);
+            previous = Math.Max(previous, zxid);
+        }
+        return new(Math.Max(last, previous - _options.HeldBack!.Value));
     }
 
     private void WithoutSnapshot()
@@ -145,7 +169,7 @@ internal sealed class ZooKeeperImport
 
     private void ReplayOnEmpty()
     {
-        _state = ZooKeeperState.Empty(_options.IgnoreDigests);
+        _state = new(null, Zxid.Zero, _options.IgnoreDigests);
         foreach (var log in _folder.Logs)
             _queue.Enqueue(log);
     }
@@ -178,6 +202,6 @@ internal sealed class ZooKeeperImport
     {
         Error = state.Finish(_notes);
         if (Error is null)
-            Tree = state.Tree;
+            State = state;
     }
 }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
+using Quorate.Kernel.Machines;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Kernel.Importing;
@@ -10,13 +11,16 @@ internal readonly ref struct LogRecord
     /// <summary>The name of the log.</summary>
     public required string File { get; init; }
     /// <summary>The position of the record in the file.</summary>
-    public required int Offset { get; init; }
+    public required long Offset { get; init; }
     /// <summary>The number of the record in the file, from 1.</summary>
     public required int Number { get; init; }
     /// <summary>The header of the transaction.</summary>
     public required TxnHeader Header { get; init; }
-    /// <summary>The transaction's own record, followed by a digest in newer files.</summary>
-    public required ReadOnlySpan<byte> Body { get; init; }
+    /// <summary>The header, the transaction's own record, and a digest in newer files.</summary>
+    public required ReadOnlySpan<byte> Transaction { get; init; }
+
+    /// <summary>The place at which the record can be read again.</summary>
+    public LogPlace Place => new(File, Offset, Header);
 
     /// <summary>Creates an error for something in this record that its checksum did not reveal.</summary>
     public ImportError Error(string what, string remedy) =>
@@ -29,12 +33,17 @@ internal readonly ref struct LogRecord
 /// stopped. Such a last record was never acknowledged and is skipped, with a <see cref="Note"/>. Only the last record can be torn. If a
 /// complete record follows, the file is damaged, and the rest must not be dropped silently.
 /// </remarks>
-internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes)
+/// <param name="file">The name of the log.</param>
+/// <param name="bytes">Its bytes.</param>
+/// <param name="start">The position of the bytes in the file: 0, or that of a record.</param>
+internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long start = 0)
 {
+    /// <summary>The bytes of a record before its transaction: checksum and length.</summary>
+    public const int FrameLength = sizeof(long) + sizeof(int);
+
     private const int Magic = 0x5A4B4C47;       // ZKLG
     private const int FormatVersion = 2;
     private const int FileHeaderLength = 2 * sizeof(int) + sizeof(long);
-    private const int FrameLength = sizeof(long) + sizeof(int);
     private const byte EndMark = (byte)'B';
 
     private readonly ReadOnlySpan<byte> _bytes = bytes;
@@ -44,6 +53,9 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes)
 
     /// <summary>The current record.</summary>
     public LogRecord Current { get; private set; }
+
+    /// <summary>The number of bytes up to the end of the current record.</summary>
+    public readonly int End => _at;
 
     /// <summary>The error in the file, or null. After an error there is no next record.</summary>
     public ImportError? Error { get; private set; }
@@ -56,7 +68,7 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes)
     {
         if (_ended)
             return false;
-        _ended = !(_at > 0 || ReadFileHeader()) || !ReadRecord();
+        _ended = !(start + _at > 0 || ReadFileHeader()) || !ReadRecord();
         return !_ended;
     }
 
@@ -114,14 +126,12 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes)
             Damaged("its checksum does not match", behind);
             return false;
         }
-        var reader = new JuteReader(entry);
-        var header = TxnHeader.Read(ref reader);
-        if (reader.Failed)
+        if (entry.Length < TxnHeader.Length)
         {
             Damaged("it is too short for a transaction", behind);
             return false;
         }
-        Current = new() { File = file, Offset = _at, Number = _number, Header = header, Body = reader.Rest };
+        Current = new() { File = file, Offset = start + _at, Number = _number, Header = TxnHeader.Of(entry), Transaction = entry };
         _at += FrameLength + entry.Length + 1;
         return true;
     }
@@ -168,8 +178,8 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes)
         var cut = behind.ContainsAnyExcept((byte)0)
             ? ""
             : " This is the last record. If the machine stopped while it was being written, it was never acknowledged, "
-                + Invariantly($"and you can import a copy of the file that is cut to {_at} bytes.");
-        Error = new(file, _at, Invariantly($"Record {_number} is damaged: {how}"), ImportError.AnotherCopy + cut);
+                + Invariantly($"and you can import a copy of the file that is cut to {start + _at} bytes.");
+        Error = new(file, start + _at, Invariantly($"Record {_number} is damaged: {how}"), ImportError.AnotherCopy + cut);
     }
 
     private static string Invariantly(FormattableString text) => FormattableString.Invariant(text);

@@ -1,11 +1,20 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using Quorate.Kernel.Machines;
+using Quorate.Kernel.Trees;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Kernel.Importing;
 
 /// <summary>ZooKeeper's tree digest in a snapshot, and the transaction after which it was computed.</summary>
 internal readonly record struct SnapshotDigest(Zxid Zxid, int Version, ulong Value);
+
+/// <summary>A session as ZooKeeper stores it.</summary>
+internal readonly record struct ImportedSession(SessionId Id, int TimeoutMilliseconds);
+
+/// <summary>A znode as ZooKeeper stores it. The path of the root is empty, and the ACL is encoded with its count.</summary>
+internal sealed record SnapshotZnode(
+    ReadOnlyMemory<byte> Path, ReadOnlyMemory<byte> Data, bool DataIsNull, ReadOnlyMemory<byte> Acl, Znode Stat);
 
 /// <summary>
 /// A snapshot file of ZooKeeper, read and checked completely: sessions, znodes with their ACLs, and the optional parts after the first
@@ -48,7 +57,7 @@ internal sealed class ZooKeeperSnapshot
     private readonly ReadOnlyMemory<byte> _bytes;
     private readonly List<ImportedSession> _sessions = [];
     private readonly Dictionary<long, ReadOnlyMemory<byte>> _acls = [];
-    private readonly List<ImportedNode> _nodes = [];
+    private readonly List<SnapshotZnode> _nodes = [];
     private Adler32 _adler = new();
     private int _summed;
 
@@ -61,7 +70,7 @@ internal sealed class ZooKeeperSnapshot
     public IReadOnlyList<ImportedSession> Sessions => _sessions;
 
     /// <summary>The znodes, in the order of the file.</summary>
-    public IReadOnlyList<ImportedNode> Nodes => _nodes;
+    public IReadOnlyList<SnapshotZnode> Nodes => _nodes;
 
     /// <summary>The number of lists in the ACL table.</summary>
     public int AclCount => _acls.Count;
@@ -146,36 +155,27 @@ internal sealed class ZooKeeperSnapshot
                 return null;
             var data = Slice(ref reader, out var dataIsNull);
             var acl = reader.Long();
-            var node = ReadStat(ref reader, path);
+            var stat = ReadStat(ref reader);
             if (reader.Failed)
                 return Unreadable(start, "znode");
-            node.Data = data;
-            node.DataIsNull = dataIsNull;
-            node.Acl = acl == OpenToAll ? OpenAcl : _acls.GetValueOrDefault(acl);
-            _nodes.Add(node);
+            // The table is written before the znodes, so it can lack a list. Then the log has the transaction that added it.
+            var list = acl == OpenToAll ? OpenAcl : _acls.TryGetValue(acl, out var known) ? known : ZooKeeperReplay.UnknownAcl.ToArray();
+            _nodes.Add(new(path, data, dataIsNull, list, stat));
         }
     }
 
-    private static ImportedNode ReadStat(ref JuteReader reader, ReadOnlyMemory<byte> path)
+    private static Znode ReadStat(ref JuteReader reader) => new()
     {
-        var (czxid, mzxid) = (new Zxid(reader.Long()), new Zxid(reader.Long()));
-        var (ctime, mtime) = (reader.Long(), reader.Long());
-        var (version, cversion, aversion) = (reader.Int(), reader.Int(), reader.Int());
-        var owner = reader.Long();
-        return new()
-        {
-            Path = path,
-            Czxid = czxid,
-            Mzxid = mzxid,
-            Ctime = ctime,
-            Mtime = mtime,
-            Version = version,
-            Cversion = cversion,
-            Aversion = aversion,
-            Owner = owner,
-            Pzxid = new(reader.Long()),
-        };
-    }
+        Czxid = new(reader.Long()),
+        Mzxid = new(reader.Long()),
+        Ctime = reader.Long(),
+        Mtime = reader.Long(),
+        Version = reader.Int(),
+        Cversion = reader.Int(),
+        Aversion = reader.Int(),
+        Owner = reader.Long(),
+        Pzxid = new(reader.Long()),
+    };
 
     private ImportError? ReadSeal(ref JuteReader reader)
     {
@@ -210,7 +210,7 @@ internal sealed class ZooKeeperSnapshot
         var start = reader.Position;
         var zxid = new Zxid(reader.Long());
         var version = reader.Int();
-        if (version < ZooKeeperDigest.Version)
+        if (version < TxnDigest.KnownVersion)
             reader.NonNull();
         else
             Digest = new(zxid, version, (ulong)reader.Long());

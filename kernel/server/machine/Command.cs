@@ -33,6 +33,10 @@ internal enum CommandKind : byte
     /// The machine keeps it for snapshots. Takes no zxid.
     /// </summary>
     Membership = 11,
+    /// <summary>A transaction of ZooKeeper's log, with its own zxid (docs/design.md#takeover).</summary>
+    Imported = 12,
+    /// <summary>Stops all changes of znodes and sessions for good, before an export. Takes no zxid.</summary>
+    StopWrites = 13,
 }
 
 /// <summary>
@@ -60,6 +64,8 @@ internal enum ReplicatedSettings : ushort
     Sasl = 64,
     /// <summary>Whether only the super user may change /zookeeper and the znodes below it. Since format version 4.</summary>
     ClosedSystemNodes = 128,
+    /// <summary>Whether new sessions get the password that ZooKeeper would give them. Since format version 4.</summary>
+    Probation = 256,
 }
 
 /// <summary>A run of a member: the birth id of its disk, and the number of its starts on that disk.</summary>

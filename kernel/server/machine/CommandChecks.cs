@@ -21,7 +21,8 @@ internal static class CommandChecks
         return command.Kind switch
         {
             CommandKind.Open or CommandKind.CloseSession or CommandKind.ExpireSession or CommandKind.DeleteContainer
-                or CommandKind.Touched => true,
+                or CommandKind.Touched or CommandKind.StopWrites => true,
+            CommandKind.Imported => ZooKeeperReplay.CanApply(command.Body),
             CommandKind.Limits => command.Body.Length == ReplicatedLimits.Length,
             CommandKind.CreateSession or CommandKind.Attach =>
                 command.Body.Length == SessionCommand.Length && SessionCommand.Read(command.Body).TimeoutMilliseconds > 0,

@@ -34,7 +34,8 @@ internal sealed partial class Machine
     public bool IsNextWrite(in Command command)
     {
         var row = Sessions.Find(command.Session);
-        return row != Sessions.None && Sessions[row].Attachment == command.Attachment && Sessions[row].NextSequence == command.Sequence;
+        return row != Sessions.None && Sessions[row].Attachment == command.Attachment && Sessions[row].NextSequence == command.Sequence
+            && !WritesAreStopped;
     }
 
     /// <summary>Whether a connection's identities may change the configuration.</summary>

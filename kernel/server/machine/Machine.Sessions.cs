@@ -18,15 +18,8 @@ internal sealed partial class Machine
         var zxid = TakeZxid();
         // Zxids are unique, so these ids are too. They leave the top bits free that mark containers and TTL znodes.
         var id = new SessionId(zxid.Value);
-        Sessions.Open(new()
-        {
-            Id = id,
-            TimeoutMilliseconds = asked.TimeoutMilliseconds,
-            OwnerTimeoutMilliseconds = asked.TimeoutMilliseconds,
-            Attachment = 1,
-            NextSequence = 1,
-            Password = asked.Password,
-        });
+        var isOnProbation = (command.ReplicatedSettings & ReplicatedSettings.Probation) != 0;
+        Sessions.Open(Session.New(id, asked.TimeoutMilliseconds, isOnProbation ? ZooKeeperPassword.Of(id) : asked.Password));
         return new(ApplyStatus.Applied, ErrorCode.Ok, zxid, id, 1, default);
     }
 

@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Machines;
 /// <remarks>Every record begins with a tag; those from 0x10 on belong to the tree. All integers are little-endian.</remarks>
 internal sealed partial class Machine
 {
-    private const byte CountersTag = 1, MemberTag = 2, SessionTag = 3, MembershipTag = 4, TreeTags = 0x10;
+    private const byte CountersTag = 1, MemberTag = 2, SessionTag = 3, MembershipTag = 4, WritesStoppedTag = 5, TreeTags = 0x10;
     private const int CountersLength = 1 + 8 + 4 + 8 + 8 + ReplicatedLimits.Length;
     private const int SessionLength = 1 + 8 + 4 + 4 + 8 + 16 + 4 + 4;
 
@@ -15,6 +15,8 @@ internal sealed partial class Machine
     public void BeginSnapshot(ISnapshotSink sink)
     {
         WriteCounters(sink.Record(CountersLength));
+        if (WritesAreStopped)
+            sink.Record(1)[0] = WritesStoppedTag;
         var member = 0;
         for (var left = _members.Count; left > 0; left--)
         {
@@ -47,6 +49,9 @@ internal sealed partial class Machine
             case SessionTag:
                 ReadSession(record[1..]);
                 break;
+            case WritesStoppedTag:
+                WritesAreStopped = true;
+                break;
             case >= TreeTags:
                 Tree.Load(record);
                 break;
@@ -56,9 +61,9 @@ internal sealed partial class Machine
     }
 
     /// <summary>Sets the position of a state that did not come from a log, such as an imported one.</summary>
-    public void Begin(in EntryStamp at, Zxid zxid)
+    public void MoveTo(in EntryStamp at, Zxid zxid)
     {
-        Invariant.Holds(AppliedIndex == LogIndex.Zero && Zxid == Zxid.Zero);
+        Invariant.Holds(at.Index > AppliedIndex && zxid >= Zxid);
         (AppliedIndex, AppliedTerm, AppliedTime, Zxid) = (at.Index, at.Term, at.Time, zxid);
     }
 
@@ -74,7 +79,7 @@ internal sealed partial class Machine
         Invariant.Holds(term > AppliedTerm && term > Zxid.Epoch);
         // The deletions need a zxid that no client has seen, or the child watches of sessions that continue would miss them.
         (AppliedTerm, AppliedTime, Zxid) = (term, new(0), new(term, 0));
-        _members = new();
+        (_members, WritesAreStopped) = (new(), false);
         (_membership, _membershipDigest) = ([], Digest.Empty);
         var (sessions, ephemerals, longest) = (Sessions.Count, Tree.EphemeralCount, 0);
         var changes = new Changes();   // no client watches yet

@@ -54,6 +54,9 @@ internal sealed partial class Machine
     /// <summary>The limit that has refused the last applied entry; default if none has. No later entry depends on it.</summary>
     public ExceededLimit Exceeded { get; private set; }
 
+    /// <summary>Whether an operator has stopped all changes of znodes and sessions for good.</summary>
+    public bool WritesAreStopped { get; private set; }
+
     /// <summary>The digest of the whole state. It is equal on all members that have applied the same entries.</summary>
     public Digest Digest
     {
@@ -61,7 +64,8 @@ internal sealed partial class Machine
         {
             Span<byte> zxid = stackalloc byte[sizeof(long)];
             BinaryPrimitives.WriteInt64LittleEndian(zxid, Zxid.Value);
-            return Tree.Digest + Sessions.Digest + _members.Digest + _limitsDigest + _membershipDigest + Digest.Of(zxid, salt: 0x2819);
+            return Tree.Digest + Sessions.Digest + _members.Digest + _limitsDigest + _membershipDigest
+                + Digest.Of(zxid, salt: WritesAreStopped ? 0x2820u : 0x2819u);
         }
     }
 
@@ -85,6 +89,9 @@ internal sealed partial class Machine
         {
             CommandKind.Open => Open(entry),
             CommandKind.Limits => SetLimits(command.Body),
+            not CommandKind.Membership when WritesAreStopped => Skipped(ApplyStatus.Duplicate, command.Session),
+            CommandKind.StopWrites => StopWrites(),
+            CommandKind.Imported => Import(command.Body),
             CommandKind.CreateSession => CreateSession(command),
             CommandKind.Attach => Attach(command),
             CommandKind.CloseSession => CloseSession(command, changes),
@@ -111,6 +118,19 @@ internal sealed partial class Machine
     private Outcome SetLimits(ReadOnlySpan<byte> body)
     {
         StoreLimits(ReplicatedLimits.Read(body));
+        return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
+    }
+
+    private Outcome StopWrites()
+    {
+        WritesAreStopped = true;
+        return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
+    }
+
+    private Outcome Import(ReadOnlySpan<byte> transaction)
+    {
+        Invariant.Holds(new ZooKeeperReplay(this).TryApply(transaction, out _));
+        Zxid = TxnHeader.Of(transaction).Zxid;
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
     }
 

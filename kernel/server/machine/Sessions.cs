@@ -24,6 +24,20 @@ internal struct Session
     public ulong NextSequence;
     /// <summary>The 16 bytes that a client needs to attach the session again.</summary>
     public UInt128 Password;
+
+    /// <summary>Whether ZooKeeper would accept the password, which everybody can then compute.</summary>
+    public readonly bool HasZooKeeperPassword => Password == ZooKeeperPassword.Of(Id);
+
+    /// <summary>Creates a session on its first attachment.</summary>
+    public static Session New(SessionId id, int timeoutMilliseconds, UInt128 password) => new()
+    {
+        Id = id,
+        TimeoutMilliseconds = timeoutMilliseconds,
+        OwnerTimeoutMilliseconds = timeoutMilliseconds,
+        Attachment = 1,
+        NextSequence = 1,
+        Password = password,
+    };
 }
 
 /// <summary>The sessions that an initial state leaves out: their number, their ephemerals, and the longest timeout among them.</summary>
@@ -44,6 +58,9 @@ internal sealed class Sessions
 
     /// <summary>The number of open sessions.</summary>
     public int Count => _used - _freeCount;
+
+    /// <summary>The number of open sessions that have ZooKeeper's password.</summary>
+    public int Guessable { get; private set; }
 
     /// <summary>The highest row ever used, plus 1.</summary>
     public int Rows => _used;
@@ -88,6 +105,7 @@ internal sealed class Sessions
         Invariant.Holds(_rows[row].Id == SessionId.None);
         _rows[row] = session;
         Enter(row);
+        Guessable += session.HasZooKeeperPassword ? 1 : 0;
         Digest += Contribution(session);
         return row;
     }
@@ -136,6 +154,7 @@ internal sealed class Sessions
     {
         Invariant.Holds(_rows[row].Id != SessionId.None);
         Digest -= Contribution(_rows[row]);
+        Guessable -= _rows[row].HasZooKeeperPassword ? 1 : 0;
         Leave(_rows[row].Id);
         _rows[row] = default;
         if (_freeCount == _free.Length)

@@ -67,6 +67,8 @@ internal sealed class Applier(
         _workInBatch += context.Machine.Work + front.Work - work;
         if (command.Kind == CommandKind.Membership)
             nonMembers.Recheck();
+        if (command.Kind == CommandKind.StopWrites)
+            front.HangUpAll(effects);
         front.Statistics.Commits++;
         if (command.Kind == CommandKind.Open && _raft.IsEstablishedLeader)
             upkeep.Begin();

@@ -82,7 +82,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     {
         // A snapshot is not started during an installation: it would be older than the received snapshot and must not be named after it.
         if (!context.HardState.IsWritten(HardStateChange.ReceivedSnapshot) && !context.Machine.Tree.IsInSnapshot && _writer.Idle && IsDue
-            && (_raft.IsEstablishedLeader || !_raft.IsAlone || context.FollowsAnother) && context.IsInEnsemble)
+            && (_raft.IsEstablishedLeader || !_raft.IsAlone || context.FollowsAnother || _raft.IsImporting) && context.IsInEnsemble)
             Begin();
         if (context.Machine.Tree.IsInSnapshot)
             WritePart();

@@ -35,6 +35,9 @@ internal sealed class MemberMessages(
             case PeerKind.MoveLeadership when message.Body.Length == 1:
                 raft.Move(new(message.Body[0]), context.Now, effects);
                 break;
+            case PeerKind.StopWrites:
+                proposer.StopWrites();
+                break;
             case PeerKind.StateQuery:
                 reporter.Answer(from, message.Body, effects);
                 break;

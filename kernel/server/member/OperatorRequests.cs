@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>Carries out the requests of an operator.</summary>
 internal sealed class OperatorRequests(
     ServerContext context, Checkpointer checkpointer, OnlineBackup backup, LeaderUpkeep upkeep, Shutdown shutdown,
-    EnsembleReporter reporter, FormatUpgrade upgrade)
+    EnsembleReporter reporter, FormatUpgrade upgrade, Proposer proposer, Takeover takeover)
 {
     private readonly Raft _raft = context.Raft;
 
@@ -44,6 +44,18 @@ internal sealed class OperatorRequests(
                 break;
             case OperatorRequest.ExpireSession when _raft.IsEstablishedLeader && bytes.Length == sizeof(long):
                 upkeep.Expire(new(BinaryPrimitives.ReadInt64LittleEndian(bytes)));
+                break;
+            case OperatorRequest.StopWrites when context.FollowsAnother && context.Format >= Storage.FormatVersion.WayBack:
+                context.SendPeer(context.Followed.Leader, PeerKind.StopWrites, [], effects);
+                break;
+            case OperatorRequest.StopWrites:
+                proposer.StopWrites();
+                break;
+            case OperatorRequest.Import when _raft.IsImporting:
+                takeover.Add(bytes);
+                break;
+            case OperatorRequest.TakeOver when _raft.IsImporting:
+                takeover.End(bytes);
                 break;
             case OperatorRequest.Stop:
                 shutdown.Begin();

@@ -49,7 +49,11 @@ internal sealed class Proposer(
         (_settings.SkipAcl ? ReplicatedSettings.SkipAcl : 0) | (_settings.ReconfigEnabled ? ReplicatedSettings.Reconfig : 0) |
         (_settings.X509Enabled ? ReplicatedSettings.X509 : 0) | (_settings.ClosedRoot ? ReplicatedSettings.ClosedRoot : 0) |
         (_settings.SaslEnabled ? ReplicatedSettings.Sasl : 0) |
-        (_settings.ClosedRoot && context.Format >= FormatVersion.ClosedSystemNodes ? ReplicatedSettings.ClosedSystemNodes : 0);
+        (_settings.ClosedRoot && context.Format >= FormatVersion.ClosedSystemNodes ? ReplicatedSettings.ClosedSystemNodes : 0) |
+        (IsOnProbation ? ReplicatedSettings.Probation : 0);
+
+    private bool IsOnProbation =>
+        (ulong)context.Now.Wall.Milliseconds < (ulong)_settings.ProbationEnd.Milliseconds && context.Format >= FormatVersion.WayBack;
 
     bool IProposer.Leads => _raft.IsEstablishedLeader;
 
@@ -93,7 +97,14 @@ internal sealed class Proposer(
     /// </summary>
     public bool MayUpkeep(int length) =>
         context.State is ServerState.Serving && _raft.IsEstablishedLeader && _raft.HasRoomForUpkeep(length) && CounterHasRoom
-        && !reconfig.StopsProposals;
+        && !reconfig.StopsProposals && !context.Machine.WritesAreStopped;
+
+    /// <summary>Appends the entry after which nothing changes, if this member leads and has room. The operator asks again.</summary>
+    public void StopWrites()
+    {
+        if (MayUpkeep(CommandCodec.HeaderLength) && context.Format >= FormatVersion.WayBack)
+            Propose(new() { Kind = CommandKind.StopWrites, Origin = _settings.Id });
+    }
 
     /// <summary>Appends a command to the leader's log.</summary>
     public void Propose(in Command command)

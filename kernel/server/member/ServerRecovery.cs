@@ -234,7 +234,7 @@ internal sealed class ServerRecovery : IRecoverySink
             _trace.Note(NoteLevel.Warning, 0,
                 "Writes are acknowledged before they are on the disk (forceSync=no): "
                 + "a crash of the server or its machine loses the latest writes.");
-        if (ElectsItself && state.RepairTarget.IsNone)
+        if (ElectsItself && state.RepairTarget.IsNone && !_raft.IsImporting)
             _context.HardState.WriteWithTerm(state);
         else
             _context.HardState.Write(HardStateChange.Start, state, effects);

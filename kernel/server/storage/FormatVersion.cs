@@ -9,6 +9,9 @@ internal static class FormatVersion
     /// <summary>The first version whose members all reserve /zookeeper for the super user if an entry says so.</summary>
     public const uint ClosedSystemNodes = 4;
 
+    /// <summary>The first version whose members all know a probation, and the entry that stops writes.</summary>
+    public const uint WayBack = 4;
+
     /// <summary>
     /// The newest version that this program reads and writes. Version 4 has the layouts of version 3. It guarantees that all members follow
     /// the version of their ensemble.

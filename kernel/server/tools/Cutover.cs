@@ -1,4 +1,3 @@
-using Quorate.Kernel.Importing;
 using Quorate.Kernel.Machines;
 
 namespace Quorate.Kernel;
@@ -14,6 +13,9 @@ public sealed class Cutover
     /// 1,700 such steps.
     /// </summary>
     internal const uint TermsLeftOut = 1 << 20;
+
+    /// <summary>The highest first epoch. Zxids are compared as signed numbers, and enough epochs must be left for elections.</summary>
+    internal const uint EpochMax = 0x7000_0000;
 
     internal const string TermsUsedUp = "Its term is too high: zxids would run out.";
 
@@ -35,7 +37,7 @@ public sealed class Cutover
         var elapsed = clock - (written.Milliseconds > now.Milliseconds ? 0 : BootstrapTerm.OfInitialState(written).Value);
         Term = new(FollowsClock
             ? Math.Max(clock + termsAwaited, newest.Value + 1)
-            : (uint)Math.Min((long)newest.Value + termsLeftOut + elapsed + (clock > 0 ? termsAwaited : 0), BootstrapState.EpochMax));
+            : (uint)Math.Min((long)newest.Value + termsLeftOut + elapsed + (clock > 0 ? termsAwaited : 0), EpochMax));
         Invariant.Holds(!FollowsClock || Term > newest);
         var terms = FollowsClock ? Term.Value - clock : termsAwaited;
         Wait = TimeSpan.FromMilliseconds(Math.Max(terms * BootstrapTerm.MillisecondsEach, ended.LongestTimeoutMilliseconds));
@@ -71,7 +73,7 @@ public sealed class Cutover
     internal static Cutover? From(Machine machine, Term known, WallTime now, Predicate<Session> continues)
     {
         var newest = new Term(Math.Max(Math.Max(known.Value, machine.AppliedTerm.Value), machine.Zxid.Epoch.Value));
-        if (newest.Value + (ulong)TermsLeftOut > BootstrapState.EpochMax)
+        if (newest.Value + (ulong)TermsLeftOut > EpochMax)
             return null;
         var written = machine.AppliedTime;
         return new(now, newest, written, termsAwaited: 2, TermsLeftOut, machine.ResetForNewEnsemble(newest.Next, continues));

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Globalization;
 using Quorate.Kernel.Importing;
 using Quorate.Kernel.Machines;
@@ -21,18 +20,23 @@ public sealed record ExportSummary(
 /// <summary>Converts a backup, or the state of a stopped member, into a ZooKeeper snapshot.</summary>
 /// <remarks>
 /// ZooKeeper refuses clients that have seen a later zxid than its own. So the snapshot has the zxid of a later epoch, as after a restore.
-/// ZooKeeper derives passwords from session ids, so only sessions that were imported from it can continue. The others are left out with
-/// their ephemerals: a client that hears "expired" relies on their deletion.
+/// ZooKeeper derives passwords from session ids, so only imported sessions and those of a probation can continue. The others are left out
+/// with their ephemerals: a client that hears "expired" relies on their deletion.
 /// </remarks>
 public sealed class FolderExport
 {
     private readonly ZooKeeperSnapshotWriter _writer;
 
-    /// <summary>Exports a verified backup. No session continues, because its client would not notice that later writes are lost.</summary>
+    /// <summary>
+    /// Exports a verified backup. Sessions continue only if its ensemble had stopped all writes: otherwise their clients would not notice
+    /// that later writes are lost.
+    /// </summary>
     /// <param name="backup">The backup. The export takes over its state, so do not use it afterwards.</param>
     /// <param name="now">The wall clock.</param>
     public FolderExport(BackupReader backup, WallTime now)
-        : this(backup.Machine, backup.NewestTerm, now, static _ => false, backup.Summary is { IsConfirmed: true, LacksAcknowledged: false })
+        : this(
+            backup.Machine, backup.NewestTerm, now, backup is { Machine.WritesAreStopped: true, Summary.IsConfirmed: true },
+            backup.Summary is { IsConfirmed: true, LacksAcknowledged: false })
     {
         Invariant.Holds(backup.Summary is not null);
     }
@@ -41,18 +45,21 @@ public sealed class FolderExport
     /// <param name="folder">A complete inspection that found no damage. The export takes over its state.</param>
     /// <param name="now">The wall clock.</param>
     public FolderExport(FolderInspection folder, WallTime now)
-        : this(folder.Machine, folder.NewestTerm, now, HasZooKeeperPassword, folder.IsComplete)
+        : this(folder.Machine, folder.NewestTerm, now, isFinal: true, folder.IsComplete)
     {
         Invariant.Holds(folder is { IsDone: true, Refusal: null, State: not null });
     }
 
-    private FolderExport(Machine machine, Term newest, WallTime now, Predicate<Session> continues, bool isComplete)
+    private FolderExport(Machine machine, Term newest, WallTime now, bool isFinal, bool isComplete)
     {
-        _writer = new(machine);
-        Cutover = Cutover.From(machine, newest, now, continues);
+        (_writer, IsFinal) = (new(machine), isFinal);
+        Cutover = Cutover.From(machine, newest, now, session => isFinal && session.HasZooKeeperPassword);
         if (Cutover is not null)
             Summary = Summarize(machine, new(Cutover.Term, 0), isComplete);
     }
+
+    /// <summary>Whether the source takes no later writes.</summary>
+    internal bool IsFinal { get; }
 
     /// <summary>Why the state cannot be exported; null if it can.</summary>
     public string? Refusal => Cutover is null ? Cutover.TermsUsedUp : null;
@@ -79,7 +86,4 @@ public sealed class FolderExport
         }
         return new(last, tree.Count, ttlZnodes, largest, machine.Sessions.Count, tree.EphemeralCount, isComplete);
     }
-
-    private static bool HasZooKeeperPassword(Session session) =>
-        session.Password == BinaryPrimitives.ReadUInt128BigEndian(ZooKeeperPassword.Of(session.Id));
 }

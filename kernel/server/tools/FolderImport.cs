@@ -1,6 +1,6 @@
 using Quorate.Kernel.Importing;
+using Quorate.Kernel.Members;
 using Quorate.Kernel.Storage;
-using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel;
 
@@ -25,7 +25,11 @@ public sealed record ImportSummary(
 /// </remarks>
 public sealed class FolderImport
 {
+    /// <summary>The index of an imported state.</summary>
+    internal static readonly LogIndex Index = new(1);
+
     private readonly ZooKeeperImport _import;
+    private readonly Limits _limits;
     private readonly List<string> _notes = [];
     private uint _epoch;
     private ImportError? _error;
@@ -38,7 +42,7 @@ public sealed class FolderImport
     /// <param name="options">The operator's options.</param>
     public FolderImport(IEnumerable<string> snapshotNames, IEnumerable<string> logNames, ImportOptions options)
     {
-        _import = new(new(snapshotNames, logNames), options);
+        (_import, _limits) = (new(new(snapshotNames, logNames), options), options.Limits);
         Conclude();
     }
 
@@ -52,6 +56,9 @@ public sealed class FolderImport
     /// What the import found, available once all files have been read. It is also available for a folder that is readable but refused.
     /// </summary>
     public ImportSummary? Summary { get; private set; }
+
+    /// <summary>The limits that the data exceed. They are also among the notes of the summary.</summary>
+    internal IReadOnlyList<string> ExceededLimits { get; private set; } = [];
 
     /// <summary>Whether the new folder is complete and durable.</summary>
     public bool IsDurable => _image is { IsDurable: true };
@@ -81,7 +88,7 @@ public sealed class FolderImport
     /// <summary>Plans the start of the new ensemble, once all files have been read. All sessions continue.</summary>
     /// <param name="now">The wall clock.</param>
     public Cutover CutoverAt(WallTime now) =>
-        new(now, Epoch(_import.Tree!), written: new(0), termsAwaited: 1, termsLeftOut: 0, ended: default);
+        new(now, Epoch, written: new(0), termsAwaited: 1, termsLeftOut: 0, ended: default);
 
     /// <summary>
     /// Starts writing the new folder, which must be empty. The server that uses it bootstraps an ensemble from the imported state, alone or
@@ -93,45 +100,48 @@ public sealed class FolderImport
     public void Begin(ulong seed, Cutover cutover, Effects effects)
     {
         Invariant.Holds(Summary is not null && Refusal is null && _image is null);
-        var random = new SeededRandom(seed);
-        var state = BootstrapState.Of(_import.Tree!, Epoch(_import.Tree!), random.Next());
-        _image = new(state, SuperblockState.ForNewDisk(random) with { Term = cutover.Term });
+        // As if the first entry of a log had created everything. The first election begins a later term than its epoch, so no zxid repeats.
+        // Its time is 0, so that a clock that was once wrong does not affect the time of later leaders.
+        State.Machine.MoveTo(new(Index, Epoch, default), State.LastZxid);
+        _image = new(State.Machine, SuperblockState.ForNewDisk(new(seed)) with { Term = cutover.Term });
         _image.Begin(effects);
+    }
+
+    /// <summary>
+    /// Starts writing the folder of a member that follows ZooKeeper, like <see cref="Begin"/>. Returns the reader of later transactions.
+    /// </summary>
+    internal ZooKeeperTail BeginFollowing(ulong seed, Settings settings, Effects effects)
+    {
+        var position = Chain.PositionOf(State.LastZxid);
+        State.Machine.MoveTo(new(position.Index, position.Term, default), State.LastZxid);
+        _image = new(State.Machine, Takeover.StateOf(settings, position.Term, new(seed)), position.Chain);
+        _image.Begin(effects);
+        return _import.Tail();
     }
 
     /// <summary>Processes the completion of a disk request and continues.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects) => _image!.Completed(ticket, outcome, effects);
 
-    private Term Epoch(ImportedTree tree) => new(Math.Max(_epoch, tree.LastZxid.Epoch.Value));
+    private ZooKeeperState State => _import.State!;
 
-    /// <summary>Notes the znode that needs the largest request, if that exceeds the default of jute.maxbuffer.</summary>
-    private void NoteLargestZnode(ImportedTree tree)
-    {
-        const int setDataOverhead = 5 * sizeof(int);   // xid, opcode, two lengths and the version
-        var (path, bytes) = (ReadOnlyMemory<byte>.Empty, new Limits().FrameBytes);
-        foreach (var node in tree.Nodes)
-            if (setDataOverhead + Math.Max(1, node.Path.Length) + node.Data.Length is var request && request > bytes)
-                (path, bytes) = (node.Path.IsEmpty ? "/"u8.ToArray() : node.Path, request);
-        if (!path.IsEmpty)
-            _notes.Add($"Writing {System.Text.Encoding.UTF8.GetString(path.Span)} takes {bytes} bytes, more than jute.maxbuffer allows by "
-                + "default. Quorate does not see the options of ZooKeeper's JVM: set jute.maxbuffer in every zoo.cfg to the value there, "
-                + $"at least {bytes}.");
-    }
+    private Term Epoch => new(Math.Max(_epoch, State.LastZxid.Epoch.Value));
 
     private void Conclude()
     {
-        if (_import.Tree is not { } tree)
+        if (_import.State?.Machine is not { } machine)
             return;
-        _error = BootstrapState.Check(tree, Epoch(tree)) ?? _import.MissingLogs;
-        if (tree.Find(SystemNodes.Config) is { Data.IsEmpty: false })
+        _error = Epoch.Value <= Cutover.EpochMax ? _import.MissingLogs : new(
+            "", null, $"Epoch {Epoch} is too high: zxids would run out",
+            "Check that ZooKeeper itself wrote these files. " + ImportError.AnotherCopy);
+        if (State.HadMembers)
             _notes.Add("The members in /zookeeper/config are not imported. The configuration of the new servers "
                 + "defines the new ensemble.");
-        NoteLargestZnode(tree);
-        var unusable = UnusableAcls.In(tree);
-        if (UnusableAcls.Note(unusable) is { } note)
-            _notes.Add(note);
+        _notes.AddRange(ExceededLimits = ImportObstacles.Sizes(machine, _limits));
+        var unusable = ImportObstacles.Identities(machine.Tree);
+        if (unusable.Count > 0)
+            _notes.Add(ImportObstacles.OnIdentities);
         Summary = new(
-            _import.Snapshot, _import.Transactions, tree.Count, tree.SessionCount, tree.EphemeralCount, tree.LastZxid,
+            _import.Snapshot, _import.Transactions, machine.Tree.Count, machine.Sessions.Count, machine.Tree.EphemeralCount, State.LastZxid,
             unusable, [.. _import.Notes, .. _notes]);
     }
 }

@@ -124,6 +124,16 @@ internal sealed class Quotas
             Move(path, 0, growth);
     }
 
+    /// <summary>Counts the stats of all quotas at or above a path again; for a stats znode, those at or above its subtree.</summary>
+    internal void RecountAbove(ReadOnlySpan<byte> path)
+    {
+        if (_tree.ChildCountOf(_tree.Find(SystemNodes.Quota)) == 0)
+            return;
+        for (path = IsStats(path) ? path[SystemNodes.Quota.Length..^Stats.Length] : path; !path.IsEmpty; path = Paths.Parent(path))
+            if (FindQuotaZnode(path, Stats) is var stats and not Tree.None)
+                Recount(stats, path);
+    }
+
     /// <summary>Whether a path is that of a limits znode of a quota.</summary>
     internal static bool IsLimits(ReadOnlySpan<byte> path) => IsQuotaZnode(path, Limits);
 

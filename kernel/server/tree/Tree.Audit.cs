@@ -63,7 +63,8 @@ internal sealed partial class Tree
         for (var child = FirstChild(parent); child != None; child = NextSibling(child))
         {
             ref readonly var znode = ref _slots[child];
-            Invariant.Holds(znode.Parent == parent && znode.PreviousSibling == previous && znode.Ordinal > ordinal);
+            Invariant.Holds(znode.Parent == parent && znode.PreviousSibling == previous);
+            Invariant.Holds(znode.Ordinal > ordinal || (znode.Ordinal == ordinal && ordinal == znode.Czxid.Value));
             (previous, ordinal) = (child, znode.Ordinal);
             count++;
             nameBytes += NameOf(child).Length;

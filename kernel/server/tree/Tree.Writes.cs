@@ -96,6 +96,24 @@ internal sealed partial class Tree
         AfterChange(slot, UndoKind.Acl);
     }
 
+    /// <summary>
+    /// Sets the zxids, times, versions and the ordinal of a znode, outside of a transaction. If the ACL is replaced as well, it takes over
+    /// the caller's reference to it.
+    /// </summary>
+    internal void SetStat(int slot, in Znode stat, bool replacesAcl = false)
+    {
+        BeforeChange(slot, UndoKind.Acl);
+        ref var znode = ref _slots[slot];
+        (znode.Czxid, znode.Mzxid, znode.Pzxid, znode.Ctime, znode.Mtime) = (stat.Czxid, stat.Mzxid, stat.Pzxid, stat.Ctime, stat.Mtime);
+        (znode.Version, znode.Cversion, znode.Aversion, znode.Ordinal) = (stat.Version, stat.Cversion, stat.Aversion, stat.Ordinal);
+        if (replacesAcl)
+        {
+            Acls.Release(znode.Acl);
+            znode.Acl = stat.Acl;
+        }
+        AfterChange(slot, UndoKind.Acl);
+    }
+
     /// <summary>Adds a znode after its siblings. Sets its links, path and data; the other fields are given.</summary>
     internal int Insert(in Znode znode, ReadOnlySpan<byte> path, ReadOnlySpan<byte> data, bool dataIsNull)
     {

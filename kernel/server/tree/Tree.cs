@@ -108,6 +108,9 @@ internal sealed partial class Tree : IBlobOwners
         };
     }
 
+    /// <summary>Returns the stored fields of a znode.</summary>
+    internal Znode ZnodeOf(int slot) => _slots[slot];
+
     public int AclOf(int slot) => _slots[slot].Acl;
 
     public int ParentOf(int slot) => _slots[slot].Parent;

@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using Quorate.Kernel;
 using Quorate.Kernel.Ground;
-using Quorate.Kernel.Importing;
 using Quorate.Kernel.Machines;
 
 namespace Quorate.Simulation.Checking;

@@ -1,4 +1,5 @@
 using Quorate.Kernel.Importing;
+using Quorate.Kernel.Trees;
 using Quorate.Tests.Import;
 
 namespace Quorate.Tests.Processes;
@@ -43,8 +44,8 @@ public sealed class ExportTests
         // ZooKeeper logs a digest of the whole tree with each write, and the import compares it with the imported tree.
         await zooKeeper.Kill();
         var tree = Imported(zooKeeper.Data);
-        Assert.Equal(ImportedNode.TtlOwner(3_600_000), tree.Find("/ttl"u8)!.Owner);
-        Assert.Equal(ImportedNode.ContainerOwner, tree.Find("/container"u8)!.Owner);
+        Assert.Equal(EphemeralType.Ttl(3_600_000), tree.Find("/ttl"u8)!.Owner);
+        Assert.Equal(EphemeralType.Container, tree.Find("/container"u8)!.Owner);
 
         static bool IsKept(string line) => !line.StartsWith("/mine", StringComparison.Ordinal);
     }
@@ -112,7 +113,7 @@ public sealed class ExportTests
         await quorate.Kill();
 
         Vectors.Says(
-            "1 session imported from ZooKeeper can be continued there",
+            "1 session can be continued at ZooKeeper",
             await Command(0, "export", quorate.Data, "--to", after.Data, "--no-wait"));
         await after.Start(Cancel);
         using var again = new RawSession(after.Port, 60_000, id, password);

@@ -36,7 +36,7 @@ public class ChecksumTests
 
     [Fact]
     public void The_password_of_a_recorded_session_is_computed_correctly() =>
-        Assert.Equal("b7b1dcf8b0075e7e8641aa9eea5bceaa", Convert.ToHexStringLower(ZooKeeperPassword.Of(new SessionId(0x100001d1ec20174))));
+        Assert.Equal("b7b1dcf8b0075e7e8641aa9eea5bceaa", Convert.ToHexStringLower(ImportedTree.PasswordOf(new(0x100001d1ec20174))));
 
     private static uint Slow(IEnumerable<byte> bytes)
     {

@@ -2,6 +2,7 @@ using CsCheck;
 using Quorate.Hosts.Memory;
 using Quorate.Kernel;
 using Quorate.Kernel.Importing;
+using Quorate.Kernel.Trees;
 using Quorate.Tests.Servers;
 
 namespace Quorate.Tests.Import;
@@ -11,7 +12,7 @@ public class ExportTests
 {
     private const long Owner = 0x100000000000001;
 
-    private static readonly long[] Owners = [0, 0, Owner, ImportedNode.ContainerOwner, ImportedNode.TtlOwner(86_400_000)];
+    private static readonly long[] Owners = [0, 0, Owner, EphemeralType.Container, EphemeralType.Ttl(86_400_000)];
 
     /// <summary>Random znodes below earlier ones: parent, owner, data, ACL and number.</summary>
     private static readonly Gen<(int Parent, int Owner, string? Data, int Acl, int Number)[]> Znodes = Gen.Select(

@@ -92,6 +92,23 @@ public sealed class GapTests
         Assert.Contains(import.Summary.Notes, static note => note.Contains("java.security.auth.login.config", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void Each_limit_that_the_data_exceed_is_named_with_its_key()
+    {
+        var limits = new Limits { Znodes = 6, DataBytes = 10, PathDepth = 2, EphemeralsPerSession = 1, AclBytes = 1 };
+        var import = new FolderImport(["snapshot.0"], ["log.1"], new() { Limits = limits });
+        import.Give(Snapshot());
+        import.Give(new LogFile().Txn(1, OpCode.CreateSession, static writer => writer.Int(4000)).Create(2, "/a", 1)
+            .Create(3, "/a/b", 1).Create(4, "/a/b/c", 1, ephemeral: true).Create(5, "/d", 2, ephemeral: true).Bytes());
+        Assert.Collection(
+            import.ExceededLimits,
+            static note => Vectors.Says("8 znodes, but Quorate would allow 6. Set quorate.maxZnodes", note),
+            static note => Vectors.Says("quorate.maxDataBytes", note),
+            static note => Vectors.Says("quorate.maxAclBytes", note),
+            static note => Vectors.Says("quorate.maxPathLevels", note),
+            static note => Vectors.Says("quorate.maxEphemeralsPerSession", note));
+    }
+
     [Theory]
     [InlineData(1_048_551, null)]
     [InlineData(1_048_552, "at least 1048576.")]

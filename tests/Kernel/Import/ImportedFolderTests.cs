@@ -39,7 +39,7 @@ public class ImportedFolderTests
         using var server = Serve(disk);
         using var stranger = new RawSession(new ConnectionStream(server.Connect()), 30_000, known.Id, [.. "a wrong password"u8]);
         Assert.Equal(0, stranger.TimeoutMilliseconds);
-        using var owner = new RawSession(new ConnectionStream(server.Connect()), 30_000, known.Id, ZooKeeperPassword.Of(known.Id));
+        using var owner = new RawSession(new ConnectionStream(server.Connect()), 30_000, known.Id, ImportedTree.PasswordOf(known.Id));
         Assert.Equal(known.Id, owner.Id);
         Assert.Equal(30_000, owner.TimeoutMilliseconds);
         using var observer = Connect(server);
@@ -55,10 +55,10 @@ public class ImportedFolderTests
         using var server = MemoryEnsemble.Start(new() { Disk = Written(Recorded), Time = time });
         var known = Assert.Single(Vectors.Import(Recorded).Tree!.Sessions);
         server.Advance(TimeSpan.FromMilliseconds(known.TimeoutMilliseconds - 1));
-        using var last = new RawSession(new ConnectionStream(server.Connect()), 30_000, known.Id, ZooKeeperPassword.Of(known.Id));
+        using var last = new RawSession(new ConnectionStream(server.Connect()), 30_000, known.Id, ImportedTree.PasswordOf(known.Id));
         Assert.Equal(30_000, last.TimeoutMilliseconds);
         server.Advance(TimeSpan.FromSeconds(61));
-        using var late = new RawSession(new ConnectionStream(server.Connect()), 30_000, known.Id, ZooKeeperPassword.Of(known.Id));
+        using var late = new RawSession(new ConnectionStream(server.Connect()), 30_000, known.Id, ImportedTree.PasswordOf(known.Id));
         Assert.Equal(0, late.TimeoutMilliseconds);
     }
 
@@ -122,7 +122,7 @@ public class ImportedFolderTests
         var children = session.Ask(OpCode.GetChildren, writer => { RawSession.Path(writer, "/"); writer.Bool(false); });
         Assert.Equal(["zookeeper", "d", "b", "c", "a"], Names(children));
         using var owner = new RawSession(
-            new ConnectionStream(server.Connect()), 30_000, new(LogFile.Session), ZooKeeperPassword.Of(new(LogFile.Session)));
+            new ConnectionStream(server.Connect()), 30_000, new(LogFile.Session), ImportedTree.PasswordOf(new(LogFile.Session)));
         var ephemerals = owner.Ask(OpCode.GetEphemerals, writer => RawSession.Path(writer, "/"));
         Assert.Equal(["/a", "/b", "/c", "/d"], Names(ephemerals).Order(StringComparer.Ordinal));
     }

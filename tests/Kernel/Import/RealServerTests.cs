@@ -44,7 +44,7 @@ public sealed class RealServerTests : IDisposable
             Assert.Equal(newest.Name, import.Snapshot);
             Assert.Equal(shown.Order(StringComparer.Ordinal), ImportedTreeText.Lines(import.Tree!).Order(StringComparer.Ordinal));
             Assert.Equal(open.Select(it => it.Session), import.Tree!.Sessions);
-            Assert.All(open, it => Assert.Equal(it.Password, ZooKeeperPassword.Of(it.Session.Id)));
+            Assert.All(open, it => Assert.Equal(it.Password, ImportedTree.PasswordOf(it.Session.Id)));
         }
     }
 

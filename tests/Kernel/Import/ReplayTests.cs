@@ -70,7 +70,7 @@ public class ReplayTests
     {
         var session = Assert.Single(Vectors.ImportOf("snapshot.0", "log.1").Tree!.Sessions);
         Assert.Equal(new(new SessionId(0x1000023bfc30000), 10_000), session);
-        Assert.Equal(ZooKeeperPassword.Length, ZooKeeperPassword.Of(session.Id).Length);
+        Assert.Equal(16, ImportedTree.PasswordOf(session.Id).Length);
     }
 
     [Fact]
@@ -304,7 +304,7 @@ public class ReplayTests
             for (var i = 0; i < steps.Length; i++)
                 Step(log, 9 + i, steps[i]);
             var tree = Vectors.Import(Files(snapshot, log)).Tree!;
-            Assert.Equal(tree.Nodes.Aggregate(0ul, (sum, node) => sum + ZooKeeperDigest.Of(node)), tree.Digest);
+            Assert.Equal(tree.RecomputedDigest, tree.Digest);
             Assert.Equal(tree.Count, tree.Nodes.Count);
             Assert.Equal(tree.EphemeralCount, tree.Nodes.Count(node => node.Owner != 0));
         });

@@ -35,9 +35,10 @@ internal static class Vectors
         [$"last {tree.LastZxid} digest {tree.Digest}", .. tree.Sessions.Select(session => session.ToString()), .. tree.Nodes.Select(Line)];
 
     public static string Line(ImportedNode node) =>
-        $"{Encoding.UTF8.GetString(node.Path.Span)} data={Hex(node.Data, node.DataIsNull)} acl={Acl(node)} czxid={node.Czxid.Value} "
-        + $"mzxid={node.Mzxid.Value} ctime={node.Ctime} mtime={node.Mtime} version={node.Version} cversion={node.Cversion} "
-        + $"aversion={node.Aversion} owner={node.Owner} pzxid={node.Pzxid.Value}";
+        $"{Encoding.UTF8.GetString(node.Path.Span)} data={Hex(node.Data, node.DataIsNull)} acl={node.Acl} "
+        + $"czxid={node.Stored.Czxid.Value} mzxid={node.Stored.Mzxid.Value} ctime={node.Stored.Ctime} mtime={node.Stored.Mtime} "
+        + $"version={node.Stored.Version} cversion={node.Stored.Cversion} "
+        + $"aversion={node.Stored.Aversion} owner={node.Owner} pzxid={node.Stored.Pzxid.Value}";
 
     /// <summary>Returns the same description from the decoded snapshot.</summary>
     public static string Line(JsonElement node, JsonElement acls)
@@ -52,8 +53,6 @@ internal static class Vectors
 
     public static string Acl(JsonElement acl) => string.Join(
         ' ', acl.EnumerateArray().Select(entry => $"{entry.GetProperty("perms")}:{entry.GetProperty("scheme")}:{entry.GetProperty("id")}"));
-
-    public static string Acl(ImportedNode node) => Acl(node.AclList);
 
     public static string Acl(Kernel.Wire.AclList list)
     {

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Quorate.Kernel.Importing;
+using Quorate.Kernel.Machines;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Import;
@@ -20,7 +21,7 @@ public class ZooKeeperLogTests
             Assert.Equal(Vectors.Long(txn.GetProperty("zxid")), header.Zxid.Value);
             Assert.Equal(txn.GetProperty("time").GetInt64(), header.Time);
             Assert.Equal(txn.GetProperty("type").GetInt32(), (int)header.Type);
-            var reader = new JuteReader(log.Current.Body);
+            var reader = new JuteReader(log.Current.Transaction[TxnHeader.Length..]);
             Assert.Equal(Describe(txn.GetProperty("txn"), header.Type), Describe(ref reader, header));
             if (txn.TryGetProperty("digest", out var digest))
                 Assert.Equal(new(digest.GetProperty("version").GetInt32(), digest.GetProperty("treeDigest").GetUInt64()),
@@ -157,7 +158,7 @@ public class ZooKeeperLogTests
         while (log.MoveNext())
         {
             if (log.Current.Number > 1)
-                ends.Add(log.Current.Offset);
+                ends.Add((int)log.Current.Offset);
         }
         ends.Add(bytes.AsSpan().LastIndexOf((byte)'B') + 1);
         return ends;

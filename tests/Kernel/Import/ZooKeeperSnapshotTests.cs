@@ -11,7 +11,7 @@ public class ZooKeeperSnapshotTests
         var json = Vectors.Json(name);
         var acls = json.GetProperty("acls");
         Assert.Equal(json.GetProperty("nodes").EnumerateArray().Select(node => Vectors.Line(node, acls)),
-            snapshot.Nodes.Select(Vectors.Line));
+            snapshot.Nodes.Select(ImportedTree.NodeOf).Select(Vectors.Line));
         Assert.Equal(acls.EnumerateObject().Count(), snapshot.AclCount);
         Assert.Equal(
             json.GetProperty("sessions").EnumerateArray()

@@ -99,7 +99,9 @@ public class CodecProperties
     [Fact]
     public void The_chain_depends_on_every_part_of_every_entry()
     {
-        Gen.Select(Gen.ULong, Gen.ULong, Gen.UInt, Gen.Long, Gen.Byte.Array[1, 40], Gen.Int[0, 4]).Sample((previous, index, term, time,
+        // The time 0 is that of ZooKeeper's transactions, whose chain value depends on the index alone.
+        var times = Gen.Long.Where(static time => time != 0);
+        Gen.Select(Gen.ULong, Gen.ULong, Gen.UInt, times, Gen.Byte.Array[1, 40], Gen.Int[0, 4]).Sample((previous, index, term, time,
             body, part) =>
         {
             var chain = Chain.Next(previous, new(index), new(term), new(time), body);

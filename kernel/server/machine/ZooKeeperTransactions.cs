@@ -1,6 +1,7 @@
+using Quorate.Kernel.Trees;
 using Quorate.Kernel.Wire;
 
-namespace Quorate.Kernel.Importing;
+namespace Quorate.Kernel.Machines;
 
 // The records of ZooKeeper's transaction log, as views over its bytes (docs/semantics.md#transaction-logs).
 
@@ -11,6 +12,12 @@ internal readonly record struct TxnHeader(SessionId Session, int Cxid, Zxid Zxid
 
     public static TxnHeader Read(scoped ref JuteReader reader) =>
         new(new(reader.Long()), reader.Int(), new(reader.Long()), reader.Long(), (OpCode)reader.Int());
+
+    public static TxnHeader Of(ReadOnlySpan<byte> transaction)
+    {
+        var reader = new JuteReader(transaction);
+        return Read(ref reader);
+    }
 }
 
 /// <summary>A create of any kind; the kind decides the stored owner.</summary>
@@ -34,8 +41,8 @@ internal readonly ref struct CreateTxn
         var parentCversion = reader.Rest.IsEmpty && type == OpCode.Create ? -1 : reader.Int();
         var owner = type switch
         {
-            OpCode.CreateContainer => ImportedNode.ContainerOwner,
-            OpCode.CreateTtl => ImportedNode.TtlOwner(reader.Long()),
+            OpCode.CreateContainer => EphemeralType.Container,
+            OpCode.CreateTtl => EphemeralType.Ttl(reader.Long()),
             _ => ephemeral ? session.Value : 0,
         };
         return new() { Path = path, Data = data, DataIsNull = dataIsNull, Acl = acl, ParentCversion = parentCversion, Owner = owner };
@@ -161,11 +168,14 @@ internal readonly record struct TxnDigest(int Version, ulong Value)
 {
     public const int Length = sizeof(int) + sizeof(long);
 
+    /// <summary>The only version whose rules are known. Digests of other versions are not compared.</summary>
+    public const int KnownVersion = 2;
+
     /// <summary>Whether <paramref name="rest"/> is exactly a digest of a known version.</summary>
     public static bool IsAll(ReadOnlySpan<byte> rest)
     {
         var reader = new JuteReader(rest);
-        return rest.Length == Length && reader.Int() == ZooKeeperDigest.Version;
+        return rest.Length == Length && reader.Int() == KnownVersion;
     }
 
     public static TxnDigest Read(scoped ref JuteReader reader) => new(reader.Int(), (ulong)reader.Long());

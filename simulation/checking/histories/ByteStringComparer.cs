@@ -1,4 +1,6 @@
-namespace Quorate.Kernel.Importing;
+using Quorate.Kernel.Ground;
+
+namespace Quorate.Simulation.Checking;
 
 /// <summary>The equality of byte strings by content, so that a dictionary with paths as keys can be searched with a span.</summary>
 internal sealed class ByteStringComparer

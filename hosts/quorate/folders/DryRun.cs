@@ -1,0 +1,62 @@
+using Microsoft.Extensions.Logging;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
+
+namespace Quorate.Cli;
+
+/// <summary>quorate import --dry-run: says what would not work after a move from ZooKeeper. It writes nothing.</summary>
+internal static class DryRun
+{
+    private const string Prefix = "zookeeper.";
+
+    /// <summary>The beginnings of the system properties that ZooKeeper's scripts set for its log and for JMX.</summary>
+    private static readonly string[] OfScripts = ["log.", "root.logger", "jmx.", "console."];
+
+    /// <summary>Checks a member by its zoo.cfg. Returns whether everything would work.</summary>
+    /// <exception cref="StartRefusedException">The files cannot be imported.</exception>
+    public static bool Check(string config, ImportOptions how)
+    {
+        var (source, problems) = (ZooKeeperFiles.Of(config), new List<string>());
+        var processes = source.Processes();
+        if (processes.Count == 0)
+            Console.WriteLine("Note: No ZooKeeper process was found for this folder, so the options of its JVM were not checked.");
+        var (inFile, inJvm) = (ZooKeeperFiles.Pairs(config), processes.SelectMany(RunningZooKeeper.Properties).Where(IsSetting).ToList());
+        foreach (var (key, value) in inJvm)
+            if (ConfigKeys.Find(Bare(key)) is not null && !inFile.Exists(pair => Bare(pair.Key) == Bare(key)))
+                problems.Add($"Only the JVM has -D{key}. Add to {config}: {key}={new ConfigValue(key, value, "").Shown}");
+        if (inFile.Exists(static pair => pair is { Key: "localSessionsEnabled", Value: "true" }))
+            problems.Add("Local sessions are in no file, so they would expire. To keep all sessions, set localSessionsEnabled=false, "
+                + "and restart the ZooKeeper members one by one.");
+        var options = Options(config, inJvm, problems);
+        var import = Follower.Read(source, how with { Limits = options.Limits, HeldBack = 0 });
+        problems.AddRange(import.ExceededLimits);
+        problems.AddRange(import.Summary!.UnusableIdentities
+            .Where(it => !(options.Settings.SaslEnabled && it.Identity.StartsWith("sasl:", StringComparison.Ordinal)))
+            .Select(static it => $"No client could use the ACL entry {it.Identity}, as in {it.Example}."));
+        Import.PrintSummary(import.Summary);
+        foreach (var problem in problems.DefaultIfEmpty("none"))
+            ReportRows.Write("problem", problem);
+        return problems.Count == 0;
+    }
+
+    /// <summary>Reads the settings as they would be with the options of the JVM in the file.</summary>
+    private static ServerOptions Options(string config, List<(string Key, string Value)> inJvm, List<string> problems)
+    {
+        try
+        {
+            var options = Serve.Configure(config, [.. inJvm.Select(static it => (it.Key, it.Value, (string?)"the JVM of ZooKeeper"))]);
+            problems.AddRange(options.Notes.Where(static note => note.Level >= LogLevel.Warning).Select(static note => note.Text));
+            return options;
+        }
+        catch (StartRefusedException e)
+        {
+            problems.Add(e.Message);
+            return new();
+        }
+    }
+
+    private static bool IsSetting((string Key, string Value) property) => ConfigKeys.Find(property.Key) is not null
+        || (property.Key != Bare(property.Key) && !OfScripts.Any(start => Bare(property.Key).StartsWith(start, StringComparison.Ordinal)));
+
+    private static string Bare(string key) => key.StartsWith(Prefix, StringComparison.Ordinal) ? key[Prefix.Length..] : key;
+}

@@ -1,0 +1,157 @@
+using System.Buffers.Binary;
+using Microsoft.Extensions.Logging;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Importing;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Cli;
+
+/// <summary>quorate import --follow: passes the logs of a running ZooKeeper to a member, which serves once it has taken over.</summary>
+internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
+{
+    /// <summary>The number of imports that may fail in a row. ZooKeeper can purge or truncate files while they are read.</summary>
+    private const int Attempts = 3;
+
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10), AppendInterval = TimeSpan.FromMilliseconds(1);
+
+    private ServerOptions _options = null!;
+    private TakeoverFiles _takeover = null!;
+    private ZooKeeperFiles _source = null!;
+    private ZooKeeperTail _tail = null!;
+
+    /// <summary>Follows, takes over and serves. Returns the exit code.</summary>
+    public async Task<int> Run(Action<ILoggingBuilder> log, CancellationToken cancel)
+    {
+        while (true)
+            try
+            {
+                return await Serve.Run(Prepare, log, cancel);
+            }
+            catch (InterruptedException e)
+            {
+                Console.WriteLine($"{e.Message}. Importing again.");
+            }
+            catch (OperationCanceledException)
+            {
+                return 0;
+            }
+    }
+
+    /// <summary>Gives the operator's command to the follower of a member.</summary>
+    /// <exception cref="StartRefusedException">No follower is ready.</exception>
+    public static void TakeOver(ServerOptions options)
+    {
+        var takeover = new TakeoverFiles(options.DataDir, options.DataLogDir ?? options.DataDir);
+        if (!takeover.IsCaughtUp)
+            throw new StartRefusedException(takeover.IsTakenOver ? $"The member on {options.DataDir} has taken over already."
+                : $"No follower on {options.DataDir} is ready. Run quorate import --follow, and wait until it prints \"Following\".");
+        FileSync.WriteText(takeover.Command, "");
+        Console.WriteLine("This member takes over as soon as its ZooKeeper has ended. Run this command on the other members, too. "
+            + $"Then stop ZooKeeper on all of them. Until then you can withdraw the command: delete {takeover.Command}.");
+    }
+
+    private ServerOptions Prepare()
+    {
+        _options = configure();
+        var (dataDir, dataLogDir) = (_options.DataDir, _options.DataLogDir ?? _options.DataDir);
+        _takeover = new(dataDir, dataLogDir);
+        if (_takeover.IsTakenOver)
+            return _options;
+        _source = new(dataDir, dataLogDir);
+        Import(dataDir, dataLogDir);
+        GC.Collect();   // the server is about to load the same tree
+        return _options with { Settings = _options.Settings with { FollowsZooKeeper = true }, BeforeServing = Follow };
+    }
+
+    private void Import(string dataDir, string dataLogDir)
+    {
+        using var folder = DataFolder.ForFollowing(dataDir, dataLogDir);
+        _takeover.BeginImport();
+        var import = Read(_source, how with { Limits = _options.Limits, HeldBack = Raft.UncommittedImports });
+        var effects = new Effects();
+        _tail = import.BeginFollowing(NewFolder.Seed(), _options.Settings, effects);
+        NewFolder.Write(folder, effects, import.Completed);
+        if (!import.IsDurable)
+            throw new StartRefusedException(import.Failure!);
+    }
+
+    /// <summary>Reads the files of a ZooKeeper server that may be running, and prints the notes.</summary>
+    /// <exception cref="StartRefusedException">They cannot be imported.</exception>
+    public static FolderImport Read(ZooKeeperFiles source, ImportOptions options)
+    {
+        for (var attempt = 1; ; attempt++)
+            try
+            {
+                // A running server has no log after its newest snapshot until it writes again.
+                var import = source.Read(options with { TrustSnapshot = true });
+                if (import.Refusal is { } refusal)
+                    throw new StartRefusedException(refusal);
+                Cli.Import.PrintNotes(import.Summary!);
+                return import;
+            }
+            catch (StartRefusedException) when (attempt < Attempts)
+            {
+                Thread.Sleep(TimeSpan.FromSeconds(1));
+            }
+    }
+
+    private async Task Follow(QuorateServer server, CancellationToken cancel)
+    {
+        await CatchUp(server, hasEnded: false, cancel);
+        _takeover.NoteCaughtUp();
+        Console.WriteLine($"Following ZooKeeper at zxid {_tail.Last}. To take over: quorate import --take-over {_options.ConfigFile}");
+        // The client port is the lock: while this process has it, no ZooKeeper starts here.
+        string? reported = null;
+        while ((File.Exists(_takeover.Command) ? server.TryBind() : "") is { } taken)
+        {
+            if (taken.Length > 0 && taken != reported)
+                Console.WriteLine($"Taking over as soon as ZooKeeper has ended. {reported = taken}");
+            await Task.Delay(LookInterval, cancel);
+            await CatchUp(server, hasEnded: false, cancel);
+        }
+        // A server that is stopping closes its ports before its log. One that starts from now on fails before it opens a log.
+        for (var ending = _source.Processes(); ending.Count > 0; ending = [.. ending.Intersect(_source.Processes())])
+            await Task.Delay(LookInterval, cancel);
+        await CatchUp(server, hasEnded: true, cancel);
+        if (!configure().Settings.Ensemble.SequenceEqual(_options.Settings.Ensemble))
+            throw new InterruptedException("The members of the ensemble have changed");
+        var epoch = new byte[sizeof(uint)];
+        BinaryPrimitives.WriteUInt32LittleEndian(epoch, _source.AcceptedEpoch());
+        server.Request(OperatorRequest.TakeOver, epoch);
+        await Until(server, static kernel => !kernel.Raft.IsImporting, cancel);
+        _takeover.Commit(_tail.Last);
+        Console.WriteLine($"Took over from ZooKeeper at zxid {_tail.Last}. Clients are served as soon as a majority has taken over.");
+    }
+
+    private async Task CatchUp(QuorateServer server, bool hasEnded, CancellationToken cancel)
+    {
+        do
+        {
+            _tail.Begin(new(_source.SnapshotNames(), _source.LogNames()), hasEnded);
+            while (_tail.Wanted is var (file, offset, length))
+                _tail.Give(_source.ReadLog(file, offset, length));
+            if (_tail.Error is { } error)
+                throw new StartRefusedException(error.ToString());
+            if (_tail.Interruption is { } interruption)
+                throw new InterruptedException(interruption);
+            if (_tail.Found.IsEmpty)
+                continue;
+            server.Request(OperatorRequest.Import, _tail.Found);
+            await Until(server, kernel => kernel.LogEnd == Chain.PositionOf(_tail.Last).Index, cancel);
+        }
+        while (!_tail.IsAtEnd);
+    }
+
+    private static async Task Until(QuorateServer server, Func<Server, bool> holds, CancellationToken cancel)
+    {
+        while (!await server.Queries!.Ask(holds))
+            await Task.Delay(AppendInterval, cancel);
+    }
+
+    /// <summary>The end of a server whose copy does not continue with ZooKeeper's files.</summary>
+#pragma warning disable CA1032, CA1064 // Only this class throws and catches it.
+    private sealed class InterruptedException(string message) : Exception(message);
+#pragma warning restore CA1032, CA1064
+}

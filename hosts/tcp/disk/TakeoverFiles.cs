@@ -1,0 +1,69 @@
+using System.Globalization;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The files in a data folder that say how far the takeover from ZooKeeper is (kernel/docs/design.md#takeover).</summary>
+internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
+{
+    private const string CaughtUp = "caught up";
+
+    /// <summary>While this file exists, the folder is only a copy of ZooKeeper's, and may be incomplete.</summary>
+    private readonly string _following = Path.Combine(dataDir, "quorate.following");
+
+    /// <summary>The file with the last transaction that the member took from ZooKeeper.</summary>
+    private readonly string _taken = Path.Combine(dataDir, "quorate.taken-over");
+
+    /// <summary>The path of the file that is the operator's command.</summary>
+    public string Command { get; } = Path.Combine(dataDir, "quorate.take-over");
+
+    /// <summary>Whether the member has taken over, so that its folder is its own.</summary>
+    public bool IsTakenOver => File.Exists(_taken) && !File.Exists(_following);
+
+    /// <summary>Whether a follower runs, and has reached the end of ZooKeeper's logs since its last import.</summary>
+    public bool IsCaughtUp =>
+        DataFolder.HolderOf(dataDir) is not null && File.Exists(_following) && File.ReadAllText(_following) == CaughtUp;
+
+    /// <summary>Prepares the locked folder for an import: deletes what an earlier follower has left.</summary>
+    /// <exception cref="StartRefusedException">The folder has other data of Quorate.</exception>
+    public void BeginImport()
+    {
+        var found = DiskFiles.Found(dataDir, dataLogDir);
+        if (!File.Exists(_following))
+        {
+            if (found.Count > 0)
+                throw new StartRefusedException($"{dataDir} already holds data of Quorate. If they are out of date, move everything but "
+                    + "myid and version-2 out of the folder. Otherwise use quorate serve.");
+            FileSync.Delete(Command);
+            FileSync.WriteText(_following, "");
+        }
+        File.WriteAllText(_following, "");   // in place: the file must never be missing
+        foreach (var (file, _) in found)
+            FileSync.Delete(DiskFiles.PathOf(file, dataDir, dataLogDir));
+    }
+
+    /// <summary>Records that the follower has reached the end of ZooKeeper's logs.</summary>
+    public void NoteCaughtUp() => File.WriteAllText(_following, CaughtUp);
+
+    /// <summary>Makes the folder the member's own. It must be durable, and the member must not have voted or served yet.</summary>
+    public void Commit(Zxid last)
+    {
+        FileSync.WriteText(_taken, last.Value.ToString(CultureInfo.InvariantCulture));
+        FileSync.Delete(_following);
+        File.Delete(Command);
+    }
+
+    /// <summary>Checks that ZooKeeper has nothing that the folder lacks. The server must hold its ports, so that this stays true.</summary>
+    /// <exception cref="StartRefusedException">The takeover is not complete, or ZooKeeper has taken writes since.</exception>
+    public void RefuseOutdated()
+    {
+        if (File.Exists(_following))
+            throw new StartRefusedException($"{dataDir} is only a copy of ZooKeeper's data. Continue with quorate import --follow.");
+        if (File.Exists(_taken) && ZooKeeperFiles.AreIn(dataDir) && ZooKeeperFiles.AreIn(dataLogDir)
+            && long.TryParse(File.ReadAllText(_taken), CultureInfo.InvariantCulture, out var taken)
+            && new ZooKeeperFiles(dataDir, dataLogDir).History(after: new(taken)).Last is var last && last.Value > taken)
+            throw new StartRefusedException(
+                $"ZooKeeper has run on {dataDir} after the takeover, and has written up to zxid {last}. Quorate lacks these writes. "
+                + "To keep ZooKeeper's data, move everything but myid and version-2 out of the folders of all members. "
+                + "To keep Quorate's and lose these writes, move version-2 away.");
+    }
+}

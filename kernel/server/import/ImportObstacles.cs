@@ -1,0 +1,77 @@
+using System.Text;
+using Quorate.Kernel.Machines;
+using Quorate.Kernel.Trees;
+using Quorate.Kernel.Wire;
+
+namespace Quorate.Kernel.Importing;
+
+/// <summary>What an imported state has that clients could not use as they did at ZooKeeper.</summary>
+internal static class ImportObstacles
+{
+    /// <summary>The bytes of a setData besides path and data: xid, opcode, two lengths and the version.</summary>
+    private const int SetDataOverhead = 5 * sizeof(int);
+
+    /// <summary>The explanation of unusable identities for the operator.</summary>
+    public const string OnIdentities = "The ACLs contain identities that need a setting or are not supported. Those of the scheme sasl "
+        + "grant nothing until clients can authenticate with SASL (java.security.auth.login.config). Those of other schemes grant nothing "
+        + "to any client: change the ACLs in ZooKeeper before the import, or afterwards as the superuser.";
+
+    /// <summary>Finds the identities in ACLs with which no client can authenticate, or only with SASL, in alphabetical order.</summary>
+    public static IReadOnlyList<UnusableIdentity> Identities(Tree tree)
+    {
+        var found = new SortedDictionary<string, UnusableIdentity>(StringComparer.Ordinal);
+        var ofAcl = new List<string>?[tree.Acls.HighWater];   // most znodes share a few lists
+        for (var slot = Tree.Root; slot != Tree.None; slot = tree.NextInSubtree(slot, Tree.Root))
+            foreach (var identity in ofAcl[tree.AclOf(slot)] ??= Identities(tree.Acls[tree.AclOf(slot)]))
+                found[identity] = found.TryGetValue(identity, out var known)
+                    ? known with { Znodes = known.Znodes + 1 }
+                    : new(identity, 1, Encoding.UTF8.GetString(tree.PathOf(slot)));
+        return new List<UnusableIdentity>(found.Values);
+    }
+
+    /// <summary>Describes each limit that the state exceeds, with the setting that raises it.</summary>
+    public static List<string> Sizes(Machine machine, Limits limits)
+    {
+        var (tree, largest, request, levels, ephemerals, entries) = (machine.Tree, Tree.Root, 0, 0, 0, 0);
+        for (var slot = Tree.Root; slot != Tree.None; slot = tree.NextInSubtree(slot, Tree.Root))
+        {
+            if (SetDataOverhead + tree.PathOf(slot).Length + tree.DataOf(slot, out _).Length is var bytes && bytes > request)
+                (largest, request) = (slot, bytes);
+            levels = Math.Max(levels, tree.PathOf(slot).Count((byte)'/'));
+            entries = Math.Max(entries, tree.Acls[tree.AclOf(slot)].Count);
+            if (tree.ZnodeOf(slot) is { IsEphemeral: true } znode)
+                ephemerals = Math.Max(ephemerals, tree.EphemeralCountOf(znode.EphemeralOwner));
+        }
+        var exceeded = new List<string>();
+        if (request > limits.FrameBytes)
+            exceeded.Add(FormattableString.Invariant($"Writing {Encoding.UTF8.GetString(tree.PathOf(largest))} takes {request} bytes, ")
+                + "more than jute.maxbuffer allows. Quorate does not see the options of ZooKeeper's JVM: set jute.maxbuffer in every "
+                + FormattableString.Invariant($"zoo.cfg to the value there, at least {request}."));
+        Check(tree.Count, limits.Znodes, "znodes", "maxZnodes");
+        Check(tree.Bytes, limits.DataBytes, "bytes of paths and data", "maxDataBytes");
+        Check(tree.Acls.Bytes, limits.AclBytes, "bytes of ACLs", "maxAclBytes");
+        Check(machine.Sessions.Count, limits.Sessions, "sessions", "maxSessions");
+        Check(levels, limits.PathDepth, "levels in a path", "maxPathLevels");
+        Check(entries, limits.AclEntries, "entries in an ACL", "maxAclEntries");
+        Check(ephemerals, limits.EphemeralsPerSession, "ephemerals of a session", "maxEphemeralsPerSession");
+        return exceeded;
+
+        void Check(long size, long limit, string unit, string key)
+        {
+            if (size > limit)
+                exceeded.Add(FormattableString.Invariant($"There are {size} {unit}, but Quorate would allow {limit}. ")
+                    + $"Set quorate.{key} in every zoo.cfg.");
+        }
+    }
+
+    private static List<string> Identities(AclList acl)
+    {
+        var identities = new List<string>();
+        foreach (var entry in acl)
+            if (!Schemes.IsInLists(entry.Scheme)
+                && $"{Encoding.UTF8.GetString(entry.Scheme)}:{Encoding.UTF8.GetString(entry.Id)}" is var identity
+                && !identities.Contains(identity))
+                identities.Add(identity);
+        return identities;
+    }
+}

@@ -1,0 +1,140 @@
+using System.Buffers.Binary;
+using Quorate.Kernel.Machines;
+using Quorate.Kernel.Wire;
+
+namespace Quorate.Kernel.Importing;
+
+/// <summary>The place of a record in a log.</summary>
+internal sealed record LogPlace(string File, long Offset, TxnHeader Header);
+
+/// <summary>A reader that follows the logs of a running ZooKeeper server (docs/design.md#takeover).</summary>
+/// <remarks>
+/// It reads in rounds: <see cref="Begin"/> takes the names of the files, and <see cref="Give"/> the bytes that are <see cref="Wanted"/>.
+/// Each round first reads the last known record again. ZooKeeper truncates a log before it writes the next one, so if that record is still
+/// there after the folder was listed, everything that the listed logs have after it continues the known history.
+/// </remarks>
+/// <param name="last">The last imported transaction.</param>
+/// <param name="known">The last record that the import has read; null if there was none.</param>
+/// <param name="largest">The size of the largest transaction that fits into an entry, in bytes.</param>
+internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
+{
+    private const int PortionBytes = 64 << 10;
+
+    private readonly Queue<ZooKeeperFile> _logs = new();
+    private readonly Arena _found = new();
+    private ZooKeeperFolder _folder = null!;
+    private LogPlace? _known = known;
+    private Zxid _nextEpoch;
+    private bool _hasEnded;
+
+    /// <summary>The last transaction that was found.</summary>
+    public Zxid Last { get; private set; } = last;
+
+    /// <summary>The part of a log that is needed next; null at the end of a round.</summary>
+    public (string File, long Offset, int Length)? Wanted { get; private set; }
+
+    /// <summary>The transactions that this round has found, each after its length (4 bytes, big-endian).</summary>
+    public ReadOnlySpan<byte> Found => _found.Written;
+
+    /// <summary>Whether this round has reached the end of the logs.</summary>
+    public bool IsAtEnd { get; private set; }
+
+    /// <summary>Why the logs do not continue what was read, so that the import has to start again; null while they do.</summary>
+    public string? Interruption { get; private set; }
+
+    /// <summary>The damage in a log that ZooKeeper no longer writes; null if none was found.</summary>
+    public ImportError? Error { get; private set; }
+
+    /// <summary>Whether a transaction can become an entry of a log.</summary>
+    public static bool IsEntry(in LogRecord record, int largest) =>
+        record.Transaction.Length <= largest && ZooKeeperReplay.CanApply(record.Transaction);
+
+    /// <summary>Begins a round.</summary>
+    /// <param name="folder">The files, listed after the last round.</param>
+    /// <param name="hasEnded">Whether ZooKeeper had ended before they were listed.</param>
+    public void Begin(ZooKeeperFolder folder, bool hasEnded)
+    {
+        (_folder, _hasEnded, IsAtEnd) = (folder, hasEnded, false);
+        _found.Clear();
+        _logs.Clear();
+        foreach (var log in folder.LogsAfter(_known is null ? Last : new(_known.Header.Zxid.Value - 1)))
+            if (log.Name != _known?.File)
+                _logs.Enqueue(log);
+        if (_known is null)
+            NextLog();
+        else
+            Wanted = (_known.File, _known.Offset, PortionBytes);
+    }
+
+    /// <summary>Takes the wanted bytes. They are fewer at the end of the file, and none if it is gone.</summary>
+    public void Give(ReadOnlySpan<byte> bytes)
+    {
+        var (file, offset, length) = Wanted!.Value;
+        var log = new ZooKeeperLog(file, bytes, offset);
+        var before = _known;
+        Wanted = null;
+        var isIntact = offset == 0 || (log.MoveNext() && log.Current.Header == _known!.Header);
+        while (isIntact && log.MoveNext())
+            if (!Take(log.Current))
+                return;
+        if (_known != before)
+            return;
+        if (bytes.Length == length && IsCut(bytes[log.End..]))
+            Wanted = (file, offset, 2 * length);
+        else if (!isIntact)
+            Interruption = $"ZooKeeper has truncated or deleted {file}";
+        else if (log.Error is not null && (_hasEnded || _logs.Count > 0))
+            Error = log.Error;   // otherwise ZooKeeper may be writing the record
+        else
+            NextLog();
+    }
+
+    private static bool IsCut(ReadOnlySpan<byte> rest) => rest.Length <= ZooKeeperLog.FrameLength
+        || BinaryPrimitives.ReadInt32BigEndian(rest[sizeof(long)..]) >= rest.Length - ZooKeeperLog.FrameLength;
+
+    private void NextLog()
+    {
+        if (_logs.TryDequeue(out var log))
+            Wanted = (log.Name, 0, PortionBytes);
+        else
+            IsAtEnd = !_hasEnded || HasNoSnapshotBefore(new(long.MaxValue));   // until then a snapshot can be ahead of its log
+    }
+
+    /// <summary>Takes the next record. Returns false if the round ends before it.</summary>
+    private bool Take(in LogRecord record)
+    {
+        var zxid = record.Header.Zxid;
+        if (zxid > Last)
+        {
+            if (!ZooKeeperState.Follows(zxid, Last))
+                Interruption = $"ZooKeeper has logged {zxid} directly after {Last}";
+            else if (!IsEntry(record, largest))
+                Interruption = $"Transaction {zxid} is larger than jute.maxbuffer, or unknown";
+            if (Interruption is not null || (zxid.Epoch != Last.Epoch && !MayBeginEpoch(zxid)))
+                return false;
+            new JuteWriter(_found).Buffer(record.Transaction);
+            Last = zxid;
+        }
+        _known = record.Place;
+        return true;
+    }
+
+    /// <summary>
+    /// Whether the first transaction of an epoch continues the last one. A snapshot of the new leader replaces the history without a
+    /// truncation. Only a listing that is later than the record shows that there is none.
+    /// </summary>
+    private bool MayBeginEpoch(Zxid first)
+    {
+        var wasSeen = _nextEpoch == first;
+        _nextEpoch = first;
+        return wasSeen && HasNoSnapshotBefore(first);
+    }
+
+    private bool HasNoSnapshotBefore(Zxid next)
+    {
+        foreach (var snapshot in _folder.Snapshots)
+            if (snapshot.Zxid > Last && snapshot.Zxid < next)
+                Interruption = $"ZooKeeper has received {snapshot.Name} in place of its log";
+        return Interruption is null;
+    }
+}

@@ -1,0 +1,114 @@
+using CsCheck;
+using Quorate.Kernel;
+using Quorate.Kernel.Importing;
+using Quorate.Kernel.Machines;
+using Quorate.Kernel.Wire;
+
+namespace Quorate.Tests.Import;
+
+/// <summary>Following the files of a ZooKeeper server that writes, elects, truncates and purges.</summary>
+public class TailTests
+{
+    private enum Step
+    {
+        Write, WriteLarge, WritePartly, Read, Snapshot, Elect, Restart, Purge, Truncate, ReceiveSnapshot,
+    }
+
+    private static Gen<(Step, int)[]> Steps(Step last) =>
+        Gen.Frequency((4, Gen.Const(Step.Write)), (2, Gen.Const(Step.Read)), (4, Gen.Int[0, (int)last].Select(static it => (Step)it)))
+            .Select(Gen.Int[0, 600]).Array[1, 30];
+
+    [Fact]
+    public void A_follower_ends_with_the_state_of_its_ZooKeeper_whatever_that_does() =>
+        Steps(Step.ReceiveSnapshot).Sample(static steps => Follow(steps), iter: 150);
+
+    [Fact]
+    public void Writes_snapshots_and_elections_need_no_second_import() =>
+        Steps(Step.Restart).Sample(static steps => Assert.Equal(0, Follow(steps)), iter: 60);
+
+    [Theory, InlineData(true, "truncated"), InlineData(false, "in place of its log")]
+    public void A_replaced_tail_starts_the_import_again(bool truncates, string reason)
+    {
+        var member = new ZooKeeperMember();
+        var tail = TailOf(member.Import(0));
+        member.Append(new(new(new Term(1), 1), 0));
+        member.Append(new(new(new Term(1), 2), 8));
+        _ = member.Read(tail, hasEnded: false).Count();
+        if (truncates)
+            member.Truncate(1);
+        else
+            member.Receive(new(2), 1);
+        member.Append(new(new(new Term(2), 1), 16));
+        Assert.All(member.Read(tail, hasEnded: false), Assert.Empty);
+        Vectors.Says(reason, tail.Interruption);
+    }
+
+    [Fact]
+    public void A_damaged_record_is_an_error_once_ZooKeeper_has_ended()
+    {
+        var tail = TailOf(new ZooKeeperMember().Import(0));
+        var log = new LogFile().Create(1, "/a", 1).Create(2, "/b", 2).Bytes();
+        log[40] ^= 1;
+        foreach (var hasEnded in (bool[])[false, true])
+        {
+            tail.Begin(new([], ["log.1"]), hasEnded);
+            tail.Give(log);
+            Assert.Equal(hasEnded, tail.Error is not null);
+        }
+    }
+
+    private static ZooKeeperTail TailOf(FolderImport import) => import.BeginFollowing(1, new(), new());
+
+    /// <summary>Returns how often the import has started again.</summary>
+    private static int Follow((Step, int)[] steps)
+    {
+        var (member, next, restarts) = (new ZooKeeperMember(), new Zxid(new Term(1), 1), 0);
+        var (tail, state) = Import(0);
+        foreach (var (step, number) in steps)
+        {
+            if (step is Step.Write or Step.WriteLarge or Step.WritePartly)
+            {
+                member.Append(new(next, step == Step.WriteLarge && number < 100 ? Txn.Large : number));
+                (member.Unwritten, next) = (step == Step.WritePartly ? 1 + number % 40 : 0, new(next.Value + 1));
+            }
+            if (step is Step.Elect or Step.Truncate or Step.ReceiveSnapshot)
+                next = new(next.Epoch.Next, 1);
+            if (step == Step.Read)
+                Read(hasEnded: false, number);
+            else if (step == Step.Snapshot)
+                member.Snapshot();
+            else if (step == Step.Purge)
+                member.Purge();
+            else if (step is Step.Restart or Step.Truncate)
+                member.Truncate(step == Step.Truncate ? number % 4 : 0);
+            else if (step == Step.ReceiveSnapshot)
+                member.Receive(next.Epoch, number % 4);
+        }
+        member.Unwritten = 0;
+        Read(hasEnded: true, 3);
+        Assert.Equal(ZooKeeperMember.Lines(ZooKeeperMember.StateOf(member.History)), ZooKeeperMember.Lines(state));
+        return restarts;
+
+        (ZooKeeperTail, Machine) Import(int heldBack)
+        {
+            var import = Vectors.Import(member.Files, new() { HeldBack = heldBack });
+            Assert.Null(import.Error);
+            return (import.Tail(), import.State!.Machine);
+        }
+
+        void Read(bool hasEnded, int number)
+        {
+            for (var imports = 0; ; imports++, restarts++)
+            {
+                foreach (var found in member.Read(tail, hasEnded))
+                    for (var reader = new JuteReader(found); !reader.Rest.IsEmpty;)
+                        Assert.True(new ZooKeeperReplay(state).TryApply(reader.NonNull(), out _));
+                Assert.Null(tail.Error);
+                if (tail.Interruption is null)
+                    return;
+                Assert.True(imports == 0, $"A new import does not help: {tail.Interruption}");
+                (tail, state) = Import(number % 8);
+            }
+        }
+    }
+}
