@@ -22,6 +22,8 @@ switch (args.FirstOrDefault())
         return await FailedCalls.Run(args[1..]);
     case OrdersInstance.Verb:
         return await OrdersInstance.Run(args[1..]);
+    case "writer":
+        return await RoundTripWriter.Run(args[1..]);
     case "flood":
         return await Flood.Run(args[1..]);
     case "memory-start":
