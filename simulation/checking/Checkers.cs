@@ -34,38 +34,24 @@ internal sealed class Checkers(EventQueue events)
     /// <summary>Adds a line to the log.</summary>
     public void Write(string text, ServerId member = default) => Log.Add(new(events.Now, member, text));
 
-    public void Started(ServerId member)
-    {
-        foreach (var checker in _checkers)
-            checker.Started(member);
-    }
+    public void Started(ServerId member) => Array.ForEach(_checkers, checker => checker.Started(member));
 
-    public void Failed(ServerId member, string reason)
-    {
-        foreach (var checker in _checkers)
-            checker.Failed(member, reason);
-    }
+    public void Failed(ServerId member, string reason) => Array.ForEach(_checkers, checker => checker.Failed(member, reason));
 
     public void Ended(ServerId member)
     {
         Write($"member {member} has stopped.", member);
-        foreach (var checker in _checkers)
-            checker.Ended(member);
+        Array.ForEach(_checkers, checker => checker.Ended(member));
     }
 
-    public void Wiped(ServerId member)
-    {
-        foreach (var checker in _checkers)
-            checker.Wiped(member);
-    }
+    public void Wiped(ServerId member) => Array.ForEach(_checkers, checker => checker.Wiped(member));
 
     public void CutOver(LogIndex start, bool losesWrites) => Array.ForEach(_checkers, checker => checker.CutOver(start, losesWrites));
 
     public void Became(ServerId member, Role role, Term term, ServerId leader)
     {
         Write($"member {member} is {role} of term {term}{(leader == default ? "" : $", led by {leader}")}.", member);
-        foreach (var checker in _checkers)
-            checker.Became(member, role, term, leader);
+        Array.ForEach(_checkers, checker => checker.Became(member, role, term, leader));
     }
 
     public void Committed(ServerId member, LogIndex index, Term term, ulong chain)
@@ -80,41 +66,24 @@ internal sealed class Checkers(EventQueue events)
             checker.Applied(member, entry);
     }
 
-    public void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest)
-    {
-        foreach (var checker in _checkers)
-            checker.Installed(member, index, zxid, digest);
-    }
+    public void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest) =>
+        Array.ForEach(_checkers, checker => checker.Installed(member, index, zxid, digest));
 
     public void Truncated(ServerId member, LogIndex keep)
     {
         Write($"member {member} truncates its log after entry {keep}.", member);
-        foreach (var checker in _checkers)
-            checker.Truncated(member, keep);
+        Array.ForEach(_checkers, checker => checker.Truncated(member, keep));
     }
 
     public void Noted(ServerId member, NoteLevel level, string text)
     {
         Write($"member {member}: {(level >= NoteLevel.Warning ? $"{level}: " : "")}{text}", member);
-        foreach (var checker in _checkers)
-            checker.Noted(member, level, text);
+        Array.ForEach(_checkers, checker => checker.Noted(member, level, text));
     }
 
-    public void Entered(Phase phase)
-    {
-        foreach (var checker in _checkers)
-            checker.Entered(phase, events.Now);
-    }
+    public void Entered(Phase phase) => Array.ForEach(_checkers, checker => checker.Entered(phase, events.Now));
 
-    public void Inspect()
-    {
-        foreach (var checker in _checkers)
-            checker.Inspect(events.Now);
-    }
+    public void Inspect() => Array.ForEach(_checkers, checker => checker.Inspect(events.Now));
 
-    public void EndRun()
-    {
-        foreach (var checker in _checkers)
-            checker.RunEnding(events.Now);
-    }
+    public void EndRun() => Array.ForEach(_checkers, checker => checker.RunEnding(events.Now));
 }

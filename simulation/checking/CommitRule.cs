@@ -12,31 +12,25 @@ namespace Quorate.Simulation.Checking;
 /// </remarks>
 internal sealed class CommitRule : Checker
 {
-    private readonly Dictionary<ServerId, Term> _leads = [];
-    private readonly Dictionary<ServerId, (LogIndex Index, Term Term)> _committed = [];   // for leaders, since they began to lead
+    private readonly Dictionary<ServerId, (Term Led, LogIndex Index, Term Term)> _leaders = [];   // with the last entry that each commits
 
     /// <inheritdoc/>
     public override void Became(ServerId member, Role role, Term term, ServerId leader)
     {
-        _committed.Remove(member);
         if (role == Role.Leader)
-            _leads[member] = term;
+            _leaders[member] = (term, default, term);
         else
-            _leads.Remove(member);
+            _leaders.Remove(member);
     }
 
     /// <inheritdoc/>
-    public override void Ended(ServerId member)
-    {
-        _leads.Remove(member);
-        _committed.Remove(member);
-    }
+    public override void Ended(ServerId member) => _leaders.Remove(member);
 
     /// <inheritdoc/>
     public override void Committed(ServerId member, LogIndex index, Term term, ulong chain)
     {
-        if (_leads.ContainsKey(member))
-            _committed[member] = (index, term);
+        if (_leaders.TryGetValue(member, out var last))
+            _leaders[member] = (last.Led, index, term);
     }
 
     /// <summary>
@@ -44,8 +38,7 @@ internal sealed class CommitRule : Checker
     /// </summary>
     public override void Applied(ServerId member, in AppliedEntry entry)
     {
-        if (_committed.TryGetValue(member, out var last) && last.Term < _leads[member])
-            Report($"Member {member}, which leads term {_leads[member]}, has committed up to entry {last.Index}, "
-                + $"which is of term {last.Term}.");
+        if (_leaders.TryGetValue(member, out var last) && last.Term < last.Led)
+            Report($"Member {member}, which leads term {last.Led}, has committed up to entry {last.Index}, which is of term {last.Term}.");
     }
 }

@@ -18,7 +18,7 @@ namespace Quorate.Simulation.Checking;
 internal sealed class DiskFirst(World world) : Checker
 {
     /// <summary>A flush of the journal that is in progress, or that waits for an earlier one.</summary>
-    private readonly record struct Batch(DiskTicket Ticket, LogIndex Through, bool HasEnded);
+    private readonly record struct Batch(DiskTicket Ticket, LogIndex Through);
 
     /// <summary>
     /// The known state of a member's disk. For files with two slots it holds the last written and the last flushed content.
@@ -32,6 +32,7 @@ internal sealed class DiskFirst(World world) : Checker
         public DiskTicket StateFlush { get; set; }
         public DiskTicket MarkFlush { get; set; }
         public List<Batch> Batches { get; } = [];
+        public HashSet<DiskTicket> Ended { get; } = [];
         /// <summary>The last flushed entry of the journal. After a start, everything that the server found counts as flushed.</summary>
         public LogIndex Flushed { get; set; } = LogIndex.Max;
         public LogIndex Written { get; set; } = LogIndex.Max;
@@ -42,6 +43,7 @@ internal sealed class DiskFirst(World world) : Checker
     }
 
     private readonly Member?[] _members = new Member?[byte.MaxValue + 1];   // by id
+    private readonly LogPosition[] _newest = new LogPosition[byte.MaxValue + 1];
 
     /// <inheritdoc/>
     public override void Started(ServerId member) => _members[member.Value] = new();
@@ -81,6 +83,9 @@ internal sealed class DiskFirst(World world) : Checker
     /// <summary>Returns the last entry that a member may have flushed.</summary>
     public LogIndex FlushedBy(ServerId member) => _members[member.Value]!.Flushed;
 
+    /// <summary>Returns the newest entry that a member has ever written to its journal or named in its superblock.</summary>
+    public LogPosition NewestOf(ServerId member) => _newest[member.Value];
+
     /// <summary>Checks a message to another member.</summary>
     public void Sends(ServerId member, ServerId to, ReadOnlySpan<byte> frame)
     {
@@ -109,7 +114,7 @@ internal sealed class DiskFirst(World world) : Checker
                 known.SegmentEnds[request.Place.File.Number] = known.Written;
                 break;
             case (EffectKind.DiskFlush, DiskFileKind.Journal):
-                known.Batches.Add(new(request.Ticket, known.Written, false));
+                known.Batches.Add(new(request.Ticket, known.Written));
                 break;
             case (EffectKind.DiskWrite, DiskFileKind.Superblock) when SuperblockImage.Read(bytes, 0, out var image) == BlockCondition.Valid:
                 ref var slot = ref known.WrittenStates[request.Place.Offset / SuperblockImage.SlotBytes];
@@ -117,6 +122,7 @@ internal sealed class DiskFirst(World world) : Checker
                     && !world.Members[world.NodeOf(member)].Disk.HasFailed)
                     Report($"Member {member} replaces its snapshot up to entry {slot.Snapshot.Position.Index} by an older one.");
                 slot = image.State;
+                Holds(member, slot.Snapshot.Position);
                 break;
             case (EffectKind.DiskFlush, DiskFileKind.Superblock):
                 known.StateFlush = request.Ticket;
@@ -147,8 +153,9 @@ internal sealed class DiskFirst(World world) : Checker
             known.WrittenStates.CopyTo(known.States, 0);
         else if (known.MarkFlush == ticket)
             known.Mark = known.WrittenMark;
-        Ended(known.Batches, ticket);
-        while (known.Batches.Count > 0 && known.Batches[0].HasEnded)
+        if (known.Batches.Count > 0)
+            known.Ended.Add(ticket);
+        while (known.Batches.Count > 0 && known.Ended.Contains(known.Batches[0].Ticket))
         {
             known.Flushed = known.Batches[0].Through;
             known.Batches.RemoveAt(0);
@@ -165,25 +172,15 @@ internal sealed class DiskFirst(World world) : Checker
             rest = rest[JournalRecord.SizeOf(last.BodyLength)..])
             last = JournalRecord.Read(rest);
         known.Written = last.Index;
+        Holds(member, new(last.Index, last.Term, last.Chain));
         if (known.Cut is { } cut && known.Mark.Position.Index > cut)
             Report($"Member {member} writes after entry {cut}, where its log was truncated, "
                 + $"but its tail mark is at entry {known.Mark.Position.Index}.");
         known.Cut = null;
     }
 
-    /// <summary>Marks a flush as completed. The numbers of tickets ascend, whichever component sent the request.</summary>
-    private static void Ended(List<Batch> batches, DiskTicket ticket)
-    {
-        var (low, high) = (0, batches.Count - 1);
-        while (low <= high)
-        {
-            var middle = (low + high) / 2;
-            if (batches[middle].Ticket == ticket)
-                batches[middle] = batches[middle] with { HasEnded = true };
-            (low, high) = DiskTickets.NumberOf(batches[middle].Ticket) < DiskTickets.NumberOf(ticket)
-                ? (middle + 1, high) : (low, middle - 1);
-        }
-    }
+    private void Holds(ServerId member, LogPosition entry) =>
+        _newest[member.Value] = entry.IsNewerThan(NewestOf(member)) ? entry : NewestOf(member);
 
     private void Drops(ServerId member, Member known, ulong snapshot)
     {

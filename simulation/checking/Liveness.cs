@@ -1,183 +1,246 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Storage;
-using Quorate.Simulation.Histories;
+using Quorate.Kernel.Consensus;
+using Quorate.Simulation.Net;
 using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of liveness. At the end of the calm phase one member of the healthy core leads, and the others follow it. All have applied
-/// the same log to the same state, including every entry that was ever applied, and no client of the core waits for a reply.
+/// The one place that computes when progress is due (docs/liveness.md), and the checker of the properties that need nothing else. All
+/// conditions and limits follow from the scenario and from what the world saw. What a server says of itself can only count against it.
 /// </summary>
-/// <remarks>
-/// A core that does not reach this state is excused only with proof: injected damage must have destroyed a committed entry on each member
-/// of the core that ever had it. <see cref="FaultAtlas"/> reports what was destroyed. This checker knows which members had which entries,
-/// and what was committed.
-/// </remarks>
-internal sealed class Liveness : HistoryChecker
+internal sealed class Liveness(World world) : Checker
 {
-    /// <summary>The time within which a reply may be missing. A ping may wait for the next heartbeat.</summary>
-    private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(2);
+    /// <summary>The election timeouts for which a member may remember a delay, and the doublings that a delay may cause.</summary>
+    private const int MemoryTimeouts = 66, Doublings = 3;
 
-    private sealed class Member
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    /// <summary>When a member last was not leaderless, was not stopping, and heard its leader or a follower.</summary>
+    private record struct LastSeen(TrueTime Led, TrueTime NotStopping, TrueTime Heard);
+
+    private readonly Settings _settings = world.Scenario.Settings;
+    private readonly TrueTime[,] _heard = new TrueTime[world.Scenario.Servers, world.Scenario.Servers];   // by receiver and sender
+    private readonly LastSeen[] _last = new LastSeen[world.Scenario.Servers];
+    private readonly TrueTime[] _raisedUntil = new TrueTime[Doublings];
+    private (Term Term, TrueTime At) _firstElection;
+    private TrueTime _roleChangedAt, _disturbedAt, _obstructedAt, _ledAt, _normalAt, _stalledSince = TrueTime.Never;
+    private LogIndex _committed;
+    private long _lostFrames, _load, _demand;
+
+    /// <summary>Whether something is due that the end of the calm phase must wait for.</summary>
+    public bool IsPending { get; private set; }
+
+    /// <summary>The longest step that the world saw: a frame in transit, a wait for a busy member, and a disk request.</summary>
+    public TimeSpan Hop => world.Network.LongestTransit + world.Members.Max(static it => it.LongestWait + it.Disk.LongestRequest);
+
+    /// <summary>The time that the core has to come to rest. Each election may wait for two raised timeouts.</summary>
+    public TimeSpan RestLimit => world.Scenario.Calm + 6 * (AllowedTimeout - _settings.ElectionTimeout);
+
+    /// <summary>The shortest calm phase. In every 16th seed it lasts until raised timeouts must have come down.</summary>
+    public TimeSpan CalmMin => world.Seed % 16 == 5 && world.Scenario.Members > 1 ? 1.3 * Memory : TimeSpan.Zero;
+
+    private TimeSpan Slack => Second + 20 * Hop;
+
+    private TimeSpan LeaderlessLimit => OnAnyClock(_settings.LeaderlessTimeout * 5 / 3) + 2 * Second + Slack;
+
+    private TimeSpan Memory => OnAnyClock(MemoryTimeouts * _settings.ElectionTimeout) + Second;
+
+    /// <summary>The longest election timeout that the recent delays and elections justify.</summary>
+    private TimeSpan AllowedTimeout => _settings.ElectionTimeout * (1 << _raisedUntil.Count(until => until > world.Now));
+
+    /// <summary>Returns the time under a working leader in which a session must be closed, if its timer needs a given span.</summary>
+    /// <remarks>After a pause the leader reads for up to a second, twice. A transfer of leadership delays its entries.</remarks>
+    public TimeSpan ExpiryLimit(TimeSpan span) => OnAnyClock(span + 2 * Second + 2 * _settings.ElectionTimeout) + Slack;
+
+    /// <summary>
+    /// Returns since when a member has been connected to a working leader without a disturbance: a change of roles or of the connected
+    /// members, a lost frame, or a failpoint. Returns never if it is not, and in worlds whose members change.
+    /// </summary>
+    public TrueTime SettledSince(MemberComputer member)
     {
-        public (Role Role, Term Term, ServerId Leader) Status { get; set; }
-        public LogIndex Index { get; set; }
-        public Digest Digest { get; set; }
-        public LogIndex Held { get; set; }   // the last entry that it ever applied or knew to be committed
+        var counts = world.Counts;
+        var lost = counts[FaultClass.Loss] + counts[FaultClass.Break] + counts[FaultClass.Overflow] + counts[FaultClass.Reorder];
+        if (lost > _lostFrames)
+            (_lostFrames, _disturbedAt) = (lost, world.Now);
+        return world.QuorumHealth.IsLed(member) && !world.Scenario.ChangesMembers
+            ? TrueTime.Later(_disturbedAt, TrueTime.Later(_roleChangedAt, world.QuorumHealth.ChangedAt)) : TrueTime.Never;
     }
 
-    private readonly SortedDictionary<byte, Member> _members = [];
-    private readonly HashSet<Operation> _open = [];
-    private readonly List<(LogIndex Index, ServerId Member)> _destroyed = [];
-    private IReadOnlyList<ServerId> _core = [];
-    private IReadOnlyCollection<int> _clients = [];
-    private bool _othersMayLead;
-    private LogIndex _applied;
+    /// <summary>Returns whether a server may touch the session of a connection, because it has not held it for too long.</summary>
+    public bool MayKeepAlive(ClientLink link) =>
+        link.IsKeptAlive && world.Now - TrueTime.Later(link.HeldSince, link.ServedAt) <= OnAnyClock(link.Member.Settings.MaxSessionTimeout);
 
-    /// <summary>The last entry that is known to be committed.</summary>
-    public LogPosition LastCommitted { get; private set; }
-
-    /// <summary>The proof that damage destroyed an entry which the core must treat as committed, or null.</summary>
-    public string? PossibleLoss { private get; set; }
-
-    /// <summary>The proof that damage destroyed committed data, or null. It excuses a core that makes no progress.</summary>
-    public string? ProofOfLoss
+    /// <summary>Records a ping in the inbox of a member. It must keep its session alive if it can reach the leader in time.</summary>
+    public void PingArrived(ClientLink link)
     {
-        get
+        var (member, at, term) = (link.Member, world.Now, link.Member.Term);
+        if (member.ReadsBeforeExpiry)
         {
-            foreach (var (index, _) in _destroyed)
-            {
-                var holders = Candidates.Where(member => Of(member).Held >= index).ToList();
-                if (index <= LastCommitted.Index && holders.TrueForAll(holder => _destroyed.Contains((index, holder))))
-                {
-                    var targets = _destroyed.Where(one => one.Index == index).Select(static one => one.Member);
-                    return $"Entry {index} was committed, but no member of the core has it any more: "
-                        + $"injected damage has destroyed it on {Text(targets)}.";
-                }
-            }
-            return PossibleLoss;
+            world.HistoryCheckers.Expiry.TouchArrived(link.Session, member.Id, member.Taken + member.InboxCount);
+            world.HistoryCheckers.Expiry.PingArrived(link, () => at, leader => leader == member.Id && member.Term == term);
         }
+        else if (!member.Leads)
+            world.HistoryCheckers.Expiry.PingArrived(link, ReportedBy, leader =>
+                leader == world.Leader?.Id && SettledSince(member) + Slack <= at && link.ClosedAt > ReportedBy());
+
+        // A report may wait for the one before it, which is repeated after a third of the shortest session timeout.
+        TrueTime ReportedBy() => at + OnAnyClock(_settings.MinSessionTimeout / 3 + _settings.HeartbeatInterval) + 10 * Hop;
     }
 
-    /// <summary>Sets the expectations at the beginning of the calm phase.</summary>
-    /// <param name="core">The healthy members, which must agree in the end.</param>
-    /// <param name="clients">The clients that must receive all replies.</param>
-    /// <param name="othersMayLead">Whether the other members are healthy, too, so that one of them may lead.</param>
-    public void BeginCalm(IReadOnlyList<ServerId> core, IReadOnlyCollection<int> clients, bool othersMayLead = false) =>
-        (_core, _clients, _othersMayLead) = (core, clients, othersMayLead);
-
-    /// <summary>Records that damage destroyed a member's copy of an entry, in its journal and in all snapshots that contained it.</summary>
-    public void Destroyed(ServerId member, LogIndex index)
+    /// <summary>Records a report of a touch in the inbox of a leader.</summary>
+    public void TouchReported(SessionId session, MemberComputer leader, MemberComputer from)
     {
-        if (!_destroyed.Contains((index, member)))
-            _destroyed.Add((index, member));
+        world.HistoryCheckers.Expiry.TouchReported(session, mayBeLate: SettledSince(from) + Second > world.Now);
+        if (leader.ReadsBeforeExpiry)
+            world.HistoryCheckers.Expiry.TouchArrived(session, leader.Id, leader.Taken + leader.InboxCount);
     }
 
-    /// <summary>
-    /// Records an entry that is flushed on a majority of the voters. It may have been acknowledged, even if no member knows that.
-    /// </summary>
-    public void Flushed(LogPosition entry) => LastCommitted = entry.Index > LastCommitted.Index ? entry : LastCommitted;
+    /// <summary>Records that a member reads a frame of another. A long silence of leader or follower justifies a longer timeout.</summary>
+    public void Read(MemberComputer member, ServerId from, PeerKind kind)
+    {
+        if (kind is not (PeerKind.Append or PeerKind.Heartbeat or PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer))
+            return;
+        ref var heard = ref _heard[member.Node, world.NodeOf(from)];
+        var silence = world.Now - TrueTime.Later(heard, _firstElection.At + -_settings.HeartbeatInterval);
+        heard = _last[member.Node].Heard = world.Now;
+        if (silence > member.Settings.HeartbeatInterval)
+            Justify(OnAnyClock(4 * silence) - 3 * member.Settings.HeartbeatInterval);
+    }
 
-    /// <summary>
-    /// Returns an operation that was issued before the given time and still has no reply, or null. Only clients of the core count.
-    /// </summary>
-    public Operation? Waiting(TrueTime since) =>
-        _open.FirstOrDefault(operation => operation.Called < since && _clients.Contains(operation.Client));
+    /// <summary>Records that a member has ended a batch.</summary>
+    public void Ran(MemberComputer member)
+    {
+        if (member.Leads && member.Server!.LogEnd > _committed)
+            _stalledSince = TrueTime.Earlier(_stalledSince, world.Now);
+    }
+
+    /// <summary>Records a frame to another member. A pre-vote in the first term shows a failed election.</summary>
+    public void Sends(MemberComputer member, ReadOnlySpan<byte> frame)
+    {
+        _load += 1 + frame.Length / 1024;
+        if (_firstElection != default && member.Term == _firstElection.Term && PeerCodec.KindOf(frame) == PeerKind.PreVote)
+            Justify(_settings.ElectionTimeoutMax);
+    }
+
+    /// <summary>Counts a disk request as load, like a frame or a further kilobyte in it.</summary>
+    public void CountLoad() => _load++;
+
+    /// <summary>Counts a request of a client or a reply to it, which justifies load.</summary>
+    public void CountDemand(int bytes) => _demand += 1 + bytes / 1024;
 
     /// <inheritdoc/>
-    public override void CutOver(LogIndex start, bool losesWrites) => (_applied, LastCommitted) = (start, default);
+    public override void Became(ServerId member, Role role, Term term, ServerId leader)
+    {
+        _roleChangedAt = _last[world.NodeOf(member)].Led = world.Now;
+        if (_firstElection == default && role == Role.Candidate)
+            _firstElection = (term, world.Now);
+        if (_firstElection != default && term > _firstElection.Term)
+            Justify(_settings.ElectionTimeoutMax);
+    }
 
     /// <inheritdoc/>
-    public override void Started(ServerId member) => Of(member).Status = default;
+    public override void CutOver(LogIndex start, bool losesWrites) => _committed = start;
 
     /// <inheritdoc/>
-    public override void Ended(ServerId member) => Of(member).Status = default;
+    public override void Started(ServerId member) => _last[world.NodeOf(member)] = new(world.Now, world.Now, world.Now);
 
     /// <inheritdoc/>
-    public override void Wiped(ServerId member) => Of(member).Held = LogIndex.Zero;
-
-    /// <inheritdoc/>
-    public override void Became(ServerId member, Role role, Term term, ServerId leader) => Of(member).Status = (role, term, leader);
+    public override void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest) => Justify(_settings.ElectionTimeoutMax);
 
     /// <inheritdoc/>
     public override void Committed(ServerId member, LogIndex index, Term term, ulong chain)
     {
-        LastCommitted = index >= LastCommitted.Index ? new(index, term, chain) : LastCommitted;
-        Hold(Of(member), index);
+        if (index <= _committed)
+            return;
+        if (_stalledSince + _settings.HeartbeatInterval < world.Now)
+            Justify(OnAnyClock(2 * (world.Now - _stalledSince)));
+        (_committed, _stalledSince) = (index, TrueTime.Never);
     }
 
     /// <inheritdoc/>
-    public override void Applied(ServerId member, in AppliedEntry entry) => Reach(Of(member), entry.Index, entry.Digest);
-
-    /// <inheritdoc/>
-    public override void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest) => Reach(Of(member), index, digest);
-
-    /// <inheritdoc/>
-    public override void Called(Operation operation) => _open.Add(operation);
-
-    /// <inheritdoc/>
-    public override void Returned(Operation operation) => _open.Remove(operation);
-
-    /// <inheritdoc/>
-    public override void RunEnding(TrueTime now)
+    public override void Inspect(TrueTime now)
     {
-        if (_core.Count > 0 && Missing(now) is { } missing && ProofOfLoss is null)
-            Report(missing);
-    }
-
-    /// <summary>
-    /// The members that may lead and must have all committed entries: the core, or all members if the others are healthy, too.
-    /// </summary>
-    private IReadOnlyList<ServerId> Candidates =>
-        _othersMayLead || _core.Count == 0 ? [.. _members.Keys.Select(static id => new ServerId(id))] : _core;
-
-    private Member Of(ServerId member)
-    {
-        if (!_members.TryGetValue(member.Value, out var known))
-            _members[member.Value] = known = new();
-        return known;
-    }
-
-    private void Reach(Member member, LogIndex index, Digest digest)
-    {
-        (member.Index, member.Digest) = (index, digest);
-        _applied = index > _applied ? index : _applied;
-        Hold(member, index);
-    }
-
-    private static void Hold(Member member, LogIndex index) => member.Held = index > member.Held ? index : member.Held;
-
-    private string? Missing(TrueTime now)
-    {
-        var leaders = Candidates.Where(member => Of(member).Status.Role == Role.Leader).ToList();
-        if (leaders.Count != 1)
-            return $"At the end of the calm {(leaders.Count == 0 ? "no member" : "more than one")} of the core {Text(_core)} leads.";
-        var leader = leaders[0];
-        foreach (var member in _core)
+        IsPending = false;
+        InspectMajority(now);
+        foreach (var member in world.Members)
+            InspectMember(member, now);
+        var (recovery, slack, leaderless) = (OnAnyClock(2 * AllowedTimeout), Slack, LeaderlessLimit);
+        var turns = Second + 4 * _settings.HeartbeatInterval + (10 + world.Actors.Count) * Hop;
+        foreach (var link in world.Network.Clients.Where(static link => link.IsOpenAtMember))
         {
-            var (stand, lead) = (Of(member), Of(leader));
-            if (member != leader && (stand.Status.Leader != leader || stand.Status.Term != lead.Status.Term))
-                return $"Member {member} follows {stand.Status.Leader} of term {stand.Status.Term}; "
-                    + $"{leader} leads term {lead.Status.Term}.";
-            if (stand.Index != lead.Index)
-                return $"Member {member} has applied up to {stand.Index}, leader {leader} up to {lead.Index}.";
-            if (stand.Digest != lead.Digest)
-                return $"At entry {lead.Index} member {member} has another state than leader {leader}.";
+            var (member, settled) = (link.Member, SettledSince(link.Member));
+            Demand("Starvation", TrueTime.Later(settled + recovery, link.WaitsSince), turns, member, "has not served", link);
+            if (link.IsReadOnly)
+                IsPending |= Demand("ReadOnlyEnds", settled, recovery + slack, member, "has had a leader, but serves only reads to", link);
+            else if (!_settings.ReadOnlyMode || link.WaitsSince != TrueTime.Never)
+                Demand("LeaderlessClients", TrueTime.Later(link.AskedAt, _last[member.Node].Led), leaderless, member,
+                    "has had no leader, but keeps the connection of", link);
         }
-        if (Of(leader).Index < _applied)
-            return $"The core {Text(_core)} ends at entry {Of(leader).Index}; entry {_applied} had been applied.";
-        return _open.FirstOrDefault(operation => MustBeAnswered(operation, now)) is { } waiting
-            ? $"{waiting} still waits for its reply." : null;
+        InspectLoad(now, recovery + slack + 10 * Second);
     }
 
-    /// <summary>
-    /// Returns whether an operation must have a reply by now. A member outside the core may be reachable in only one direction. Its clients
-    /// leave it only when they time out.
-    /// </summary>
-    private bool MustBeAnswered(Operation operation, TrueTime now) =>
-        _clients.Contains(operation.Client) && now - operation.Called > AnswerTime
-        && (_othersMayLead || !operation.WasSent || _core.Contains(operation.Server));
+    private void InspectMajority(TrueTime now)
+    {
+        var health = world.QuorumHealth;
+        var majority = Array.FindAll(world.Members, health.IsInMajority);
+        // A leader outside the majority that some members can still hear prevents the others from electing a new one.
+        if (world.Members.Any(member => member.IsHealthy && member.Leads && !health.IsInMajority(member)))
+            _obstructedAt = now;
+        _ledAt = majority.Any(static member => member.Leads) ? now : _ledAt;
+        var since = TrueTime.Later(health.Since, _obstructedAt);
+        foreach (var member in majority)
+            since = TrueTime.Later(since, TrueTime.Later(member.DiskStalledUntil, member.Switches.ForcedElectionAt));
+        foreach (var member in majority)
+            Demand("Election", member.Server!.RefusesClients ? since : TrueTime.Later(since, _ledAt),
+                LeaderlessLimit + 4 * _settings.ElectionTimeoutMax, member, "has been in a healthy majority, but has no leader");
+        if (world.Leader is { } leader && leader.Server!.LogEnd > _committed
+            && majority.All(member => (member.Term, member.KnownLeader) == (leader.Term, leader.Id)))
+            Demand("LeaderProgress", TrueTime.Later(_stalledSince, TrueTime.Later(health.Since, _roleChangedAt)),
+                OnAnyClock(3 * AllowedTimeout) + Slack, leader, "has led a healthy majority, but has committed nothing");
+    }
 
-    private static string Text(IEnumerable<ServerId> members) => $"[{string.Join(' ', members)}]";
+    private void InspectMember(MemberComputer member, TrueTime now)
+    {
+        ref var last = ref _last[member.Node];
+        var hearsNobody = world.Scenario is { Members: > 1, ChangesMembers: false }
+            && now - last.Heard > OnAnyClock(3 * _settings.ElectionTimeoutMax);
+        if (!member.IsHealthy || !(hearsNobody || member.Server!.State == ServerState.Looking))
+            last.Led = now;
+        if (member is not { IsHealthy: true, Server.State: ServerState.Stopping, Disk.Waiting: 0 })
+            last.NotStopping = now;
+        Demand("OrderlyStop", TrueTime.Later(last.NotStopping, member.PausedUntil), 2 * _settings.ElectionTimeout + Second + Slack, member,
+            "has been stopping with an idle disk");
+        if (world.Scenario.Members > 1 && SettledSince(member) < last.Heard && member.Server!.ElectionTimeout > AllowedTimeout)
+            Demand("RaisedTimeout", SettledSince(member), Slack, member, "keeps a raised election timeout, but has seen no such delay");
+    }
+
+    /// <summary>Compares the load of the last second with heartbeats, and with what each request and each session can cause.</summary>
+    private void InspectLoad(TrueTime now, TimeSpan limit)
+    {
+        var heartbeats = world.Members.Max(static member => Second / member.Settings.HeartbeatInterval);
+        if (_load <= world.Scenario.Servers * (3 * heartbeats + 10 * (1 + _demand + world.HistoryCheckers.Expiry.OpenCount)))
+            _normalAt = now;
+        else if (world.Leader is { } leader)
+            IsPending |= Demand("NormalLoad", TrueTime.Later(_normalAt, SettledSince(leader)), limit, leader,
+                "has led without a disturbance, but the members send and write more than their clients cause");
+        _load = _demand = 0;
+    }
+
+    /// <summary>Reports what has been owed since a time for longer than a limit. Returns whether it is owed at all.</summary>
+    private bool Demand(string property, TrueTime since, TimeSpan limit, MemberComputer member, string what, ClientLink? link = null)
+    {
+        if (since + limit < world.Now)
+            world.Checkers.Report(property, $"Since {since} member {member.Id} {what}{(link is null ? "" : $" {link.Client.Name}")}.");
+        return since != TrueTime.Never;
+    }
+
+    private void Justify(TimeSpan timeout)
+    {
+        for (var doublings = 0; doublings < Doublings && timeout > _settings.ElectionTimeout * (1 << doublings); doublings++)
+            _raisedUntil[doublings] = world.Now + Memory;
+    }
+
+    /// <summary>Returns a span that is long enough for the largest drift that a clock of a member has had.</summary>
+    private TimeSpan OnAnyClock(TimeSpan span) => span / (1 - world.Members.Max(static member => member.Clock.LargestDrift) / 1e6);
 }

@@ -1,57 +1,77 @@
 using System.Numerics;
-using Quorate.Simulation.Checking;
 using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation;
 
 /// <summary>
-/// Detects whether a majority of the voters has been healthy and connected without interruption. Only then must dead sessions
-/// expire in time. It must be the same majority all the time, connected in both directions, with disks at full speed. If the membership
-/// changes, all servers are needed, since any of them may be a voter.
+/// What the world sees of the ensemble's health: which voters are a healthy majority, and which members a working leader can reach. They
+/// are connected in both directions, with disks at full speed. If the membership changes, all servers are needed, since any of them may
+/// be a voter.
 /// </summary>
-internal sealed class QuorumHealth(World world, SessionExpiry expiry)
+internal sealed class QuorumHealth(World world)
 {
     /// <summary>The highest frame loss, per million, at which progress is still demanded.</summary>
     private const int LossMax = 1000;
 
     private uint _majority;   // the majority as a bit mask by node; 0 if there is none
+    private UInt128 _led;     // the same for a working leader and the members that it can reach
+    private TimeSpan _ledBefore;
 
     /// <summary>The time since which the same majority has been healthy, or never if there is none.</summary>
     public TrueTime Since { get; private set; } = TrueTime.Never;
 
     /// <summary>The time of the last election.</summary>
-    public TrueTime ElectedAt { get; private set; }
+    public TrueTime ElectedAt { get; set; }
+
+    /// <summary>The time at which the members that a working leader can reach have last changed.</summary>
+    public TrueTime ChangedAt { get; private set; }
+
+    /// <summary>The sum of all times with a working leader. A pause or another fault stops this clock, and does not reset it.</summary>
+    public TimeSpan LedTime => _ledBefore + (_led == 0 ? TimeSpan.Zero : world.Now - ChangedAt);
+
+    /// <summary>Returns whether a member is a healthy leader that can reach a majority, or is reached by it.</summary>
+    public bool IsLed(MemberComputer member) => (_led >> member.Node & 1) != 0;
 
     /// <summary>Returns whether a member belongs to that majority.</summary>
     public bool IsInMajority(MemberComputer member) => (_majority >> member.Node & 1) != 0;
 
-    /// <summary>Looks for the majority again, after a member, a disk or a link has changed.</summary>
+    private bool IsProgressPossible =>
+        (world.Scenario.Network.Loss <= LossMax || world.Phase == Phase.Calm) && world.FaultAtlas.Loss is null;
+
+    /// <summary>Looks for the majority again, after a member, a role, a disk or a link has changed.</summary>
     public void Update()
     {
         var connected = ConnectedVoters();
+        if (FindLed(connected.Length) is var led && led != _led)
+            (_ledBefore, _led, ChangedAt) = (LedTime, led, world.Now);
         if (_majority != 0 && IsFullyConnected(_majority, connected))
             return;
-        if (_majority != 0)
-            expiry.QuorumChanged(isConnected: false);
         _majority = FindMajority(connected);
         Since = _majority != 0 ? world.Now : TrueTime.Never;
-        if (_majority != 0)
-            expiry.QuorumChanged(isConnected: true);
     }
 
-    /// <summary>Records that a leader was elected.</summary>
-    public void LeaderElected()
+    /// <summary>Finds the members of a working leader. A failpoint can delay a member for as long as it is enabled.</summary>
+    private UInt128 FindLed(int voters)
     {
-        expiry.LeaderChanged(world.Now - ElectedAt);
-        ElectedAt = world.Now;
+        if (world.Leader is not { Switches.IsAnyEnabled: false } leader || !CanVote(leader) || !IsProgressPossible)
+            return 0;
+        var led = UInt128.One << leader.Node;
+        foreach (var member in world.Members)
+            if (member != leader && CanVote(member) && !member.Switches.IsAnyEnabled && world.Network.IsClear(leader.Node, member.Node)
+                && world.Network.Between(leader.Node, member.Node).IsUp)
+                led |= UInt128.One << member.Node;
+        return IsMajority((uint)(led & ((UInt128.One << voters) - 1)), voters) ? led : 0;
     }
+
+    private bool IsMajority(uint group, int voters) =>
+        BitOperations.PopCount(group) > (world.Scenario.ChangesMembers ? voters - 1 : voters / 2);
 
     /// <summary>Returns the connected voters of each voter as bit masks. The mask of a voter that is not healthy is 0.</summary>
     private uint[] ConnectedVoters()
     {
         var voters = world.Scenario.ChangesMembers ? world.Scenario.Servers : world.Scenario.Members;
         var connected = new uint[voters];
-        if ((world.Scenario.Network.Loss > LossMax && world.Phase != Phase.Calm) || world.HistoryCheckers.Liveness.ProofOfLoss is not null)
+        if (!IsProgressPossible)
             return connected;
         for (var a = 0; a < voters; a++)
             for (var b = 0; b < voters && CanVote(world.Members[a]); b++)
@@ -60,10 +80,8 @@ internal sealed class QuorumHealth(World world, SessionExpiry expiry)
         return connected;
     }
 
-    /// <summary>
-    /// Returns whether a member can help to commit. A member that is far behind cannot until it has caught up.
-    /// </summary>
-    private static bool CanVote(MemberComputer member) => member.IsHealthy && !member.IsFarBehind && !member.IsLossUnknown;
+    /// <summary>Returns whether a member can help to commit. A member that is far behind cannot until it has caught up.</summary>
+    private bool CanVote(MemberComputer member) => member.IsHealthy && !member.IsFarBehind && !world.FaultAtlas.MayNotKnowLoss(member);
 
     private static bool IsFullyConnected(uint group, uint[] connected)
     {
@@ -81,7 +99,7 @@ internal sealed class QuorumHealth(World world, SessionExpiry expiry)
         var group = 0u;
         for (var voter = 0; voter < connected.Length; voter++)
             group |= connected[voter] == 0 ? 0 : 1u << voter;
-        while (BitOperations.PopCount(group) > (world.Scenario.ChangesMembers ? connected.Length - 1 : connected.Length / 2))
+        while (IsMajority(group, connected.Length))
         {
             if (IsFullyConnected(group, connected))
                 return group;

@@ -7,9 +7,9 @@ namespace Quorate.Simulation.Checking;
 /// The checker of recovery. A member that has lost committed entries which it had acknowledged knows of the loss, and starts no election. A
 /// member whose disk was never damaged finds no loss, however it crashed.
 /// </summary>
-internal sealed class RecoveryRule(int servers) : Checker
+internal sealed class RecoveryRule(World world) : Checker
 {
-    private readonly LogIndex[] _held = new LogIndex[servers + 1];
+    private readonly LogIndex[] _held = new LogIndex[world.Scenario.Servers + 1];
 
     /// <inheritdoc/>
     public override void Wiped(ServerId member) => _held[member.Value] = LogIndex.Zero;
@@ -18,7 +18,7 @@ internal sealed class RecoveryRule(int servers) : Checker
     public void Sends(MemberComputer member, ReadOnlySpan<byte> frame)
     {
         var (raft, held, kind) = (member.Server!.Raft, _held[member.Id.Value], PeerCodec.KindOf(frame));
-        var forgets = raft.VotingPosition.Index < held && !member.IsLossUnknown;
+        var forgets = raft.VotingPosition.Index < held && !(raft.VotingPosition == default && world.FaultAtlas.MayNotKnowLoss(member));
         if (raft.Log.Last < held && (forgets || kind is PeerKind.PreVote or PeerKind.Vote))
             Report($"Member {member.Id} had acknowledged the committed entry {held}. Its log ends at entry {raft.Log.Last}, and it "
                 + $"{(forgets ? "does not know the whole loss" : "starts an election")}.");

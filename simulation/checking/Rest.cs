@@ -12,9 +12,18 @@ internal sealed class Rest(World world) : Checker
     /// <inheritdoc/>
     public override void RunEnding(TrueTime now)
     {
-        if (world.Checkers.Violation is not null || world.IsAtRest || world.Phase != Phase.Calm
-            || world.HistoryCheckers.Liveness.ProofOfLoss is not null)
+        if (world.Checkers.Violation is not null || world.Phase != Phase.Calm || world.FaultAtlas.Loss is not null)
             return;
+        if (!world.IsAtRest)
+            Report(Unrest(now));
+        else if (world.Leader!.AppliedIndex < world.HistoryCheckers.CommittedHistory.Last)
+            Report($"The core ends at entry {world.Leader.AppliedIndex}, but a later one had been applied.");
+        else if (world.Scenario.Others == OthersState.Well && world.Members.Count(static member => member.Leads) > 1)
+            Report("At the end of the calm more than one healthy member leads.");
+    }
+
+    private string Unrest(TrueTime now)
+    {
         var core = world.Scenario.Core.Select(id => world.Members[world.NodeOf(id)]).Select(static member => string.Create(
             CultureInfo.InvariantCulture,
             $"member {member.Id} is {(member.IsUp ? member.Server!.State.ToString() : "down")}, {member.Role} of term {member.Term}, "
@@ -22,7 +31,7 @@ internal sealed class Rest(World world) : Checker
             + $"{(member.Failure is { } failure ? $" and failed once: {failure}" : "")}"));
         var waiting = world.Actors.Where(static actor => !actor.IsFinished).Take(10).Select(static actor =>
             $"{actor.Name} ({(actor.Server is { } server ? $"connected to member {server.Id}" : "without a connection")})");
-        Report($"The core did not come to rest: {string.Join("; ", core)}. Not finished: {string.Join(", ", waiting)}."
-            + $"{(world.HistoryCheckers.Liveness.Waiting(now) is { } operation ? $" {operation} waits since {operation.Called}." : "")}");
+        return $"The core did not come to rest: {string.Join("; ", core)}. Not finished: {string.Join(", ", waiting)}."
+            + $"{(world.Waiting(now) is { } operation ? $" {operation} waits since {operation.Called}." : "")}";
     }
 }

@@ -1,14 +1,15 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Machines;
 using Quorate.Simulation.Histories;
+using Quorate.Simulation.Net;
 using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of session expiry. A session does not expire too early: before its client's fence, which is the sending time of the newest
-/// confirmed request plus the timeout, less the possible clock drift. It does not expire too late: more than three timeouts after a member
-/// last heard from it, with a connected majority all the time. And no leader closes it while a touch that came in time waits in its inbox.
+/// confirmed request plus the timeout, less the possible clock drift. No leader closes it after a ping that reached any member in time, or
+/// while a touch waits in its inbox. And it does not expire too late: one leader needs one timeout of silence, and several need three.
 /// </summary>
 /// <remarks>
 /// Leaders measure the silence of a session. A dead session expires in bounded time if each leader stays for most of the session timeout.
@@ -16,8 +17,8 @@ namespace Quorate.Simulation.Checking;
 /// <para>
 /// Requests are confirmed by the replies to writes, syncs, pings and session handshakes (kernel/docs/design.md#the-fence). A new session
 /// timeout moves the fence only when the client learns of it. A server that does not read from a connection keeps its session open
-/// (kernel/docs/design.md#held-connections), since it cannot hear a client that sends much and reads slowly. The simulation reports whether
-/// a majority is connected, when leaders change, and what members receive.
+/// (kernel/docs/design.md#held-connections), since it cannot hear a client that sends much and reads slowly.
+/// <see cref="Liveness"/> says how much time counts, and which pings.
 /// </para>
 /// </remarks>
 /// <param name="history">The committed history.</param>
@@ -32,18 +33,17 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     /// </summary>
     private const int LeadershipMin = 75;
 
-    private const long Million = 1_000_000;
-
     private sealed class TrackedSession(SessionId id)
     {
         public SessionId Id => id;
         public TimeSpan Timeout { get; set; }       // the longest timeout ever negotiated
         public TrueTime LastTouched { get; set; }
-        public TrueTime CountsFrom { get; set; }    // when the last leader took over that followed a too short leadership
+        public TimeSpan Granted { get; set; }       // the timeout that its client knows
+        public TimeSpan SilentFrom { get; set; }    // in led time: the last touch, or the end of a too short leadership
+        public TimeSpan TimerFrom { get; set; }     // in led time: when the leader last had a reason to restart its timer
         public TrueTime Fence { get; set; }
         public Dictionary<ServerId, long> TouchPositions { get; } = [];   // of its last timely touch in the inbox of each leader
-        public TrueTime PingedUntil { get; set; }   // how long a ping that reached a leader in time must keep it alive there
-        public (ServerId Leader, ConnectionId Connection) PingedOn { get; set; }
+        public (ConnectionId Connection, TrueTime Until, Predicate<ServerId>? Binds) Ping { get; set; }   // the last one that came in time
         public TrueTime? TimedOut { get; set; }     // when a leader last decided to close it
         public TrueTime Expired { get; set; } = TrueTime.Never;
         public bool IsOpen { get; set; } = true;
@@ -53,32 +53,34 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     private readonly List<TrackedSession> _open = [];
     private readonly Dictionary<(int Client, int Connection), TimeSpan> _timeouts = [];
     private readonly Dictionary<int, TrackedSession> _sessionOfClient = [];
-    private TrueTime _quorumSince = TrueTime.Never;
+    private TimeSpan _electedAt;   // in led time
 
-    /// <summary>Records whether a majority of the voters is running and connected.</summary>
-    public void QuorumChanged(bool isConnected)
+    /// <summary>The number of sessions that were open at the last inspection.</summary>
+    public int OpenCount => _open.Count;
+
+    /// <summary>Records a new leader.</summary>
+    public void LeaderChanged()
     {
         Inspect(rules.Now());
-        if (!isConnected)
-            _quorumSince = TrueTime.Never;
-        else if (_quorumSince == TrueTime.Never)
-            _quorumSince = rules.Now();
-    }
-
-    /// <summary>Records a new leader and how long the previous one stayed.</summary>
-    public void LeaderChanged(TimeSpan holdTime)
-    {
-        Inspect(rules.Now());
+        var (former, now) = (_electedAt, _electedAt = rules.LedTime());
         foreach (var watched in _open)
-            if (100 * holdTime.Ticks < LeadershipMin * watched.Timeout.Ticks)
-                watched.CountsFrom = rules.Now();
+            Restart(watched, endsSilence: 100 * (now - former) < LeadershipMin * watched.Timeout);
     }
 
     /// <summary>Records that a member received data from a session, or holds back its connection.</summary>
     public void Touched(SessionId session)
     {
+        if (!_sessions.TryGetValue(session, out var watched))
+            return;
+        watched.LastTouched = rules.Now();
+        Restart(watched, endsSilence: true);
+    }
+
+    /// <summary>Records that a leader received the report of a touch. After a disturbance the touch may be of any age.</summary>
+    public void TouchReported(SessionId session, bool mayBeLate)
+    {
         if (_sessions.TryGetValue(session, out var watched))
-            watched.LastTouched = rules.Now();
+            Restart(watched, endsSilence: mayBeLate);
     }
 
     /// <summary>Records a touch at a position in the inbox of a leader. If it came in time, it must be read before any expiry.</summary>
@@ -88,27 +90,21 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
             watched.TouchPositions[leader] = position;
     }
 
-    /// <summary>Records a ping in the inbox of a leader. If it came in time, it counts however late it is read.</summary>
-    public void PingArrived(SessionId session, ServerId leader, long position, ConnectionId connection, TimeSpan shortestTimeout)
+    /// <summary>Records a ping in the inbox of a member. If it came in time, it counts however late it is read.</summary>
+    /// <param name="link">The connection.</param>
+    /// <param name="reachesLeader">Returns when a leader has it at the latest.</param>
+    /// <param name="binds">Returns whether a leader that closes the session had to know of it.</param>
+    public void PingArrived(ClientLink link, Func<TrueTime> reachesLeader, Predicate<ServerId> binds)
     {
-        TouchArrived(session, leader, position);
-        if (_sessions.TryGetValue(session, out var watched) && rules.Now() < watched.Fence)
-            (watched.PingedOn, watched.PingedUntil) = ((leader, connection), rules.Now() + rules.AtFastestClock(shortestTimeout));
+        if (_sessions.TryGetValue(link.Session, out var watched) && watched.Fence is var fence && rules.Now() < fence)
+            watched.Ping = (link.Id, rules.Now() + rules.AtFastestClock(watched.Granted), it => reachesLeader() < fence && binds(it));
     }
 
     /// <summary>Records that the server closed a connection. A ping behind the request that caused this is never read.</summary>
     public void HungUp(SessionId session, ConnectionId connection)
     {
-        if (_sessions.TryGetValue(session, out var watched) && watched.PingedOn.Connection == connection)
-            watched.PingedUntil = default;
-    }
-
-    /// <inheritdoc/>
-    public override void Became(ServerId member, Role role, Term term, ServerId leader)
-    {
-        foreach (var watched in _open)
-            if (watched.PingedOn.Leader == member)
-                watched.PingedUntil = default;
+        if (_sessions.TryGetValue(session, out var watched) && watched.Ping.Connection == connection)
+            watched.Ping = default;
     }
 
     /// <summary>Checks a leader's decision to close a session. No later touch saves it, however long the commit takes.</summary>
@@ -122,7 +118,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         watched.TimedOut = rules.Now();
         if (watched.TouchPositions.GetValueOrDefault(leader, -1) >= position)
             Report($"Member {leader} closes session {session}, although a touch that came in time waits in its inbox.");
-        if (watched.PingedOn.Leader == leader && rules.Now() < watched.PingedUntil)
+        if (rules.Now() < watched.Ping.Until && watched.Ping.Binds!(leader))
             Report($"Member {leader} closes session {session}, although its ping had arrived in time.");
     }
 
@@ -138,8 +134,10 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         if (seen.What != SessionChange.Connected)
             return;
         _timeouts[(seen.Client, seen.Connection)] = seen.Timeout;
-        if (_sessions.TryGetValue(seen.Session, out var watched))
-            (_sessionOfClient[seen.Client] = watched).Fence = seen.Asked + rules.AtFastestClock(seen.Timeout);
+        if (!_sessions.TryGetValue(seen.Session, out var watched))
+            return;
+        _sessionOfClient[seen.Client] = watched;
+        (watched.Fence, watched.Granted, watched.Ping) = (seen.Asked + rules.AtFastestClock(seen.Timeout), seen.Timeout, default);
     }
 
     /// <summary>
@@ -149,7 +147,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     public override void Sent(Operation operation)
     {
         if (!_timeouts.ContainsKey((operation.Client, operation.Connection)) && _sessionOfClient.Remove(operation.Client, out var watched))
-            watched.Fence = default;
+            (watched.Fence, watched.Ping) = (default, default);
     }
 
     /// <inheritdoc/>
@@ -171,7 +169,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     {
         _open.RemoveAll(watched => !watched.IsOpen);
         foreach (var watched in _open)
-            CheckLateness(watched, now);
+            CheckLateness(watched);
     }
 
     /// <inheritdoc/>
@@ -179,16 +177,18 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
 
     internal override void EntryCommitted(CommittedEntry entry)
     {
+        // A leader touches the session of a request that it appends, however long that was under way. A wrong password does not count.
+        if (entry is { Kind: CommandKind.Write or CommandKind.Attach or CommandKind.CloseSession, Answer: not ErrorCode.SessionExpired })
+            TouchReported(entry.Session, mayBeLate: false);
         switch (entry.Kind)
         {
             case CommandKind.CreateSession when entry.Answer == ErrorCode.Ok:
-                var opened = new TrackedSession(entry.Session) { Timeout = entry.Timeout, LastTouched = rules.Now() };
-                _sessions[entry.Session] = opened;
-                _open.Add(opened);
+                _open.Add(_sessions[entry.Session] = new(entry.Session) { Timeout = entry.Timeout });
+                Touched(entry.Session);
                 break;
             case CommandKind.Attach when entry.Answer == ErrorCode.Ok && _sessions.TryGetValue(entry.Session, out var attached):
                 attached.Timeout = TimeSpan.FromTicks(Math.Max(attached.Timeout.Ticks, entry.Timeout.Ticks));
-                attached.LastTouched = rules.Now();
+                Touched(entry.Session);
                 break;
             case CommandKind.CloseSession or CommandKind.ExpireSession
                 when entry.Answer == ErrorCode.Ok && _sessions.TryGetValue(entry.Session, out var closed):
@@ -201,20 +201,20 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
                 if (rules.HeldSince(entry.Session) is { } kept && (closed.TimedOut ?? closed.Expired) - kept > rules.TouchTime)
                     Report($"Session {entry.Session} was expired at {closed.Expired}; since {kept} a server has not read " +
                         "from its connection, so it had to keep the session alive.");
-                CheckLateness(closed, closed.Expired);
+                CheckLateness(closed);
                 break;
         }
     }
 
-    private void CheckLateness(TrackedSession watched, TrueTime now)
+    private void Restart(TrackedSession watched, bool endsSilence) =>
+        (watched.TimerFrom, watched.SilentFrom) = (rules.LedTime(), endsSilence ? rules.LedTime() : watched.SilentFrom);
+
+    private void CheckLateness(TrackedSession watched)
     {
-        var since = TrueTime.Later(TrueTime.Later(watched.LastTouched, watched.CountsFrom), _quorumSince);
-        if (since == TrueTime.Never)
-            return;
-        var most = TimeSpan.FromTicks(TimeoutsMax * watched.Timeout.Ticks / Million * (Million + rules.DriftPartsPerMillion))
-            + rules.ExpirySlack;
-        if (now - since > most)
-            Report($"Session {watched.Id} was last active at {watched.LastTouched}, a majority is connected since {_quorumSince}, " +
-                $"but it is still open at {now}; its timeout is {watched.Timeout}.");
+        var (timer, silence) = (rules.LedTime() - watched.TimerFrom, rules.LedTime() - watched.SilentFrom);
+        if (silence > watched.Timeout
+            && (timer > rules.ExpiryLimit(watched.Timeout) || silence > rules.ExpiryLimit(TimeoutsMax * watched.Timeout)))
+            Report($"Session {watched.Id} was last active at {watched.LastTouched}, and a leader has worked for " +
+                $"{TrueTime.Start + silence} since, but it is still open; its timeout is {ScenarioValueText.Span(watched.Timeout)}.");
     }
 }

@@ -1,6 +1,6 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Storage;
+using Quorate.Simulation.Checking;
 using Quorate.Simulation.Disks;
 
 namespace Quorate.Simulation;
@@ -20,8 +20,14 @@ namespace Quorate.Simulation;
 /// after the damage when it restarts. If the undamaged voter missed those entries, they are lost. Only the disks can prove this.
 /// </para>
 /// </remarks>
-internal sealed class FaultAtlas(World world)
+internal sealed class FaultAtlas(World world) : Checker
 {
+    private readonly LogIndex[] _held = new LogIndex[byte.MaxValue + 1];   // by id: the last entry that it knew to be committed
+    private LogPosition _committed;
+
+    /// <summary>The proof that damage has destroyed an entry without which the core cannot continue, or null.</summary>
+    public Excuse? Loss { get; private set; }
+
     /// <summary>Whether no disk of the core has ever been damaged.</summary>
     private bool IsCoreUndamaged => !Core.Any(static member => member.Disk.Damage.HasHappened);
 
@@ -31,6 +37,22 @@ internal sealed class FaultAtlas(World world)
 
     /// <summary>Returns whether a damaging fault may affect a member at all.</summary>
     public bool MayDamage(Fault fault, MemberComputer member) => fault.IsEffectKnown || (IsCoreUndamaged && !IsOfCore(member));
+
+    /// <summary>Returns whether damage may have destroyed even the evidence of what a member has lost. The core suffers no such.</summary>
+    public bool MayNotKnowLoss(MemberComputer member) => member.Disk.Damage.HasHappened && !IsOfCore(member);
+
+    /// <inheritdoc/>
+    public override void Committed(ServerId member, LogIndex index, Term term, ulong chain)
+    {
+        _committed = index >= _committed.Index ? new(index, term, chain) : _committed;
+        _held[member.Value] = index > _held[member.Value] ? index : _held[member.Value];
+    }
+
+    /// <inheritdoc/>
+    public override void CutOver(LogIndex start, bool losesWrites) => _committed = default;
+
+    /// <inheritdoc/>
+    public override void Wiped(ServerId member) => _held[member.Value] = LogIndex.Zero;
 
     /// <summary>Returns whether a sector of a member's journal or snapshot may rot.</summary>
     public bool MayRot(MemberComputer member, SimFile file, int sector)
@@ -61,53 +83,43 @@ internal sealed class FaultAtlas(World world)
     /// </summary>
     public void Starting(MemberComputer member)
     {
-        if (!IsCoreUndamaged && member.Disk.Damage.HasHappened)
-            CountFlushed(member);
+        if (!IsCoreUndamaged && member.Disk.Damage.HasHappened && DurableLog.Of(member.Disk).Last is var last
+            && last.Index > _committed.Index && IsMajority(Voters.Count(voter => DurableLog.Of(voter.Disk).Has(last))))
+            _committed = last;
         member.Disk.Damage.Detected();
     }
 
-    private void CountFlushed(MemberComputer member)
-    {
-        var last = DurableLog.Of(member.Disk).Last;
-        if (IsMajority(Voters.Count(voter => DurableLog.Of(voter.Disk).Has(last))))
-            world.HistoryCheckers.Liveness.Flushed(last);
-    }
-
-    /// <summary>Reports a proven loss if no member that can still come to rest has the last committed entry.</summary>
-    public void ReportLosses()
+    /// <summary>Looks on the disks of the members that can still come to rest for a loss.</summary>
+    public void FindLoss()
     {
         if (IsCoreUndamaged)
             return;
-        var witness = world.HistoryCheckers.Liveness;
         var holders = (world.Phase != Phase.Calm || world.Scenario.Others == OthersState.Well ? world.Members : Core).ToList();
-        witness.PossibleLoss = null;
-        if (world.Phase == Phase.Calm && world.Leader is null)
-            ReportUndecidable(holders);
-        if (holders.Exists(member => HasEntry(member)(witness.LastCommitted)))
-            return;
-        foreach (var member in holders.Where(static member => member.Disk.Damage.HasHappened))
-            witness.Destroyed(member.Id, witness.LastCommitted.Index);
+        var damaged = holders.FindAll(static member => member.Disk.Damage.HasHappened);
+        Loss = holders.Exists(member => HasEntry(member)(_committed))
+            || holders.Except(damaged).Any(member => _held[member.Id.Value] >= _committed.Index)
+            ? FindUndecided(holders, damaged)
+            : new(ExcuseReason.LostEntry, $"Entry {_committed.Index} was committed, but no member of the core has it any more: "
+                + $"injected damage has destroyed it on [{string.Join(' ', damaged.Select(static member => member.Id))}].");
     }
 
     /// <summary>
-    /// Reports if each majority needs a member that has lost an entry which no other holder can supply. The entry may have been committed
-    /// together with a member that is away or damaged, so no leader may be elected without it. The member itself tells which entry it has
-    /// lost.
+    /// Finds out whether each majority needs a member that had written an entry which no holder can supply now. The entry may have been
+    /// committed together with a member that is away or damaged, so no leader may be elected without it.
     /// </summary>
-    private void ReportUndecidable(List<MemberComputer> holders)
+    private Excuse? FindUndecided(List<MemberComputer> holders, List<MemberComputer> damaged)
     {
-        var waiting = holders.FindAll(member => member.Server?.Raft is { IsIntact: false } raft
-            && !member.IsLossUnknown && !holders.Exists(other => CanSupply(other, raft)));
-        if (waiting.Count == 0 || IsMajority(Voters.Intersect(holders).Except(waiting).Count(static voter => !voter.IsLossUnknown)))
-            return;
-        var lost = waiting[0].Server!.Raft.VotingPosition.Index;
-        world.HistoryCheckers.Liveness.PossibleLoss = $"Injected damage has destroyed entry {lost} on member {waiting[0].Id}. "
-            + "No other reachable member can supply it, and they cannot tell whether it was committed.";
+        if (world.Phase != Phase.Calm || world.Leader is not null || world.DiskFirst is not { } writes)
+            return null;
+        var waiting = damaged.FindAll(member => !holders.Exists(other => CanSupply(other, writes.NewestOf(member.Id))));
+        return waiting.Count == 0 || IsMajority(Voters.Intersect(holders).Except(waiting).Count(voter => !MayNotKnowLoss(voter))) ? null
+            : new(ExcuseReason.UndecidedEntry, $"Injected damage has destroyed entry {writes.NewestOf(waiting[0].Id).Index} on member "
+                + $"{waiting[0].Id}. No other reachable member can supply it, and they cannot tell whether it was committed.");
     }
 
-    /// <summary>Returns whether a member can repair another.</summary>
-    private static bool CanSupply(MemberComputer holder, Raft damaged) =>
-        holder.Server is { } server && !damaged.VotingPosition.IsNewerThan(server.Raft.Log.LastPosition);
+    /// <summary>Returns whether a member runs, and has an entry or the log of a later term in its place.</summary>
+    private static bool CanSupply(MemberComputer holder, LogPosition lost) =>
+        holder.IsUp && HasEntry(holder)(DurableLog.Of(holder.Disk).Last is var last && last.Term > lost.Term ? last : lost);
 
     /// <summary>
     /// Returns a test for the entries that a member has, or will have after it starts. Entries after damage do not count, even if they are

@@ -53,7 +53,7 @@ internal sealed class Fleets(World world) : Checker
         foreach (var seen in world.HistoryCheckers.History.Watches)
             if (seen.Path.StartsWith(queue, StringComparison.Ordinal) && !woken.Add(seen.Path))
                 Report($"A release has woken a second waiter: {seen}.");
-        if (world.Phase == Phase.Calm && world.HistoryCheckers.Liveness.ProofOfLoss is null && Unrest() is { } text)
+        if (world.Phase == Phase.Calm && world.FaultAtlas.Loss is null && Unrest() is { } text)
             Report($"At the end of the calm {text}.");
     }
 

@@ -15,6 +15,7 @@ internal static class SpecialWorlds
         _ when scenario.Seed % 32 == 31 => DiscoveryWorld.Draw(scenario),
         _ when scenario.Seed % 32 == 14 => FleetWorld.Draw(scenario),
         0 => WithShippedLimits(scenario),
+        _ when scenario.Members == 1 && scenario.Seed % 32 == 30 => WithRegularPauses(Quiet(scenario)),
         <= 25 => WithFullLog(scenario),
         >= 2985 when scenario.Members <= 3 => WithBusyMembers(Quiet(scenario)),
         >= 2950 when scenario.Members <= 3 => WithBacklog(Quiet(scenario)),
@@ -135,6 +136,16 @@ internal static class SpecialWorlds
             Faults = [Parse($"at 2.5s pause c{readers + 1} for 18s")],
         }, LatePinger.Name, 3);
     }
+
+    /// <summary>Pauses a member again and again. The sessions of a silent client and of a held one that stops must expire.</summary>
+    private static Scenario WithRegularPauses(Scenario scenario) => WithClients(WithClients(scenario with
+    {
+        Storm = TimeSpan.FromSeconds(40),
+        Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2), MaxSessionTimeout = TimeSpan.FromSeconds(2) },
+        Limits = scenario.Limits with { RequestsPerConnection = 50 },
+        Clients = [],
+        Faults = [Parse("at 3s pause c1 for 40s"), .. Enumerable.Range(6, 80).Select(n => Parse($"at {500 * n}ms pause 1 for 300ms"))],
+    }, SlowReaderClient.Name, 1), Intruder.Name, 1);
 
     /// <summary>Lets bursts of requests queue up in punctual members. A session whose ping waits behind them must not expire.</summary>
     private static Scenario WithBacklog(Scenario scenario) => WithClients(scenario with

@@ -58,6 +58,9 @@ internal abstract class Computer : IEventTarget
     /// <summary>Whether all messages in the inbox arrived during a pause. A real host would have them in its sockets, unseen.</summary>
     protected bool IsInboxUnseen { get; set; }
 
+    /// <summary>The longest time that the messages in the inbox have needed, apart from pauses.</summary>
+    public TimeSpan LongestWait { get; private set; }
+
     public int InboxCount => _inbox.Count;
     public long InboxBytes { get; private set; }
 
@@ -165,6 +168,7 @@ internal abstract class Computer : IEventTarget
     {
         var busy = Process(Clock.Read(World.Now));
         _freeAt = TrueTime.Later(_freeAt, World.Now + busy);
+        LongestWait = new(Math.Max(LongestWait.Ticks, busy.Ticks * (1 + _inbox.Count / World.Scenario.BatchInputs)));
         ScheduleNext();
     }
 

@@ -23,6 +23,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     private ClientScheduler<SimPorts>? _scheduler;
     private RandomStream _seeds;
     private RandomStream _crashChance;
+    private TrueTime _snapshotUntil;  // how long it counts as receiving a snapshot
     private int _downFaults;          // active faults that keep it down
     private int _downgrades;          // active faults that install the previous release
     private int _failedStarts;     // consecutive failed starts
@@ -81,24 +82,12 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public bool IsHealthy => IsUp && _hasRecovered && PausedUntil <= World.Now && Disk.IsHealthy && !IsWiped
         && !(RunsPreviousRelease && World.FormatRule.IsUpgraded);
 
-    /// <summary>Whether the member is behind another by more entries than a leader keeps in memory, or needs a snapshot.</summary>
-    public bool IsFarBehind
-    {
-        get
-        {
-            foreach (var other in World.Members)
-                if (other.AppliedIndex.Value > AppliedIndex.Value + (ulong)other.Limits.LogRingEntries
-                    || (other.Leads && other.Server!.Raft.AwaitsSnapshot(Id)))
-                    return true;
-            return false;
-        }
-    }
+    /// <summary>Whether the member is behind another by more entries than a leader keeps in memory, or receives a snapshot.</summary>
+    public bool IsFarBehind => World.Now < _snapshotUntil
+        || World.Members.Any(other => other.AppliedIndex.Value > AppliedIndex.Value + (ulong)other.Limits.LogRingEntries);
 
     /// <summary>The end of the last stall of the disk that is long enough to cost a leader its majority.</summary>
     public TrueTime DiskStalledUntil { get; private set; }
-
-    /// <summary>Whether the server cannot tell which entries it has lost. It neither votes nor counts until it is repaired.</summary>
-    public bool IsLossUnknown => Server is { Raft.IsIntact: false } server && server.Raft.VotingPosition == default;
 
     /// <summary>
     /// Whether a touch that arrives now must count. It need not in a pause that no server can tell from a late timer: one that begins
@@ -242,6 +231,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     {
         World.Digest.Add(Node, (int)EffectKind.Send, to.Value, 0, frame);
         World.Load.Sent(frame.Length);
+        World.Liveness.Sends(this, frame);
         World.DiskFirst?.Sends(Id, to, frame);
         World.QuorumRule?.Sends(this, to, frame);
         World.RecoveryRule?.Sends(this, frame);
@@ -256,6 +246,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         if (!_connections.TryGetValue(to.Value, out var link))
             return;
         Processor.CountSend(to.Value);
+        World.Liveness.CountDemand(frames.Length);
         link.Reply(frames);
         _scheduler!.Replied(link);
     }
@@ -307,6 +298,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.DiskFirst?.Asked(Id, request, bytes);
         World.FormatRule.Asked(this, request);
         World.LastCopy?.Asked(this, request);
+        World.Liveness.CountLoad();
         Disk.Take(request, bytes, after: Processor.Spent);
     }
 
@@ -340,10 +332,12 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>Adds a frame of another member to the inbox.</summary>
     public void Receive(ServerId from, PooledBytes frame)
     {
-        if (ReadsBeforeExpiry && PeerCodec.TryRead(frame.Span, out var message) && message.Kind == PeerKind.TouchReport
-            && TouchReports.TryRead(message.Body, out _, _reported))
+        if (PeerCodec.KindOf(frame.Span) == PeerKind.SnapshotChunk)
+            _snapshotUntil = World.Now + Settings.ElectionTimeoutMax;
+        if (Leads && PeerCodec.KindOf(frame.Span) == PeerKind.TouchReport
+            && TouchReports.TryRead(frame.Span[PeerCodec.HeaderBytes..], out _, _reported))
             foreach (var touch in _reported)
-                World.HistoryCheckers.Expiry.TouchArrived(touch.Session, Id, Taken + InboxCount);
+                World.Liveness.TouchReported(touch.Session, this, World.Members[World.NodeOf(from)]);
         Post(new((int)InputKind.PeerFrame, from.Value, default, frame));
     }
 
@@ -380,6 +374,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Check(work, input: null);
         CheckIdling(server, now, inputs + frames);
         World.Cutovers.Collect(this, server);
+        World.Liveness.Ran(this);
         if (server.State is ServerState.Failed or ServerState.Stopped)
             ServerEnded(server);
         else if (server.State is not ServerState.Recovering && !_hasRecovered)
@@ -415,6 +410,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
                     Deliver(new() { Now = now, Kind = kind, Subject = message.Subject, Outcome = message.Outcome, Bytes = bytes.Span });
                     break;
             }
+            if (kind == InputKind.PeerFrame)
+                World.Liveness.Read(this, new((byte)message.Subject), PeerCodec.KindOf(bytes.Span));
             World.Pool.Return(bytes);
             if (kind == InputKind.PeerFrame)
                 World.Network.Between(Node, World.NodeOf(new((byte)message.Subject))).Processed(Node, bytes.Length);
@@ -455,8 +452,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Failure = server.Failure;
         var failed = server.State == ServerState.Failed;
         Failures += failed ? 1 : 0;
-        if (failed && Limits != World.Scenario.Limits && Failure!.Contains("former value of jute.maxbuffer", StringComparison.Ordinal))
-            Limits = World.Scenario.Limits;   // the operator follows the advice of a server whose log does not fit its new limits
+        var (refusesDisk, former) = (failed && IsReading && Disk.IsHealthy, World.Scenario.Limits);
+        if (refusesDisk && (Limits.LogRingEntries < former.LogRingEntries || Limits.LogRingBytes < former.LogRingBytes))
+            Limits = former;   // the log may not fit the smaller limits, so the operator takes them back
         else if (failed)
             World.Checkers.Failed(Id, Failure!);
         Stop(powered: !failed);
@@ -464,8 +462,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             LosePower(CrashMode.Tear);   // after an error the content of the disk is unknown
         else
             Disk.Kill();
-        if (failed && Failure!.Contains("files of an earlier repair", StringComparison.Ordinal))
-            Disk.RemoveSetAside();   // the operator follows the advice
+        if (refusesDisk && Disk.Damage.HasHappened)
+            Disk.RemoveSetAside();   // the files of an earlier repair may be in the way of the next
         if (failed && ++_failedStarts > World.Scenario.FailedStartsMax)
         {
             IsGivenUp = true;
@@ -508,13 +506,14 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.Checkers.Became(Id, role, term, leader);
         if (isElected)
             World.Elected(this);
+        World.QuorumHealth.Update();
     }
 
     void ITrace.Committed(LogIndex index, Term term, ulong chain) => World.Checkers.Committed(Id, index, term, chain);
 
     void ITrace.Installed(LogIndex index, Zxid zxid, Digest digest)
     {
-        AppliedIndex = index;
+        (AppliedIndex, _snapshotUntil) = (index, default);
         World.Checkers.Installed(Id, index, zxid, digest);
     }
 

@@ -15,8 +15,8 @@ internal sealed record Outcome(
     Scenario Scenario, Violation? Violation, string Digest, TimeSpan Simulated, long Events, FaultCounts Faults, IReadOnlyList<LogLine> Log,
     IReadOnlyList<Fault> IneffectiveFaults)
 {
-    /// <summary>The proof that damage destroyed committed data, or null. With such a proof the core need not come to rest.</summary>
-    public string? ProofOfLoss { get; init; }
+    /// <summary>Why the run was not checked for all properties, or null.</summary>
+    public Excuse? Excuse { get; init; }
 
     /// <summary>The load of the storm.</summary>
     public Load StormLoad { get; init; }

@@ -2,6 +2,7 @@ using Quorate.Kernel;
 using Quorate.Simulation.Actors;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
+using Quorate.Simulation.Histories;
 using Quorate.Simulation.Net;
 using Quorate.Simulation.Times;
 
@@ -36,6 +37,8 @@ internal sealed class World : IEventTarget
     private MemberComputer? _elected;
     private int _calmChecks;
     private Load _load, _loadBeforeStorm;
+    private TrueTime _restsFrom;
+    private HashSet<int>? _clientNumbers;
 
     /// <param name="scenario">The scenario to run.</param>
     /// <param name="checkers">The checkers, or null for all.</param>
@@ -51,20 +54,21 @@ internal sealed class World : IEventTarget
         var cutsOver = scenario.Faults.Any(static fault => fault.Kind is FaultKind.Restore or FaultKind.Import);
         _wallStart = new(cutsOver ? 1_800_000_000_000 : 1_700_000_000_000);
         diagramData?.Begin(this);
-        Checkers = new(Events);
+        (Checkers, QuorumHealth, Liveness) = (new(Events), new(this), new(this));
         HistoryCheckers = new(
-            new(() => Now, scenario.Settings.LinearizableReads, scenario.Drift, ExpirySlackOf(scenario))
+            new(() => Now, scenario.Settings.LinearizableReads, scenario.Drift)
             {
+                LedTime = () => QuorumHealth.LedTime,
+                ExpiryLimit = Liveness.ExpiryLimit,
                 HeldSince = HeldSince,
                 HasMajorityAnsweredSince = since => QuorumRule?.HasMajorityAnsweredSince(since) != false,
                 TouchTime = TouchTimeOf(scenario),
                 Service = ServiceRules.Of(scenario),
             });
         HistoryCheckers.CommittedHistory.Model.FirstSequenceNumber = scenario.FirstSequenceNumber;
-        QuorumHealth = new(this, HistoryCheckers.Expiry);
         DiskFirst = checkers is null ? new(this) : null;
         QuorumRule = DiskFirst is null ? null : new(this, DiskFirst);
-        RecoveryRule = checkers is null ? new(scenario.Servers) : null;
+        RecoveryRule = checkers is null ? new(this) : null;
         LastCopy = checkers is null ? new(this, _logAgreement) : null;
         EventDelay = checkers is null ? new(this) : null;
         FaultAtlas = new(this);
@@ -82,7 +86,7 @@ internal sealed class World : IEventTarget
         Computers = [.. _members, .. _actors.Take(scenario.Clients.Count)];
         _fleets = new(this);
         ActiveCheckers = checkers ?? StandardCheckers();
-        Checkers.Add(diagramData is null ? ActiveCheckers : [.. ActiveCheckers, diagramData]);
+        Checkers.Add(diagramData is null ? [FaultAtlas, .. ActiveCheckers] : [FaultAtlas, .. ActiveCheckers, diagramData]);
         _nemesis = new(this);
     }
 
@@ -127,8 +131,11 @@ internal sealed class World : IEventTarget
     /// <summary>Decides which members may suffer damage, and finds what it destroyed.</summary>
     public FaultAtlas FaultAtlas { get; }
 
-    /// <summary>Tells whether the ensemble must make progress.</summary>
+    /// <summary>Tells which members are healthy and connected.</summary>
     public QuorumHealth QuorumHealth { get; }
+
+    /// <summary>Tells when progress is due, and checks it.</summary>
+    public Liveness Liveness { get; }
 
     /// <summary>The checkers of client histories.</summary>
     public HistoryCheckers HistoryCheckers { get; }
@@ -199,7 +206,8 @@ internal sealed class World : IEventTarget
         if (_elected is not null && _elected != member)
             FormerLeader = _elected;
         _elected = member;
-        QuorumHealth.LeaderElected();
+        QuorumHealth.ElectedAt = Now;
+        HistoryCheckers.Expiry.LeaderChanged();
     }
 
     /// <summary>Returns the node of a member.</summary>
@@ -253,14 +261,15 @@ internal sealed class World : IEventTarget
         RunChecked(() =>
         {
             course();
-            FaultAtlas.ReportLosses();
+            FaultAtlas.FindLoss();
             Checkers.EndRun();
         });
         return new(
             Scenario, Checkers.Violation, Digest.ToString(), Now - TrueTime.Start, Events.ProcessedCount, Counts, Checkers.Log,
             _nemesis.IneffectiveFaults)
         {
-            ProofOfLoss = HistoryCheckers.Liveness.ProofOfLoss,
+            Excuse = FaultAtlas.Loss ?? (HistoryCheckers.WingGong.Count.Undecided == 0 ? null
+                : new(ExcuseReason.LongSearch, "The search for a linearization of a subtree gave up. All other properties were checked.")),
             StormLoad = StormLoad,
         };
     }
@@ -277,11 +286,10 @@ internal sealed class World : IEventTarget
                 _actors[(int)subject - _members.Length].Start();
                 break;
             case EventKind.Inspect:
-                FaultAtlas.ReportLosses();
+                FaultAtlas.FindLoss();
                 QuorumHealth.Update();   // the progress of members and proven losses do not trigger an update
                 foreach (var link in Network.Clients)
-                    if (link.IsKeptAlive)
-                        // a server reports touches for sessions while it reads nothing from them
+                    if (Liveness.MayKeepAlive(link))
                         HistoryCheckers.Expiry.Touched(link.Session);
                 Checkers.Inspect();
                 Events.Add(Now + InspectionInterval, this, (int)EventKind.Inspect);
@@ -289,8 +297,8 @@ internal sealed class World : IEventTarget
             case EventKind.CheckCalm:
                 // The checker of session expiry needs time to see whether dead sessions expire.
                 // With bad clocks, idle sessions cause entries about their silence for ever. Those may be under way at any check.
-                _calmChecks = !IsSettled || HistoryCheckers.Expiry.AnyIsDead(Now) || _fleets.Unrest() is not null ? 0
-                    : IsAtRest ? _calmChecks + 1 : _calmChecks;
+                _calmChecks = Now < _restsFrom || !IsSettled || Liveness.IsPending || HistoryCheckers.Expiry.AnyIsDead(Now)
+                    || _fleets.Unrest() is not null ? 0 : IsAtRest ? _calmChecks + 1 : _calmChecks;
                 Events.Add(Now + CalmCheckInterval, this, (int)EventKind.CheckCalm);
                 break;
         }
@@ -311,6 +319,11 @@ internal sealed class World : IEventTarget
     /// </summary>
     public bool IsAtRest => IsSettled && Scenario.Core.All(id => Members[NodeOf(id)].AppliedIndex == Leader!.AppliedIndex);
 
+    /// <summary>Returns an operation of a client, not of a witness, that has waited since before a time of the calm, or null.</summary>
+    public Operation? Waiting(TrueTime since) => Phase != Phase.Calm ? null
+        : HistoryCheckers.History.Open.FirstOrDefault(operation => operation.Called < since
+            && (_clientNumbers ??= [.. Scenario.Processes.Select(static client => client.Number)]).Contains(operation.Client));
+
     private bool IsSettled
     {
         get
@@ -319,7 +332,7 @@ internal sealed class World : IEventTarget
                 if (!actor.IsFinished)
                     return false;
             // A client that waits for an unhealthy member notices in the end, and has not finished until then.
-            if (Leader is not { } leader || HistoryCheckers.Liveness.Waiting(Now + -PingTime) is not null)
+            if (Leader is not { } leader || Waiting(Now + -PingTime) is not null)
                 return false;
             if (Scenario.Others != OthersState.Well && !Scenario.Core.Contains(leader.Id))
                 return false;   // the leader is about to notice that it is cut off
@@ -382,34 +395,19 @@ internal sealed class World : IEventTarget
     private bool RunCalm()
     {
         Enter(Phase.Calm);
+        _restsFrom = Now + Liveness.CalmMin;
         var latest = Now + CatchUpCalms * Scenario.Calm;
         var goesOn = true;
         while (goesOn && IsCoreBehind && Now < latest && _calmChecks < CalmChecks)
             goesOn = RunUntil(Now + CalmCheckInterval);
-        // Failed elections in the storm may have raised the timeout, and each further election waits for up to two timeouts.
-        var raised = _members.Max(static member => member.Server?.ElectionTimeout - member.Settings.ElectionTimeout) ?? TimeSpan.Zero;
-        return goesOn && RunUntil(Now + Scenario.Calm + 6 * raised);
+        return goesOn && RunUntil(TrueTime.Later(Now, _restsFrom) + Liveness.RestLimit);
     }
 
-    private bool IsCoreBehind
-    {
-        get
-        {
-            foreach (var id in Scenario.Core)
-                if (Members[NodeOf(id)] is { IsUp: false, IsGivenUp: false } or { IsReading: true } or { IsFarBehind: true })
-                    return true;
-            return false;
-        }
-    }
+    private bool IsCoreBehind =>
+        Scenario.Core.Any(id => Members[NodeOf(id)] is { IsUp: false, IsGivenUp: false } or { IsReading: true } or { IsFarBehind: true });
 
     /// <summary>Leaves the world alone until it is at rest or its time is over.</summary>
-    public void AwaitRest()
-    {
-        HistoryCheckers.Liveness.BeginCalm(
-            Scenario.Core, Scenario.Processes.Select(static client => client.Number).ToHashSet(),
-            Scenario.Others == OthersState.Well);
-        Events.Add(Now + CalmCheckInterval, this, (int)EventKind.CheckCalm);
-    }
+    public void AwaitRest() => Events.Add(Now + CalmCheckInterval, this, (int)EventKind.CheckCalm);
 
     /// <summary>Ends all faults. The core and the clients become healthy, and the other members get their permanent state.</summary>
     public void Calm()
@@ -444,12 +442,6 @@ internal sealed class World : IEventTarget
     }
 
     /// <summary>
-    /// Returns the time that elections and commits may take in addition to three timeouts, including disk stalls and new connections.
-    /// </summary>
-    private static TimeSpan ExpirySlackOf(Scenario scenario) =>
-        TimeSpan.FromSeconds(3) + 20 * (scenario.Settings.ElectionTimeout + scenario.Latency + scenario.Disk.Flush + scenario.Disk.Tail);
-
-    /// <summary>
     /// Returns the longest time between two touches of a session. A server touches three times in the shortest timeout, and repeats a touch
     /// report without a reply after an election timeout.
     /// </summary>
@@ -469,16 +461,16 @@ internal sealed class World : IEventTarget
         return newest is { IsKeptAlive: true } && Leader is { } leader && QuorumHealth.IsInMajority(leader)
             && QuorumHealth.IsInMajority(newest.Member)
             && (Now - newest.HeldSince) * (1 + Scenario.Drift / 1e6) <= newest.Member.Settings.MaxSessionTimeout
-            ? TrueTime.Later(newest.HeldSince, TrueTime.Later(QuorumHealth.Since, QuorumHealth.ElectedAt))
+            ? TrueTime.Later(newest.HeldSince, TrueTime.Later(QuorumHealth.Since, QuorumHealth.ElectedAt)) + 4 * Liveness.Hop
             : null;
     }
 
     private List<Checker> StandardCheckers() =>
     [
         new ElectionSafety(), new CommitRule(), _logAgreement, new TreeAgreement(), new ZxidOrder(Scenario.Limits.ZxidCounter),
-        new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), DiskFirst!, new LeaderProgress(this),
-        new LeaderlessClients(this), QuorumRule!, RecoveryRule!, LastCopy!, new OrderlyStop(this), new Rest(this),
-        FormatRule, new RestoreOrder(), new PriorityRule(this),
+        new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), DiskFirst!, Liveness,
+        QuorumRule!, RecoveryRule!, LastCopy!, new Rest(this), FormatRule, new RestoreOrder(),
+        new PriorityRule(this),
         .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, _fleets, new Expectations(this), new FinalTree(this), EventDelay!,
     ];
 

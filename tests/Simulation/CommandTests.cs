@@ -146,6 +146,24 @@ public sealed partial class CommandTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task A_shard_of_a_night_runs_its_own_seeds_with_each_number_of_members()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "The script needs bash.");
+        var start = new ProcessStartInfo(Path.Combine(DotnetCommand.Root, "simulation", "nightly"), ["2/2", "20"])
+        {
+            RedirectStandardOutput = true,
+            Environment = { ["QUORATE"] = $"{Tools.Dotnet} {QuorateProcess.CommandFile()}", ["NIGHT"] = "3" },
+        };
+        using var process = Process.Start(start)!;
+        var output = await process.StandardOutput.ReadToEndAsync(Cancel);
+        await process.WaitForExitAsync(Cancel);
+        Assert.True(process.ExitCode == 0, output);
+        Assert.Contains("Seeds 31000000 to 31000001, shard 2/2", output, StringComparison.Ordinal);
+        Assert.Contains("Seeds 33000000 to 33000011, shard 2/2", output, StringComparison.Ordinal);
+        Assert.Contains("Seeds 35000000 to 35000005, shard 2/2", output, StringComparison.Ordinal);
+    }
+
     private static Task<(int Code, string Output, string Errors)> Simulate(params string[] arguments) =>
         QuorateProcess.Run(Cancel, ["simulate", .. arguments]);
 

@@ -544,6 +544,34 @@ internal enum Mutants
     OnlyLastPortionRepeated,
     [Planted("Bounded disk use", 3, "The short segments of many starts make no snapshot due, so they are never deleted.")]
     StartsPileUpSegments,
+    [Planted("Room in the log", 3, "The leader's own clients wait for as long as any forwarded proposal does.")]
+    OwnClientsStarve,
+    [Planted("Room in the log", 3, "Forwarded proposals wait for as long as any of the leader's own clients does.")]
+    FollowersStarve,
+    [Planted("Elections", 3, "An election timeout that has grown never comes down again.")]
+    TimeoutStaysRaised,
+    [Planted("Members without a leader", 3, "Read-only connections stay open when there is a leader again.")]
+    ReadOnlyNeverEnds,
+    [Planted("Members without a leader", 3, "A member that has lost its leader takes itself for serving.")]
+    ServesWithoutLeader,
+    [Planted("Settings in the log", 3, "The leader deletes containers that have never had a child.")]
+    UnusedContainerDeleted,
+    [Planted("Lost appends", 3, "After a lost append, each answer of the follower begins another confirmation round.")]
+    RoundsNeverEnd,
+    [Planted("Late hosts", 1, "Each pause restarts the time to read, so a leader with regular pauses closes no session.")]
+    PauseRestartsReading,
+    [Planted("Held connections", 1, "The session of a held connection is touched for ever.")]
+    HeldForEver,
+    [Planted("Confirmed pongs", 3, "The leader ignores the touch that a follower reports for a session whose silence is in the log.")]
+    ReportedTouchIgnored,
+    [Planted("Confirmed pongs", 3, "A follower reports a touch again and again, for as long as its connection is open.")]
+    ReportsRepeatTouches,
+    [Planted("Damaged members", 3, "A damaged member waits for an entry that it never had.")]
+    RepairTargetInflated,
+    [Planted("Room in the log", 3, "A member refuses to start with more than four entries that are not known to be committed.")]
+    RecoveryRefusesTail,
+    [Planted("Watch events", 3, "The older setWatches, with which a view asks what has changed, reports no change of data.")]
+    QueryMissesChange,
     [Planted("Cutover", 3, "A restore continues a fixed number of terms after its backup, so a second restore repeats the zxids.")]
     RestoreRepeatsTerm,
     [Planted("Cutover", 3, "A session that a restore or an export leaves out keeps its ephemerals.")]

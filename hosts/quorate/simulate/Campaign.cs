@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Quorate.Simulation;
+using Quorate.Simulation.Checking;
 
 namespace Quorate.Cli;
 
@@ -15,9 +16,6 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     private readonly Lock _gate = new();
     private readonly Stopwatch _clock = new();
     private ulong _handedOut;
-    private ulong _done;
-    private ulong _excused;
-    private ulong _firstExcused = ulong.MaxValue;
     private TimeSpan _simulated;
 
     /// <summary>The number of injected faults in all simulations together.</summary>
@@ -26,10 +24,11 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     /// <summary>The lowest seed that violated a property, and whether a second run had the same result; null if there is none.</summary>
     public (Outcome Outcome, bool Repeats)? Found { get; private set; }
 
-    /// <summary>
-    /// The number of runs that need not make progress, because injected damage destroyed entries, and the lowest seed among them.
-    /// </summary>
-    public (ulong Count, ulong FirstSeed) Excused => (_excused, _firstExcused);
+    /// <summary>The number of seeds that have run.</summary>
+    public ulong Done { get; private set; }
+
+    /// <summary>The excused runs.</summary>
+    public List<(ExcuseReason Reason, ulong Seed)> Excused { get; } = [];
 
     /// <summary>Whether all seeds have run, or the time is over.</summary>
     public bool IsComplete => _handedOut == plan.SeedCount || plan.Limit <= _clock.Elapsed;
@@ -57,7 +56,7 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
             var seconds = Math.Max(_clock.Elapsed.TotalSeconds, 0.001);
             return string.Create(
                 CultureInfo.InvariantCulture,
-                $"{_done:N0} seeds, {_done / seconds:0.0}/s, {_simulated.TotalHours:N1} h simulated "
+                $"{Done:N0} seeds, {Done / seconds:0.0}/s, {_simulated.TotalHours:N1} h simulated "
                 + $"({_simulated.TotalSeconds / seconds:N0} times real time), {Faults.Total:N0} faults");
         }
     }
@@ -74,9 +73,9 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
             var repeats = seed % RepeatEvery != 0 || Outcome.Of(scenario).Digest == outcome.Digest;
             lock (_gate)
             {
-                _done++;
-                if (outcome.ProofOfLoss is not null)
-                    (_excused, _firstExcused) = (_excused + 1, Math.Min(_firstExcused, seed));
+                Done++;
+                if (outcome.Excuse is { } excuse)
+                    Excused.Add((excuse.Reason, seed));
                 _simulated += outcome.Simulated;
                 Faults.Add(outcome.Faults);
                 if ((outcome.Violation is not null || !repeats) && (Found is null || seed < Found.Value.Outcome.Scenario.Seed))

@@ -182,8 +182,8 @@ internal static class Simulate
             """));
         foreach (var fault in outcome.IneffectiveFaults)
             Console.WriteLine($"no effect    {fault}");
-        if (outcome.ProofOfLoss is { } reason)
-            Console.WriteLine($"excused      {reason}");
+        if (outcome.Excuse is { } excuse)
+            Console.WriteLine($"excused      {excuse.Proof}");
         return Conclude(outcome, Outcome.Of(scenario).Digest == outcome.Digest, repeating, plan, options);
     }
 
@@ -205,11 +205,18 @@ internal static class Simulate
             .Concat(campaign.Faults.UnreachedFailpoints).ToArray();
         if (never.Length > 0)
             Console.WriteLine($"never fired: {string.Join(", ", never)}");
-        if (campaign.Excused is { Count: > 0 } excused)
-            Console.WriteLine($"excused: {excused.Count}, first seed {excused.FirstSeed}. "
-                + "Injected damage destroyed entries there, so only safety was checked.");
+        var excused = campaign.Excused.OrderBy(static run => run.Seed).GroupBy(static run => run.Reason, static run => run.Seed).ToList();
+        foreach (var runs in excused)
+            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"excused: {runs.Count()} because {runs.Key.Name}, first seed "
+                + $"{runs.First()}: {(double)runs.Count() / campaign.Done:P2}, recorded {runs.Key.RecordedShare:P2}"));
         if (campaign.Found is { } found)
             return Conclude(found.Outcome, found.Repeats, plan.RepeatCommand(found.Outcome.Scenario.Seed), plan, options);
+        if (excused.Find(runs => runs.Key.IsTooFrequent((ulong)runs.Count(), campaign.Done)) is { } frequent)
+        {
+            Console.WriteLine($"Too many runs are excused because {frequent.Key.Name}. A fault may hide there. Look at the first:");
+            Console.WriteLine(plan.RepeatCommand(frequent.First()));
+            return Violated;
+        }
         if (!campaign.IsComplete && interruption.ExitCode is { } code)
         {
             Console.Out.WriteLines($"""

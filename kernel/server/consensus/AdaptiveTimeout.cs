@@ -45,6 +45,7 @@ internal sealed class AdaptiveTimeout(Settings settings)
         _needed = Longer(_needed, timeout < 2 * Value ? timeout : 2 * Value);
         var value = Longer(settings.ElectionTimeout, Longer(_needed, _neededBefore));
         Value = value < settings.ElectionTimeoutMax ? value : settings.ElectionTimeoutMax;
+        Invariant.Holds(Value >= settings.ElectionTimeout);
     }
 
     private static TimeSpan Longer(TimeSpan a, TimeSpan b) => a > b ? a : b;

@@ -233,9 +233,9 @@ internal sealed partial class Raft
         {
             VotedFor = from;
             HardStateChanged = true;
+            ElectionBegan(now);   // a duplicate of the request is no failed election
         }
         _isPreVoting = false;
-        ElectionBegan(now);
         ResetElectionTimer(now);
         _votePending = true;
         if ((_durableTerm, _durableVote) == (Term, VotedFor))

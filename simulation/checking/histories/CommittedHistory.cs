@@ -16,7 +16,7 @@ internal sealed class CommittedHistory : Checker
     private readonly List<ulong> _fingerprints = [];
     // a client's identities rarely change
     private readonly Dictionary<ReadOnlyMemory<byte>, IReadOnlyList<ProvenIdentity>> _identities = new(ByteStringComparer.Instance);
-    private readonly List<CommittedEntry> _numbered = [];   // entries that used a zxid or began a term, ordered by zxid
+    private readonly Dictionary<Zxid, CommittedEntry> _numbered = [];   // entries that used a zxid or began a term
     private readonly Dictionary<SessionId, uint> _formerAttachments = [];   // an import counts the attachments from 1 again
 
     internal ZnodeModel Model { get; } = new();
@@ -69,26 +69,14 @@ internal sealed class CommittedHistory : Checker
         entry.Attachment += _formerAttachments.GetValueOrDefault(entry.Session);
         entry.Expected = Model.Apply(entry);
         if (entry.Zxid > Zxid)
-            _numbered.Add(entry);
+            _numbered[entry.Zxid] = entry;
         Zxid = entry.Zxid;
         foreach (var checker in _checkers)
             checker.EntryCommitted(entry);
     }
 
     /// <summary>Returns the entry that used a zxid or began its term, or null.</summary>
-    internal CommittedEntry? Find(Zxid zxid)
-    {
-        var (low, high) = (0, _numbered.Count - 1);
-        while (low <= high)
-        {
-            var middle = (low + high) / 2;
-            var order = _numbered[middle].Zxid.CompareTo(zxid);
-            if (order == 0)
-                return _numbered[middle];
-            (low, high) = order < 0 ? (middle + 1, high) : (low, middle - 1);
-        }
-        return null;
-    }
+    internal CommittedEntry? Find(Zxid zxid) => _numbered.GetValueOrDefault(zxid);
 
     private IReadOnlyList<ProvenIdentity> IdentitiesOf(ReadOnlySpan<byte> identities)
     {

@@ -22,6 +22,9 @@ internal sealed class History(params IReadOnlyList<HistoryChecker> checkers)
     /// <summary>All operations in the order of their calls.</summary>
     public IReadOnlyList<Operation> Operations => _operations;
 
+    /// <summary>The operations without an outcome.</summary>
+    public HashSet<Operation> Open { get; } = [];
+
     /// <summary>All watch events that clients received.</summary>
     public IReadOnlyList<ObservedEvent> Watches => _watches;
 
@@ -33,6 +36,7 @@ internal sealed class History(params IReadOnlyList<HistoryChecker> checkers)
     {
         var operation = new Operation(_operations.Count, client, request, now);
         _operations.Add(operation);
+        Open.Add(operation);
         foreach (var checker in _checkers)
             checker.Called(operation);
         return operation;
@@ -49,6 +53,7 @@ internal sealed class History(params IReadOnlyList<HistoryChecker> checkers)
     /// <summary>Records the reply to an operation.</summary>
     public void Return(TrueTime now, Operation operation, Answer answer, bool isReadOnly = false)
     {
+        Open.Remove(operation);
         operation.IsReadOnly = isReadOnly;
         (operation.Outcome, operation.Answer, operation.Returned) = (OperationOutcome.Answered, answer, now);
         foreach (var checker in _checkers)
@@ -58,6 +63,7 @@ internal sealed class History(params IReadOnlyList<HistoryChecker> checkers)
     /// <summary>Records that an operation will not get a reply.</summary>
     public void Lose(TrueTime now, Operation operation)
     {
+        Open.Remove(operation);
         (operation.Outcome, operation.Returned) = (OperationOutcome.Unknown, now);
         foreach (var checker in _checkers)
             checker.Returned(operation);

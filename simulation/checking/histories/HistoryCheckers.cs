@@ -7,10 +7,14 @@ namespace Quorate.Simulation.Checking;
 /// <param name="Now">Returns the true time.</param>
 /// <param name="ReadsAreLinearizable">Whether all reads are linearizable, as if each followed a sync.</param>
 /// <param name="DriftPartsPerMillion">The maximum clock drift in parts per million.</param>
-/// <param name="ExpirySlack">The time in addition to three session timeouts within which a dead session must expire.</param>
-internal sealed record HistoryCheckerSettings(
-    Func<TrueTime> Now, bool ReadsAreLinearizable, int DriftPartsPerMillion, TimeSpan ExpirySlack)
+internal sealed record HistoryCheckerSettings(Func<TrueTime> Now, bool ReadsAreLinearizable, int DriftPartsPerMillion)
 {
+    /// <summary>Returns <see cref="QuorumHealth.LedTime"/>.</summary>
+    public Func<TimeSpan> LedTime { get; init; } = static () => TimeSpan.Zero;
+
+    /// <summary>See <see cref="Liveness.ExpiryLimit"/>.</summary>
+    public Func<TimeSpan, TimeSpan> ExpiryLimit { get; init; } = static span => span;
+
     /// <summary>
     /// Returns since when a server that can touch a session has held back its connection, or null if none does. Such a session must stay
     /// open.
@@ -37,7 +41,7 @@ internal sealed class HistoryCheckers
     {
         CommittedHistory = new();
         Expiry = new(CommittedHistory, rules);
-        Liveness = new();
+        WingGong = new(readsAreLinearizable: rules.ReadsAreLinearizable);
         Fence = new(rules);
         Registry = new(CommittedHistory);
         Guarded = new(CommittedHistory);
@@ -47,7 +51,7 @@ internal sealed class HistoryCheckers
             new MonotonicReads(), new WriteIdentities(CommittedHistory, rules.Service),
             new SessionOrder(CommittedHistory),
             new WatchOrder(CommittedHistory, rules.Service), new EphemeralOwnership(CommittedHistory), Expiry,
-            new WingGong(readsAreLinearizable: rules.ReadsAreLinearizable), Liveness, Registry, Guarded,
+            WingGong, Registry, Guarded, new ContainerDeletion(CommittedHistory, rules.Service),
             new SilenceRule(rules), new ConfirmationRule(rules), new ReconfigReply(CommittedHistory), Fence,
         ];
         History = new(checkers);
@@ -60,14 +64,14 @@ internal sealed class HistoryCheckers
     /// <summary>The history that clients record.</summary>
     public History History { get; }
 
-    /// <summary>The checker of session expiry, which must be told about connectivity and touches.</summary>
+    /// <summary>The checker of session expiry, which must be told about leaders and touches.</summary>
     public SessionExpiry Expiry { get; }
 
     /// <summary>The checker of fences, which must be told what clients rely on.</summary>
     public FenceRule Fence { get; }
 
-    /// <summary>The checker of liveness, which must be told about healthy members and destroyed data.</summary>
-    public Liveness Liveness { get; }
+    /// <summary>The checker of linearizability, which counts the searches that it gave up.</summary>
+    public WingGong WingGong { get; }
 
     /// <summary>The checker of registrations, which must be told about registrants.</summary>
     public RegistrationConsistency Registry { get; }

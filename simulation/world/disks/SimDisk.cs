@@ -75,6 +75,9 @@ internal sealed class SimDisk(
     /// <summary>Whether the disk works at full speed and without errors.</summary>
     public bool IsHealthy => Slowness == 1 && !IsFull && FailingWrites == 0 && FailingFlushes == 0 && FailingReads == 0;
 
+    /// <summary>The longest time that a request has taken, apart from faults.</summary>
+    public TimeSpan LongestRequest { get; private set; }
+
     /// <summary>The number of requests in progress.</summary>
     public int Waiting => _openCount;
 
@@ -106,6 +109,7 @@ internal sealed class SimDisk(
             var file = Find(request.Place.File) ?? Create(request.Place.File);
             file.BusyUntil = at = TrueTime.Later(at, file.BusyUntil);
         }
+        LongestRequest = new(Math.Max(LongestRequest.Ticks, IsHealthy ? (at - events.Now).Ticks : 0));
         if (_endOfOpen - _firstOpen == (ulong)_open.Length)
             GrowOpenRequests();
         OpenAt(_endOfOpen) = new(request.Kind, request.Ticket, request.Place, pool.Copy(bytes));

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Quorate.Kernel;
+using Quorate.Kernel.Wire;
 using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Times;
 
@@ -48,6 +49,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private bool _hasClosedSession;
     private uint _processNumber;
     private Zxid _appliedAtHangUp;
+    private int _unanswered;
 
     public ClientComputer Client => client;
 
@@ -77,6 +79,18 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>When the member's host delivered the first frame of the client, the ConnectRequest, or never if it has not.</summary>
     public TrueTime AskedAt { get; private set; } = TrueTime.Never;
 
+    /// <summary>When the member closed its side or noticed the end, or never.</summary>
+    public TrueTime ClosedAt { get; private set; } = TrueTime.Never;
+
+    /// <summary>When the client last got a reply other than a pong, caught up with its replies, or began to wait.</summary>
+    public TrueTime ServedAt { get; private set; }
+
+    /// <summary>Since when requests have waited without any reply but pongs, or never if none waits or the client does not read.</summary>
+    public TrueTime WaitsSince => _unanswered > 0 && !_stalls ? ServedAt : TrueTime.Never;
+
+    /// <summary>Whether the member has answered the ConnectRequest as a read-only server.</summary>
+    public bool IsReadOnly { get; private set; }
+
     /// <summary>The number of bytes that the member's host has received but not delivered.</summary>
     public int Unread => _unreadLength;
 
@@ -102,6 +116,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     {
         if (!_open[1])
             return;
+        CountReplies(frames);
         _pendingToClient += frames.Length;
         if (_pendingToClient > OutputBytes)
         {
@@ -129,7 +144,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         _pendingToClient -= length;
         if (!_stalls || _pendingToClient > StallBytes / 2 || !_open[1] || member.ProcessNumber != _processNumber)
             return;
-        _stalls = false;
+        (_stalls, ServedAt) = (false, world.Now);
         member.Post(new((int)InputKind.ClientDrained, Id.Value, default, default));
         member.Wake();
     }
@@ -340,9 +355,10 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             // A client that has closed its session cannot keep it open, however long the close takes to be committed.
             _hasClosedSession |= frame.Length >= 2 * sizeof(int)
                 && BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]) == (int)OpCode.CloseSession;
-            if (XidOf(frame) == PingXid && !_hasClosedSession && member.ReadsBeforeExpiry)
-                world.HistoryCheckers.Expiry.PingArrived(
-                    Session, member.Id, member.Taken + member.InboxCount, Id, member.Settings.MinSessionTimeout);
+            if (XidOf(frame) == PingXid && !_hasClosedSession)
+                world.Liveness.PingArrived(this);
+            ServedAt = _unanswered++ == 0 ? world.Now : ServedAt;
+            world.Liveness.CountDemand(length);
             member.Post(new(
                 (int)(kind == FrameKind.FourLetterWord ? InputKind.ClientFourLetterWord : InputKind.ClientFrame), Id.Value, default,
                 world.Pool.Copy(_unread.AsSpan(done, consumed))));
@@ -352,8 +368,17 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         _unreadLength -= done;
     }
 
+    private void CountReplies(ReadOnlySpan<byte> frames)
+    {
+        const int ReadOnlyAt = 4 * sizeof(int) + sizeof(long) + ConnectResponse.PasswordLength;
+        IsReadOnly |= !HasReply && frames.Length > ReadOnlyAt && frames[ReadOnlyAt] == 1;
+        for (var reader = new JuteReader(frames); XidOf(reader.Buffer(out _)) is { } xid;)
+            (_unanswered, ServedAt) = (_unanswered - (xid == EventXid ? 0 : 1), xid is EventXid or PingXid ? ServedAt : world.Now);
+    }
+
     private void CloseServer()
     {
+        ClosedAt = world.Now;
         if (member.ProcessNumber == _processNumber)
             member.Post(new((int)InputKind.ClientClosed, Id.Value, default, default));
         Drop(1);

@@ -46,6 +46,9 @@ internal sealed class Network
     /// <summary>The connections that are open on at least one side.</summary>
     public IEnumerable<ClientLink> Clients => _clients;
 
+    /// <summary>The longest time that data was in transit, apart from faults.</summary>
+    public TimeSpan LongestTransit { get; private set; }
+
     public bool IsCut(int from, int to) => _directions[from * _nodes + to].Cuts > 0;
 
     public bool IsCutEitherWay(int a, int b) => IsCut(a, b) || IsCut(b, a);
@@ -93,6 +96,7 @@ internal sealed class Network
             _zoneLinks[zones] = (plan, sent);
         var work = from < _members ? _world.MemberAt(from).Processor.Spent : TimeSpan.Zero;
         var at = sent + work + plan.Floor + direction.Chance.Exponential(plan.Tail);
+        LongestTransit = new(Math.Max(LongestTransit.Ticks, (at - _world.Now).Ticks));
         if (at >= direction.ClogUntil)
             return at;
         direction.DelayedUntil = direction.ClogUntil;

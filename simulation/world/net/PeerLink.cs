@@ -38,6 +38,9 @@ internal sealed class PeerLink : IEventTarget, ILink
         _routes = [world.DiagramData?.NewRoute(b, a), world.DiagramData?.NewRoute(a, b)];
     }
 
+    /// <summary>Whether both members have been told that the link is up.</summary>
+    public bool IsUp => _up[0] && _up[1];
+
     /// <summary>Returns the number of bytes sent to a member that are in transit or not yet processed.</summary>
     public long PendingBytes(int to) => _pending[Side(to)];
 

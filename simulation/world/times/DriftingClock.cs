@@ -23,6 +23,9 @@ internal sealed class DriftingClock(Instant begin, WallTime wall, int drift)
     /// <summary>The drift in parts per million. A positive drift makes the clock fast.</summary>
     public int Drift { get; private set; } = drift;
 
+    /// <summary>The largest drift so far in either direction, in parts per million.</summary>
+    public int LargestDrift { get; private set; } = Math.Abs(drift);
+
     /// <summary>Reads both clocks at the given true time.</summary>
     public ClockReading Read(TrueTime now)
     {
@@ -59,7 +62,7 @@ internal sealed class DriftingClock(Instant begin, WallTime wall, int drift)
     {
         _localBase = Read(now).Instant.Ticks;
         _trueBase = now.Ticks;
-        (Drift, _lowestDrift) = (drift, Math.Min(drift, _lowestDrift));
+        (Drift, _lowestDrift, LargestDrift) = (drift, Math.Min(drift, _lowestDrift), Math.Max(Math.Abs(drift), LargestDrift));
     }
 
     /// <summary>Moves the wall clock forward or back. The monotonic clock is not affected.</summary>

@@ -19,6 +19,17 @@ public class SlowMemberTests
     }
 
     [Fact]
+    public void A_duplicate_request_for_a_vote_does_not_raise_the_timeout()
+    {
+        var voter = new RaftWorld(3)[2];
+        var (term, body) = (voter.Raft.Term.Next, new byte[VoteRequest.Bytes]);
+        new VoteRequest(term, voter.Raft.Log.Last, voter.Raft.Log.LastTerm, Forced: false).Write(body);
+        for (var copies = 0; copies < 2; copies++)
+            voter.Receive(new(1), RaftWorld.Frame(PeerKind.Vote, new(1), term, body));
+        Assert.Equal((new ServerId(1), Settings.ElectionTimeout), (voter.Raft.VotedFor, voter.Raft.ElectionTimeout));
+    }
+
+    [Fact]
     public void After_a_single_delay_the_leader_stays()
     {
         var world = new RaftWorld(3);

@@ -38,7 +38,9 @@ public sealed partial class GuaranteeTests
         FilesOf(name, "tests/") is [var file] && TestPattern().IsMatch(Read(file));
 
     private static bool IsProperty(string name) =>
-        FilesOf(name, "simulation/").Length > 0 && Read("simulation/README.md").Contains($"`{name}`", StringComparison.Ordinal);
+        (FilesOf(name, "simulation/").Length > 0
+            || Read("simulation/checking/Liveness.cs").Contains($"\"{name}\"", StringComparison.Ordinal))
+        && Read("simulation/README.md").Contains($"`{name}`", StringComparison.Ordinal);
 
     private static string[] FilesOf(string name, string folder) =>
     [

@@ -35,7 +35,7 @@ internal sealed class CheckedServer : ITrace
     public CheckedServer(ulong seed, Corruption lie = Corruption.None, int after = 0)
     {
         _expiry = new(_committedHistory,
-            new(() => Now, ReadsAreLinearizable: true, DriftPartsPerMillion: 0, TimeSpan.FromSeconds(5)));
+            new(() => Now, ReadsAreLinearizable: true, DriftPartsPerMillion: 0));
         _checkers =
         [
             new Durability(_committedHistory), new ZxidReplay(_committedHistory, readsAreLinearizable: true, ServiceRules.Default),
@@ -46,7 +46,6 @@ internal sealed class CheckedServer : ITrace
         _history = new(_corruptor, _registry);
         _workload = new(new(seed));
         _clients = [.. Enumerable.Range(1, 3).Select(number => new Client(number, new(_history, number, () => Now)))];
-        _expiry.QuorumChanged(true);
         _ensemble = MemoryEnsemble.Start(new()
         {
             Time = _time,

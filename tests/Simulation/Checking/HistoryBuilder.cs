@@ -20,12 +20,13 @@ internal sealed class HistoryBuilder
 
     public HistoryBuilder(bool readsAreLinearizable = false)
     {
-        HistoryCheckers = new(new(() => Now, readsAreLinearizable, DriftPartsPerMillion: 0, TimeSpan.FromSeconds(1))
+        HistoryCheckers = new(new(() => Now, readsAreLinearizable, DriftPartsPerMillion: 0)
         {
+            LedTime = () => Now - TrueTime.Start - Unled,
+            ExpiryLimit = static span => span + TimeSpan.FromSeconds(2.5),
             HeldSince = _ => HeldSince,
             TouchTime = TimeSpan.FromSeconds(1),
         });
-        HistoryCheckers.Expiry.QuorumChanged(true);
         OpenTerm();
     }
 
@@ -33,6 +34,9 @@ internal sealed class HistoryBuilder
 
     /// <summary>The time since when the servers do not read from any connection, or null.</summary>
     public TrueTime? HeldSince { get; set; }
+
+    /// <summary>The time so far without a working leader.</summary>
+    public TimeSpan Unled { get; set; }
 
     /// <summary>The identities in the next entries.</summary>
     public IReadOnlyList<ProvenIdentity> Identities { get; set; } = [new("ip", "127.0.0.1")];

@@ -1,144 +1,89 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Machines;
+using Quorate.Simulation;
 using Quorate.Simulation.Checking;
-using Quorate.Simulation.Histories;
 using Quorate.Simulation.Times;
-using static Quorate.Tests.Simulation.Checking.Requests;
 
 namespace Quorate.Tests.Simulation.Checking;
 
+/// <summary>When progress is due, in worlds with a correct kernel. Planted bugs show what each property finds.</summary>
 public class LivenessTests
 {
-    private readonly Liveness _checker = new();
-    private readonly History _history;
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
-    public LivenessTests()
+    /// <summary>Without its notifications, the checker takes each entry for not committed.</summary>
+    [Fact]
+    public void A_leader_with_followers_that_commits_nothing_is_found() => Assert.Equal("LeaderProgress", Finding([], static _ => { }));
+
+    [Fact]
+    public void A_leader_whose_whole_log_is_committed_may_be_idle() => Assert.Null(
+        Finding([], static world => world.Liveness.Committed(world.Leader!.Id, world.Leader.Server!.LogEnd, world.Leader.Term, 0)));
+
+    [Fact]
+    public void A_leader_that_is_followed_again_has_its_whole_time_again() =>
+        Assert.Null(Finding([], static world => world.Liveness.Became(world.Leader!.Id, Role.Follower, world.Leader.Term, default)));
+
+    [Theory]
+    [InlineData(0, "NormalLoad"), InlineData(100, null)]
+    public void Load_that_no_client_causes_is_found(int requests, string? finding) => Assert.Equal(finding, Finding(null, world =>
     {
-        _history = new(_checker);
-        _checker.BeginCalm([new(1), new(2)], [1]);
-        _checker.Became(new(1), Role.Leader, new(4), new(1));
-        _checker.Became(new(2), Role.Follower, new(4), new(1));
-        for (ulong index = 1; index <= 7; index++)
-            Reach(index, digest: 5, 1, 2);
+        for (var i = 0; i < 1000; i++)
+            world.Liveness.CountLoad();
+        for (var i = 0; i < requests; i++)
+            world.Liveness.CountDemand(bytes: 1);
+    }));
+
+    [Fact]
+    public void A_pause_of_the_leader_stops_the_led_time_and_does_not_reset_it()
+    {
+        var world = Run("members 1\nat 3s pause 1 for 2s", until: 3 * Second);
+        var before = world.QuorumHealth.LedTime;
+        world.RunUntil(TrueTime.Start + 6 * Second);
+        Assert.InRange(before, 2 * Second, 3 * Second);
+        Assert.Equal(before + Second, world.QuorumHealth.LedTime);
     }
 
     [Fact]
-    public void A_core_that_agrees_and_has_answered_all_clients_passes()
+    public void A_member_that_is_cut_off_owes_its_clients_nothing_and_the_others_count_from_the_cut()
     {
-        _history.Return(default, _history.Call(default, 1, Get("/")), new(ErrorCode.Ok, default));
-        _history.Call(default, 2, Get("/"));   // this client does not belong to the core
-        Assert.Null(Verdict());
+        var world = Run("members 3\nat 3s cut follower | others for 5s", until: 4 * Second);
+        var cut = TrueTime.Start + 3 * Second;
+        Assert.Single(world.Members, member => world.Liveness.SettledSince(member) == TrueTime.Never);
+        Assert.InRange(world.Liveness.SettledSince(world.Leader!) - cut, TimeSpan.Zero, Second);
     }
 
-    [Fact]
-    public void A_core_without_a_leader_is_found()
+    [Theory]
+    [InlineData("network floor=50ms"), InlineData("disk flush=50ms"), InlineData("process batch=50ms")]
+    public void Limits_grow_with_the_delays_that_the_world_saw(string delay)
     {
-        _checker.Became(new(1), Role.Candidate, new(5), default);
-        Assert.NotNull(Verdict());
+        var (fast, slow) = (Run("members 3", 3 * Second).Liveness, Run($"members 3\n{delay}", 3 * Second).Liveness);
+        Assert.True(slow.Hop >= TimeSpan.FromMilliseconds(50));
+        Assert.True(slow.ExpiryLimit(Second) > fast.ExpiryLimit(Second));
     }
 
-    [Fact]
-    public void A_follower_of_another_leader_is_found()
+    [Theory]
+    [InlineData(5, 10, false), InlineData(6, 10, true), InlineData(100, 100_000, false), InlineData(1000, 100_000, true)]
+    public void A_campaign_fails_if_far_more_runs_are_excused_than_recorded(uint excused, uint runs, bool fails) =>
+        Assert.Equal(fails, new ExcuseReason("", RecordedShare: 0.0005).IsTooFrequent(excused, runs));
+
+    private static World Run(string scenario, TimeSpan until, IReadOnlyList<Checker>? checkers = null)
     {
-        _checker.Became(new(2), Role.Follower, new(4), new(3));
-        Assert.NotNull(Verdict());
+        var world = new World(ScenarioText.Parse(scenario), checkers);
+        world.Start();
+        Assert.True(world.RunUntil(TrueTime.Start + until));
+        return world;
     }
 
-    [Fact]
-    public void A_member_that_stays_behind_is_found()
+    /// <summary>Returns the property that an idle ensemble breaks within half a minute, with an action in each second.</summary>
+    private static string? Finding(IReadOnlyList<Checker>? checkers, Action<World> eachSecond)
     {
-        Reach(8, digest: 6, 1);
-        Assert.NotNull(Verdict());
-    }
-
-    [Fact]
-    public void Members_with_different_states_are_found()
-    {
-        Reach(8, digest: 6, 1);
-        Reach(8, digest: 7, 2);
-        Assert.NotNull(Verdict());
-    }
-
-    [Fact]
-    public void A_core_that_has_lost_an_applied_entry_is_found()
-    {
-        Reach(9, digest: 8, 3);
-        Assert.NotNull(Verdict());
-    }
-
-    [Fact]
-    public void A_client_that_waits_for_ever_is_found()
-    {
-        _history.Call(default, 1, Get("/"));
-        Assert.NotNull(Verdict(after: TimeSpan.FromMinutes(1)));
-    }
-
-    [Fact]
-    public void A_client_may_wait_for_a_member_outside_the_core()
-    {
-        _history.Send(default, _history.Call(default, 1, Get("/")), default, 1, new(3));
-        Assert.Null(Verdict(after: TimeSpan.FromMinutes(1)));
-    }
-
-    [Fact]
-    public void A_recent_request_may_be_unanswered()
-    {
-        _history.Call(default, 1, Get("/"));
-        Assert.Null(Verdict(after: TimeSpan.FromSeconds(1)));
-    }
-
-    [Fact]
-    public void Damage_excuses_only_entries_that_it_destroyed_on_all_disks_that_had_them()
-    {
-        _checker.Became(new(1), Role.Follower, new(4), default);
-        _checker.Destroyed(new(1), new(7));
-        Assert.NotNull(Verdict());
-        Assert.Null(_checker.ProofOfLoss);
-    }
-
-    [Fact]
-    public void Damage_to_all_copies_of_a_committed_entry_is_an_excuse()
-    {
-        _checker.Became(new(1), Role.Follower, new(4), default);
-        _checker.Destroyed(new(1), new(7));
-        _checker.Destroyed(new(2), new(7));
-        Assert.Null(Verdict());
-        Assert.NotNull(_checker.ProofOfLoss);
-    }
-
-    [Fact]
-    public void An_entry_flushed_by_a_majority_counts_as_committed()
-    {
-        _checker.Became(new(1), Role.Follower, new(4), default);
-        _checker.Destroyed(new(1), new(8));
-        _checker.Destroyed(new(2), new(8));
-        Assert.Null(_checker.ProofOfLoss);
-        _checker.Flushed(new(new(8), new(4), 0));
-        Assert.NotNull(_checker.ProofOfLoss);
-        Assert.Null(Verdict());
-    }
-
-    private string? Verdict(TimeSpan after = default)
-    {
-        _checker.RunEnding(TrueTime.Start + after);
-        return _checker.Finding;
-    }
-
-    private void Reach(ulong index, ulong digest, params byte[] members)
-    {
-        foreach (var member in members)
+        var world = Run("members 3", 3 * Second, checkers);
+        for (var second = 0; second < 30; second++)
         {
-            _checker.Committed(new(member), new(index), new(4), 0);
-            _checker.Applied(new(member), new AppliedEntry
-            {
-                Index = new(index),
-                Term = new(4),
-                Time = default,
-                Command = new() { Kind = CommandKind.Open },
-                Answer = ErrorCode.Ok,
-                Zxid = default,
-                Digest = new(digest),
-            });
+            eachSecond(world);
+            world.RunUntil(world.Now + Second);
+            if (checkers is not null)
+                world.Liveness.Inspect(world.Now);
         }
+        return world.Checkers.Violation?.Checker;
     }
 }

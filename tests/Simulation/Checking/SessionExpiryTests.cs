@@ -189,16 +189,30 @@ public class SessionExpiryTests
         Assert.Contains(other.Session.ToString(), _builder.Finding<SessionExpiry>(), StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void Without_a_connected_majority_no_session_needs_to_be_closed()
+    [Theory]
+    [InlineData(5, false), InlineData(7, true)]
+    public void A_pause_stops_the_clock_of_a_silent_session_and_does_not_reset_it(int seconds, bool isFound)
     {
         _builder.AddClient(1);
-        _builder.Pass(HistoryBuilder.TimeoutMilliseconds);
-        _builder.HistoryCheckers.Expiry.QuorumChanged(false);
-        _builder.Pass(10 * HistoryBuilder.TimeoutMilliseconds);
-        _builder.HistoryCheckers.Expiry.QuorumChanged(true);
-        _builder.Pass(2 * HistoryBuilder.TimeoutMilliseconds);
-        Assert.Null(_builder.Close());
+        for (var second = 0; second < seconds; second++)
+        {
+            _builder.Pass(11_000);
+            _builder.Unled += TimeSpan.FromSeconds(10);
+        }
+        Assert.Equal(isFound, _builder.Close() is not null);
+    }
+
+    [Theory]
+    [InlineData(true, false), InlineData(false, true)]
+    public void Reports_keep_a_silent_session_open_only_after_a_disturbance(bool mayBeLate, bool isFound)
+    {
+        var a = _builder.AddClient(1);
+        for (var reports = 0; reports < 5; reports++)
+        {
+            _builder.Pass(HistoryBuilder.TimeoutMilliseconds);
+            _builder.HistoryCheckers.Expiry.TouchReported(a.Session, mayBeLate);
+        }
+        Assert.Equal(isFound, _builder.Close() is not null);
     }
 
     private void LeadersFor(int milliseconds, int times)
@@ -206,7 +220,7 @@ public class SessionExpiryTests
         for (; times > 0; times--)
         {
             _builder.Pass(milliseconds);
-            _builder.HistoryCheckers.Expiry.LeaderChanged(TimeSpan.FromMilliseconds(milliseconds));
+            _builder.HistoryCheckers.Expiry.LeaderChanged();
         }
     }
 }

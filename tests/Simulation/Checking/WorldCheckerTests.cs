@@ -93,37 +93,6 @@ public class WorldCheckerTests
         Assert.Equal(isFound, checker.Finding?.Contains("bytes of client 1 wait undelivered at member", StringComparison.Ordinal) ?? false);
     }
 
-    /// <summary>LeaderProgress: an entry counts as not committed until the checker is told of its commit.</summary>
-    [Fact]
-    public void A_leader_with_followers_that_commits_nothing_is_found() => Assert.Contains(
-        "has a healthy majority, but since 3.000000s nothing was committed after entry 0", StalledLeaderFinding((_, _) => { }),
-        StringComparison.Ordinal);
-
-    [Fact]
-    public void A_leader_whose_whole_log_is_committed_may_be_idle() =>
-        Assert.Null(StalledLeaderFinding(
-            (world, checker) => checker.Committed(world.Leader!.Id, world.Leader.Server!.LogEnd, world.Leader.Term, 0)));
-
-    [Fact]
-    public void A_leader_that_commits_a_part_of_its_log_makes_progress() =>
-        Assert.Null(
-            StalledLeaderFinding((world, checker) => checker.Committed(world.Leader!.Id, LogIndex.Zero.Next, world.Leader.Term, 0)));
-
-    [Fact]
-    public void A_leader_that_is_followed_again_has_its_whole_time_again() =>
-        Assert.Null(StalledLeaderFinding((world, checker) => checker.Became(world.Leader!.Id, Role.Follower, world.Leader.Term, default)));
-
-    [Fact]
-    public void A_leader_without_a_majority_need_not_make_progress() => Assert.Null(StalledLeaderFinding((world, _) =>
-    {
-        var leader = world.Leader!;
-        for (var other = 0; other < 3; other++)
-            if (other != leader.Node)
-                world.Network.Cut(other, leader.Node);
-        world.QuorumHealth.Update();
-        world.RunUntil(world.Now + 2 * world.Scenario.Settings.ElectionTimeout);
-    }));
-
     [Fact]
     public void A_link_is_not_clear_while_frames_wait_for_the_planned_end_of_a_clog()
     {
@@ -135,25 +104,6 @@ public class WorldCheckerTests
         Assert.False(world.Network.IsClear(1, 0));
         world.RunUntil(end);
         Assert.True(world.Network.IsClear(1, 0));
-    }
-
-    /// <summary>Returns the findings of the checker before and after its time limit, with an action in between.</summary>
-    private static string? StalledLeaderFinding(Action<World, LeaderProgress> duringStall)
-    {
-        var world = new World(Small(), checkers: []);
-        var checker = new LeaderProgress(world);
-        Course(world, () =>
-        {
-            world.RunUntil(After(Warm));
-            checker.Inspect(world.Now);
-            world.RunUntil(After(Warm + LeaderProgress.ProgressTimeout(world.Leader!.Server!)));
-            checker.Inspect(world.Now);
-            Assert.Null(checker.Finding);
-            duringStall(world, checker);
-            world.RunUntil(world.Now + TimeSpan.FromMilliseconds(1));
-            checker.Inspect(world.Now);
-        });
-        return checker.Finding;
     }
 
     [Fact]
