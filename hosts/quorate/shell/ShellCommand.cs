@@ -1,11 +1,11 @@
 using System.CommandLine;
-using System.CommandLine.Parsing;
+using System.Text.RegularExpressions;
 using Quorate.Cli.Data;
 
 namespace Quorate.Cli.Shell;
 
 /// <summary>quorate shell: runs commands in one session, with history and completion.</summary>
-internal static class ShellCommand
+internal static partial class ShellCommand
 {
     /// <summary>The line that ends the shell.</summary>
     public const string Quit = "quit";
@@ -55,21 +55,17 @@ internal static class ShellCommand
             }
             if ((prompt is null ? Console.ReadLine() : await prompt.Read()) is not { } line)
                 return 0;
-            string[] words = [.. CommandLineParser.SplitCommandLine(line)];
+            string[] words = [.. Word().Matches(line).SelectMany(static it => it.Groups["word"].Captures).Select(static it => it.Value)];
             if (words is [Quit or "exit"])
                 return 0;
-            if (words.Length > 0)
-                await Run(root.Parse(ZkCliVerbs.Translate(words), CommandLines.Literal), SessionOptions.Shared);
+            if (words is ["addauth", var scheme, var credential])
+                await SessionOptions.Shared.AddAuthAsync(scheme, System.Text.Encoding.UTF8.GetBytes(credential));
+            else if (words.Length > 0)
+                await CommandLines.Run(root.Parse(ZkCliVerbs.Translate(words), CommandLines.Literal));
         }
     }
 
-    private static async Task Run(ParseResult line, ZooClient client)
-    {
-        if (line.Tokens is [{ Value: "addauth" }, { Value: var scheme }, { Value: var credential }])
-        {
-            await client.AddAuthAsync(scheme, System.Text.Encoding.UTF8.GetBytes(credential));
-            return;
-        }
-        await CommandLines.Run(line);
-    }
+    /// <summary>A comment or a word. As in zkCli.sh, only a quote that begins a word is special, so that JSON keeps its quotes.</summary>
+    [GeneratedRegex("""^\s*#.*|#\s.*|"(?<word>[^"]*)"|'(?<word>[^']*)'|(?<word>\S+)""")]
+    private static partial Regex Word();
 }

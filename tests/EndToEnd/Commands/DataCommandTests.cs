@@ -71,6 +71,32 @@ public sealed class DataCommandTests : IAsyncLifetime
         Assert.Equal(0, shell.ExitCode);
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task The_shell_keeps_the_quotes_in_data_and_skips_comments()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var start = new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.CommandFile(), "shell", "--server", _server.Endpoint])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+        };
+        using var shell = Process.Start(start)!;
+        await shell.StandardInput.WriteAsync("""
+            #create /comment
+            create /a {"k":"v"}
+            get /a   # the data
+            set /a '{"k": "# v"}'
+            get /a
+            set /a "it's # so"
+            get /a
+            set /a #fff
+            get /a
+            """);
+        shell.StandardInput.Close();
+        var lines = (await shell.StandardOutput.ReadToEndAsync(cancel)).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Assert.Equal(["""{"k":"v"}""", """{"k": "# v"}""", "it's # so", "#fff"], lines.Where(static line => line[0] != '/'));
+    }
+
     [Theory(Timeout = 300_000)]
     [InlineData("\r")]
     [InlineData("\n")]
