@@ -85,7 +85,7 @@ public sealed class BackupReader
                 RefuseNewer(SealedBlock.VersionOf(bytes));
                 break;
             default:
-                Refuse("the file is not a backup, or its beginning is damaged");
+                Say("the file is not a backup, or its beginning is damaged. If it is compressed, unpack it. Otherwise use another backup.");
                 break;
         }
     }

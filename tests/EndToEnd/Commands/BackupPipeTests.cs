@@ -27,6 +27,9 @@ public sealed class BackupPipeTests
             quorate snapshot data --to pipe --force & quorate export pipe --to volume --no-wait
             wait $!; test -p pipe
 
+            (gzip < redirected | quorate restore - --to packed 2>&1 || true) | grep 'unpack it'
+            (TMPDIR=/missing quorate snapshot data --to /dev/null 2>&1 || true) | grep '/missing/ (TMPDIR)'
+
             if quorate snapshot data --to /dev/full; then exit 1; fi
             test -c /dev/full; rmdir drafts
             echo {{Script.Verdict}}
