@@ -67,6 +67,20 @@ internal sealed record ConfigValue(string Key, string Value, string Origin)
         }
     }
 
+    /// <summary>Reads a file that belongs to the configuration. A refusal calls it <paramref name="name"/>, or by its path.</summary>
+    public static string ReadFile(string path, string? name = null)
+    {
+        try
+        {
+            return File.ReadAllText(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new StartRefusedException(
+                $"{name ?? path} cannot be read: {e.Message} It must be a file that the user {Environment.UserName} may read.", e);
+        }
+    }
+
     /// <summary>Reads a comma-separated list. Trims the elements and omits empty ones.</summary>
     public string[] List() => Value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 

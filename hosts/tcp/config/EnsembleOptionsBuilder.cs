@@ -156,20 +156,14 @@ internal sealed class EnsembleOptionsBuilder
         string text;
         try
         {
-            text = File.ReadAllText(path).Trim();
+            text = ConfigValue.ReadFile(path).Trim();
         }
-        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        catch (StartRefusedException e) when (e.InnerException is FileNotFoundException or DirectoryNotFoundException)
         {
-            if (LineOfHostName() is { } line)
-            {
-                note(LogLevel.Information, $"{path} is missing. This server is {line.Source.Key}, because that line has its host name.");
-                return line;
-            }
-            throw new StartRefusedException($"{path} is missing. It tells the server which server line is its own. Write {which}.", e);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new StartRefusedException($"{path} cannot be read: {e.Message}", e);
+            var line = LineOfHostName()
+                ?? throw new StartRefusedException($"{path} is missing. It tells the server which server line is its own. Write {which}.");
+            note(LogLevel.Information, $"{path} is missing. This server is {line.Source.Key}, because that line has its host name.");
+            return line;
         }
         if (!byte.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id == 0)
             throw new StartRefusedException($"{path}: \"{Shown(text)}\" is not allowed: {which}.");

@@ -81,11 +81,11 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
 
     private string AnotherPort => Line is null
         ? $"--{Key} PORT, or {Key}=PORT in the configuration"
-        : IsListed ? $"the {Key} of {Line}, with a reconfig" : $"the {Key} of {Line}, in the configuration of every member";
+        : IsListed ? $"the {Key} of {Line}, with quorate members add" : $"the {Key} of {Line}, in the configuration of every member";
 
     private string AnotherHost => Line is null
         ? $"Set {HostKey} to an address of this machine, or remove it to listen on all"
-        : IsListed ? $"Correct {Line} with a reconfig"
+        : IsListed ? $"Correct {Line} with quorate members add"
         : $"Correct {Line}; if only other machines use this address, set quorumListenOnAllIPs=true";
 
     private IPAddress[] Resolve()

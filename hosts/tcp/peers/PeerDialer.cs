@@ -63,10 +63,10 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
     {
         Socket? socket = null;
         PeerSocket? link = null;
+        using var slow = CancellationTokenSource.CreateLinkedTokenSource(stop);
         try
         {
             socket = await HostConnector.Connect(address.Host, address.Port, ConnectTimeout, stop);
-            using var slow = CancellationTokenSource.CreateLinkedTokenSource(stop);
             slow.CancelAfter(PeerLinks.HandshakeTimeout);
             using var cut = slow.Token.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
             return link = await Handshake(socket, address);
@@ -77,7 +77,9 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         }
         catch (Exception e) when (Transport.IsEnd(e))
         {
-            if (!stop.IsCancellationRequested)
+            if (socket is not null && !slow.IsCancellationRequested)
+                Unreached(address, PeerFaults.Describe(PeerFault.Incomplete), PeerFaults.CompareTls);
+            else if (!stop.IsCancellationRequested)
                 Unreached(address, e is SocketException ? e.Message.TrimEnd('.') : "it does not answer");
         }
         catch (Exception e)

@@ -44,17 +44,8 @@ internal sealed class PeerSecrets
     /// <summary>Reads the secrets from a file, and again when it has changed.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used.</exception>
     public static Reloadable<PeerSecrets> Read(string file) => new($"quorate.peerSecretFile={file}", [file], isWatched: true, () =>
-    {
-        try
-        {
-            var text = File.ReadAllText(file);
-            return AreValid(text) ? new(text) : throw new StartRefusedException($"{file} is not allowed: {Expected}.");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new StartRefusedException($"{file} cannot be read: {e.Message}", e);
-        }
-    });
+        ConfigValue.ReadFile(file) is var text && AreValid(text)
+            ? new(text) : throw new StartRefusedException($"{file} is not allowed: {Expected}."));
 
     private static string[] Lines(string? text) =>
         text?.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];

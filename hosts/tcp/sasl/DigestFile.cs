@@ -17,22 +17,16 @@ internal static class DigestFile
     {
         var hashBytes = CryptographicOperations.HashData(new(algorithm), []).Length;
         var digests = new HashSet<string>(StringComparer.Ordinal);
-        try
-        {
-            foreach (var (index, line) in File.ReadLines(path).Select(static line => line.Trim()).Index())
-                if (line is "" or ['#', ..])
-                    continue;
-                else if (line.Split(':') is [_, var hash] && Base64.IsValid(hash, out var bytes) && bytes == hashBytes)
-                    digests.Add(line);
-                else
-                    throw new StartRefusedException(
-                        $"{path}, line {index + 1}: expected USER:HASH, with a HASH from: "
-                        + $"printf USER:PASSWORD | openssl {algorithm.ToLowerInvariant()} -binary | base64 -w0");
-            return digests;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new StartRefusedException($"quorate.digestFile={path} cannot be read: {e.Message}", e);
-        }
+        var text = ConfigValue.ReadFile(path, $"quorate.digestFile={path}");
+        foreach (var (index, line) in text.Split('\n', StringSplitOptions.TrimEntries).Index())
+            if (line is "" or ['#', ..])
+                continue;
+            else if (line.Split(':') is [_, var hash] && Base64.IsValid(hash, out var bytes) && bytes == hashBytes)
+                digests.Add(line);
+            else
+                throw new StartRefusedException(
+                    $"{path}, line {index + 1}: expected USER:HASH, with a HASH from: "
+                    + $"printf USER:PASSWORD | openssl {algorithm.ToLowerInvariant()} -binary | base64 -w0");
+        return digests;
     }
 }

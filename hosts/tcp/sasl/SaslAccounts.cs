@@ -35,7 +35,7 @@ internal sealed class SaslAccounts
     {
         try
         {
-            var modules = JaasFile.ReadSection(File.ReadAllText(options.JaasFile), options.Section)
+            var modules = JaasFile.ReadSection(ConfigValue.ReadFile(options.JaasFile), options.Section)
                 ?? throw new FormatException($"there is no section {options.Section} (sasl.serverconfig)");
             var accounts = new SaslAccounts(options, modules);
             accounts.Kerberos?.UseKeyTab();
@@ -44,10 +44,6 @@ internal sealed class SaslAccounts
         catch (FormatException e)
         {
             throw new StartRefusedException($"{options.JaasFile}: {e.Message}.", e);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new StartRefusedException($"{options.JaasFile} cannot be read: {e.Message}", e);
         }
     }
 

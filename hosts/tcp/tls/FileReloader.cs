@@ -94,6 +94,5 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
 
     private static string? WarningOf(Reloadable value) =>
         (value as Reloadable<TlsCertificates>)?.Current.DescribeExpiry(DateTimeOffset.UtcNow) is { } expiry
-            ? $"{value.Source}: the certificate {expiry}. Replace the file; the server reads it again."
-            : null;
+            ? $"{value.Source}: {expiry}" : null;
 }

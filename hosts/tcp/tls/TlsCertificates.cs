@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 
@@ -8,10 +7,12 @@ namespace Quorate.Hosts.Tcp;
 internal sealed class TlsCertificates
 {
     private const string ServerUsage = "1.3.6.1.5.5.7.3.1", ClientUsage = "1.3.6.1.5.5.7.3.2";
+    private const string Guide = "hosts/docs/operating/security.md, Replace certificates and secrets";
 
     private static readonly TimeSpan WarnBefore = TimeSpan.FromDays(30);
 
     private readonly X509Certificate2[] _chain;
+    private readonly X509Certificate2 _firstToExpire;
 
     private TlsCertificates(TlsOptions options, string prefix)
     {
@@ -22,11 +23,15 @@ internal sealed class TlsCertificates
         Own = SslStreamCertificateContext.Create(own, others, offline: true);
         // Downloads of .NET block the thread. Peers send their intermediate certificates, and Revocation asks the authorities.
         Policy = new() { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
-        if (options.TrustStore is null)
-            return;
-        Policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        Policy.CustomTrustStore.AddRange(TlsFiles.Trusted(
-            options.TrustStore, PasswordOf(options.TrustStorePassword, options.TrustStorePasswordFile), prefix + "trustStore"));
+        if (options.TrustStore is not null)
+        {
+            Policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
+            Policy.CustomTrustStore.AddRange(TlsFiles.Trusted(
+                options.TrustStore, PasswordOf(options.TrustStorePassword, options.TrustStorePasswordFile), prefix + "trustStore"));
+        }
+        using var chain = Build(_chain, []);
+        var needed = chain.ChainElements.Take(TrustAnchors.Verify(chain).Length).Select(static element => element.Certificate);
+        _firstToExpire = needed.Prepend(own).MinBy(static certificate => certificate.NotAfter)!;
     }
 
     /// <summary>The server's certificate with its key.</summary>
@@ -35,8 +40,8 @@ internal sealed class TlsCertificates
     /// <summary>How the certificates of peers are checked.</summary>
     public X509ChainPolicy Policy { get; }
 
-    /// <summary>When the server's certificate expires.</summary>
-    public DateTimeOffset Expires => Own.TargetCertificate.NotAfter;
+    /// <summary>When the server's certificate expires, or an authority above it if that is earlier.</summary>
+    public DateTimeOffset Expires => _firstToExpire.NotAfter;
 
     /// <summary>The configuration key of the trusted authorities.</summary>
     public string TrustKey { get; }
@@ -53,18 +58,13 @@ internal sealed class TlsCertificates
         [options.KeyStore, options.KeyStorePasswordFile, options.TrustStore, options.TrustStorePasswordFile],
         options.WatchesFiles, () => new(options, prefix),
         (former, next) => next.FaultAfter(former, memberHosts is not null, memberHosts?.Invoke() ?? former.Names()) is { } fault
-            ? $"The certificate {next._chain[0].Subject} {fault}. Correct the files: hosts/docs/operating/security.md, Replace "
-                + "certificates and secrets. A restart would use them as they are."
+            ? $"The certificate {next._chain[0].Subject} {fault}. Correct the files: {Guide}. A restart would use them as they are."
             : null);
 
     /// <summary>Returns the faults of a certificate, which its intermediate certificates follow, for all of some key usages.</summary>
     public X509ChainStatusFlags Verify(X509Certificate2[] certificates, params string[] usages)
     {
-        using var chain = new X509Chain { ChainPolicy = Policy.Clone() };
-        chain.ChainPolicy.ExtraStore.AddRange(certificates[1..]);
-        foreach (var usage in usages)
-            chain.ChainPolicy.ApplicationPolicy.Add(new(usage));
-        chain.Build(certificates[0]);
+        using var chain = Build(certificates, usages);
         return TrustAnchors.Verify(chain).Faults;
     }
 
@@ -79,11 +79,24 @@ internal sealed class TlsCertificates
         _ => $"is not valid: {faults}",
     };
 
-    /// <summary>Describes when the certificate expires, if that is soon or has happened, as the end of a sentence.</summary>
-    public string? DescribeExpiry(DateTimeOffset now) =>
-        Expires <= now ? string.Create(CultureInfo.InvariantCulture, $"has expired on {Expires.UtcDateTime:yyyy-MM-dd}")
-        : Expires <= now + WarnBefore ? string.Create(CultureInfo.InvariantCulture, $"expires on {Expires.UtcDateTime:yyyy-MM-dd}")
-        : null;
+    /// <summary>Says what expires and what to do, if that is soon or has happened; otherwise null.</summary>
+    public string? DescribeExpiry(DateTimeOffset now)
+    {
+        var when = FormattableString.Invariant($"{(Expires <= now ? "has expired" : "expires")} on {Expires.UtcDateTime:yyyy-MM-dd}");
+        return Expires > now + WarnBefore ? null
+            : _firstToExpire == _chain[0] ? $"the certificate {when}. Replace the file; the server reads it again."
+            : $"its authority {_firstToExpire.Subject} {when}. Change the authority: {Guide}.";
+    }
+
+    private X509Chain Build(X509Certificate2[] certificates, string[] usages)
+    {
+        var chain = new X509Chain { ChainPolicy = Policy.Clone() };
+        chain.ChainPolicy.ExtraStore.AddRange(certificates[1..]);
+        foreach (var usage in usages)
+            chain.ChainPolicy.ApplicationPolicy.Add(new(usage));
+        chain.Build(certificates[0]);
+        return chain;
+    }
 
     /// <summary>Describes why those who accept the former certificate would refuse this one; null if nothing suggests that.</summary>
     private string? FaultAfter(TlsCertificates former, bool isMember, string[] hosts)
@@ -104,17 +117,6 @@ internal sealed class TlsCertificates
     private string[] Names() => [.. _chain[0].Extensions.OfType<X509SubjectAlternativeNameExtension>().SelectMany(static names =>
         names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(static address => address.ToString())))];
 
-    private static string? PasswordOf(string? password, string? file)
-    {
-        if (file is null)
-            return password;
-        try
-        {
-            return File.ReadAllText(file).TrimEnd('\r', '\n');
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new StartRefusedException($"The file with the password, {file}, cannot be read: {e.Message}", e);
-        }
-    }
+    private static string? PasswordOf(string? password, string? file) =>
+        file is null ? password : ConfigValue.ReadFile(file, $"The file with the password, {file},").TrimEnd('\r', '\n');
 }

@@ -115,7 +115,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
             Assert.Equal(0, await _members.Change(_members.Clients[2], _members.Line(3, clients: port)));
             var line = await _members.Log(3).Has($"Port {port} on 127.0.0.1 is in use by another process", Cancel);
             Assert.StartsWith("Error", line, StringComparison.Ordinal);
-            Assert.Contains("the client port of server.3, with a reconfig", line, StringComparison.Ordinal);
+            Assert.Contains("the client port of server.3, with quorate members add", line, StringComparison.Ordinal);
             Assert.Contains($"keeps listening on 127.0.0.1:{_members.Clients[3]}", line, StringComparison.Ordinal);
             await _members.Serves(_members.Clients[3]);
         }

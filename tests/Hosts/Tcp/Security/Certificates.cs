@@ -27,6 +27,9 @@ internal sealed class Certificates : IDisposable
     /// <summary>Further extensions of the certificates that are issued from now on.</summary>
     public List<X509Extension> Extensions { get; } = [];
 
+    /// <summary>When the certificates expire that are issued from now on. As with openssl, that can be after the authority.</summary>
+    public DateTimeOffset IssuesUntil { get; set; } = To.AddDays(-1);
+
     public X509Certificate2 Issue(string name, string host = "localhost", params string[] otherHosts)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -40,7 +43,8 @@ internal sealed class Certificates : IDisposable
             names.AddIpAddress(IPAddress.Loopback);
         request.CertificateExtensions.Add(names.Build());
         Extensions.ForEach(request.CertificateExtensions.Add);
-        using var issued = request.Create(Authority, From, To.AddDays(-1), RandomNumberGenerator.GetBytes(8));
+        using var issued = request.Create(
+            Authority.SubjectName, X509SignatureGenerator.CreateForECDsa(_key), From, IssuesUntil, RandomNumberGenerator.GetBytes(8));
         return issued.CopyWithPrivateKey(key);
     }
 

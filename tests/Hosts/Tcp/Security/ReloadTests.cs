@@ -57,6 +57,32 @@ public sealed class ReloadTests : IDisposable
         Assert.Equal("CN=second", await SubjectAt(server.SecurePort));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_authority_that_expires_before_the_certificate_is_reported(bool isInTrustStore)
+    {
+        _authority.IssuesUntil = DateTimeOffset.UtcNow.AddYears(1);
+        using var own = _authority.Issue("CN=own");
+        var authority = _authority.Authority.ExportCertificatePem();
+        var tls = new TlsOptions
+        {
+            KeyStore = _folder.Write("server.pem", Certificates.Pem(own) + (isInTrustStore ? "" : authority)),
+            TrustStore = isInTrustStore ? _folder.Write("ca.pem", authority) : null,
+        };
+        await using var server = await RunningServer.Start(
+            _folder["data"], Cancel, options => options with { SecureClients = new("127.0.0.1", 0, "secureClientPort"), Tls = tls }, _log);
+        Assert.Equal(_authority.Authority.NotAfter, server.Server.CertificateExpiry);
+        Assert.Contains(
+            (await server.Server.Operators!.Status()).Problems,
+            static problem => problem.Contains("its authority CN=Test Authority expires on ", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_secret_that_cannot_be_read_names_the_user_who_must_read_it() => Assert.Contains(
+        $"the user {Environment.UserName} may read", Assert.Throws<StartRefusedException>(() => PeerSecrets.Read(_folder.Path)).Message,
+        StringComparison.Ordinal);
+
     /// <summary>The member with the higher id connects, so each member has both roles.</summary>
     [Theory]
     [InlineData(Old, Old + "\n" + New, true)]
