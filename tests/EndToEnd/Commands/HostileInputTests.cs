@@ -12,6 +12,7 @@ namespace Quorate.Tests.Processes;
 [Slow]
 public sealed class HostileInputTests : IDisposable
 {
+    private const int Operations = 10_000;
     private const string Hostile = "\e]0;title\a\u009b2J\u202e\r";
     private const string Escaped = @"\u001b]0;title\u0007\u009b2J\u202e\u000d";
 
@@ -131,34 +132,68 @@ public sealed class HostileInputTests : IDisposable
     }
 
     /// <summary>Nobody reads the log while the clients write, and its level is above that of the audit log.</summary>
-    [Theory]
+    [Theory(Timeout = 300_000)]
     [InlineData(2, false), InlineData(5, true)]
     public async Task Each_write_has_a_line_or_the_log_says_how_many_are_missing(int multis, bool overflows)
     {
-        const int Operations = 10_000;
+        var cancel = TestContext.Current.CancellationToken;
+        await Audit("DOTNET_GCHeapHardLimit=8000000 exec", async (client, log) =>
+        {
+            for (var i = 0; i < multis; i++)
+                await WriteOften(client);
+
+            // The first lines make room for that of a last write. A count that is too high cannot end the reading early.
+            var lines = new List<string>();
+            while (lines.Count < 1000)
+                lines.Add((await log.ReadLineAsync(cancel))!);
+            await client.Create("/last", [], 0, cancel);
+            while (!lines[^1].Contains("znode=/last ", StringComparison.Ordinal))
+                lines.Add((await log.ReadLineAsync(cancel))!);
+
+            var (written, dropped) = Count(lines);
+            Assert.Equal((2 + multis * Operations, overflows), (written + dropped, dropped > 0));
+        });
+    }
+
+    /// <summary>The file of the log has room for one more byte, until the test empties it.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task After_its_file_was_full_the_log_says_how_many_lines_are_missing()
+    {
+        const long Limit = 4L << 30;
+        var (cancel, log) = (TestContext.Current.CancellationToken, _folder["log"]);
+        await Audit($"truncate -s {Limit - 1} {log}; ulimit -f {Limit / 512}; trap '' XFSZ; exec 2>> {log}", async (client, _) =>
+        {
+            while (new FileInfo(log).Length < Limit)
+                await Task.Delay(10, cancel);
+            await WriteOften(client);
+            await File.WriteAllTextAsync(log, "", cancel);
+
+            // The notice follows the first lines that can be written.
+            foreach (var path in (string[])["/next", "/last"])
+            {
+                await client.Create(path, [], 0, cancel);
+                while (!(await File.ReadAllTextAsync(log, cancel)).Contains($"znode={path} ", StringComparison.Ordinal))
+                    await Task.Delay(10, cancel);
+            }
+            var (written, dropped) = Count(await File.ReadAllLinesAsync(log, cancel));
+            Assert.Equal(3 + Operations, written + dropped);
+        });
+    }
+
+    /// <summary>Starts a server with an audit log, creates /n, and gives the test a client and the standard error of the server.</summary>
+    /// <param name="prefix">What the shell reads before the command.</param>
+    /// <param name="test">The test.</param>
+    private async Task Audit(string prefix, Func<RawClient, StreamReader, Task> test)
+    {
         var port = ServerProcess.FreePort();
-        using var server = Shell(
-            $"DOTNET_GCHeapHardLimit=8000000 exec \"$@\" serve --dataDir {_folder.Path} --clientPort {port} --audit.enable true "
-            + "--log-level error");
+        using var server =
+            Shell($"{prefix} \"$@\" serve --dataDir {_folder["data"]} --clientPort {port} --audit.enable true --log-level error");
         try
         {
             await server.StandardOutput.ReadLineAsync(Cancel);
             using var client = await RawClient.Connect(port, 40_000, Cancel);
             await client.Create("/n", [], 0, Cancel);
-            var multi = new JuteBytes();
-            for (var i = 0; i < Operations; i++)
-                multi.Int(5).Bool(false).Int(-1).Text("/n").Text("").Int(-1);
-            multi.Int(-1).Bool(true).Int(-1);
-            for (var i = 0; i < multis; i++)
-                Assert.Equal(0, (await client.Call(14, multi, Cancel)).Error);
-
-            var (lines, dropped) = (0, 0);
-            while (lines + dropped < 1 + multis * Operations && await server.StandardError.ReadLineAsync(Cancel) is { } line)
-                if (Regex.Match(line, @"Dropped (\d+) lines") is { Success: true } notice)
-                    dropped += int.Parse(notice.Groups[1].Value, CultureInfo.InvariantCulture);
-                else if (line.Contains("audit: ", StringComparison.Ordinal))
-                    lines++;
-            Assert.Equal((1 + multis * Operations, overflows), (lines + dropped, dropped > 0));
+            await test(client, server.StandardError);
         }
         finally
         {
@@ -166,6 +201,19 @@ public sealed class HostileInputTests : IDisposable
             await server.WaitForExitAsync(CancellationToken.None);
         }
     }
+
+    private static async Task WriteOften(RawClient client)
+    {
+        var multi = new JuteBytes();
+        for (var i = 0; i < Operations; i++)
+            multi.Int(5).Bool(false).Int(-1).Text("/n").Text("").Int(-1);
+        Assert.Equal(0, (await client.Call(14, multi.Int(-1).Bool(true).Int(-1), Cancel)).Error);
+    }
+
+    private static (int Written, int Dropped) Count(IReadOnlyList<string> lines) => (
+        lines.Count(static line => line.Contains("audit: ", StringComparison.Ordinal)),
+        lines.SelectMany(static line => Regex.Matches(line, @"Dropped (\d+) lines"))
+            .Sum(static notice => int.Parse(notice.Groups[1].Value, CultureInfo.InvariantCulture)));
 
     /// <summary>Starts a shell in which "$@" is the command quorate.</summary>
     private static Process Shell(string line) => Process.Start(

@@ -75,6 +75,15 @@ public sealed class SetupMistakeTests : IAsyncDisposable
         var members = (await _operator[1].Status()).Members;
         Assert.All(members, static member => Assert.True(member.Host!.FreeBytes > 0));
         Assert.Equal([false, false, true], members.Select(static it => it.Host!.CertificateExpires > DateTimeOffset.UtcNow.AddDays(300)));
+
+        var (code, output) = (1, "");
+        await _operator.Until(async () =>
+        {
+            (code, output, _) = await QuorateProcess.Run(TestContext.Current.CancellationToken, "status", "--dir", _operator[1].Config);
+            return code == 0;
+        });
+        Assert.Matches(@"FREE +CERTIFICATE UNTIL\n1 .*B +[\d.]+ .iB +-\n2 .*B +[\d.]+ .iB +-\n3 .*B +[\d.]+ .iB +\d{4}-", output);
+        Assert.Contains("survives  1 more failure\n", output, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -10,13 +10,20 @@ internal sealed class LogLines : ILogger
 
     public string[] All => [.. _lines];
 
+    /// <summary>Gets each line on the thread that writes it, before the line can be found.</summary>
+    public Action<string>? Written { get; set; }
+
     public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
 
     public bool IsEnabled(LogLevel logLevel) => true;
 
     public void Log<TState>(
-        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-        _lines.Enqueue($"{logLevel}: {formatter(state, exception)}{exception}");
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    {
+        var line = $"{logLevel}: {formatter(state, exception)}{exception}";
+        Written?.Invoke(line);
+        _lines.Enqueue(line);
+    }
 
     /// <summary>Waits for a line that contains a text. If there is none, the error contains all lines.</summary>
     public async Task<string> Has(string words, CancellationToken cancel)

@@ -13,6 +13,8 @@ public sealed class PeerTlsTests : IDisposable
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
+    private static string Guide => File.ReadAllText(Path.Combine(DotnetCommand.Root, "hosts", "docs", "operating", "security.md"));
+
     public void Dispose()
     {
         foreach (var end in _ends)
@@ -127,6 +129,7 @@ public sealed class PeerTlsTests : IDisposable
     [Fact]
     public async Task The_steps_of_the_guide_change_the_authority_and_end_the_links_of_the_former_one()
     {
+        Assert.Matches(@"1\. Add the new authority.*\n2\. Replace the member's certificate.*\n3\. Remove the old authority", Guide);
         using var root = new Certificates("CN=root");
         using var next = new Certificates("CN=next", root);
         PeerOptions[] options = [Options(_authority), Options(_authority)];
@@ -156,6 +159,7 @@ public sealed class PeerTlsTests : IDisposable
     [InlineData(3, 2)]
     public async Task Members_that_are_a_step_apart_on_the_way_from_a_secret_to_TLS_are_linked(int ofOne, int ofTwo)
     {
+        Assert.Matches(@"1\. .*`portUnification=true`.*\n.*\n2\. Set `sslQuorum=true`.*\n3\. Remove `portUnification`", Guide);
         var (one, two) = (End(1, At(ofOne)), End(2, At(ofTwo)));
         Start(one, two);
         await one.Until(InputKind.PeerConnected, two, 1, Cancel);

@@ -51,6 +51,19 @@ public sealed class VolumeTests : IDisposable
         Assert.Equal("", await Shell("find . -type f ! -user 0"));
     }
 
+    [Fact]
+    public async Task An_import_follows_a_link_to_the_folder_of_ZooKeeper_only_if_no_other_user_has_planted_it()
+    {
+        await Shell("mkdir private own planted; ln -s ../private own/version-2; ln -s ../private planted/version-2; "
+            + "chown -h 1234 planted/version-2");
+        Assert.Equal(_folder["own"], ZooKeeperFiles.Of(_folder["own"]).DataDir);
+
+        var (code, _, errors) = await QuorateProcess.Run(Cancel, "import", _folder["planted"], "--to", _folder["new"], "--no-wait");
+
+        Assert.Contains("version-2 is a link", errors, StringComparison.Ordinal);
+        Assert.Equal((1, false), (code, Directory.Exists(_folder["new"])));
+    }
+
     private async Task<string> Shell(string line)
     {
         var (exit, output) = await Script.Run(new ProcessStartInfo("sh", ["-ec", line]) { WorkingDirectory = _folder.Path }, Cancel);
