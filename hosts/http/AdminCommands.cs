@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
@@ -41,8 +40,6 @@ internal sealed class AdminCommands
         (["snapshot", "snap"], "quorate snapshot"),
         (["restore", "rest"], "quorate restore"),
     ];
-
-    private static readonly JsonWriterOptions Indented = new() { Indented = true };
 
     private readonly ServerOptions _options;
     private readonly Command[] _all;
@@ -117,19 +114,13 @@ internal sealed class AdminCommands
     private Command? Find(string name) => Array.Find(_all, command => command.Names.Contains(name));
 
     /// <summary>Makes an answer. As in ZooKeeper, its status is 200 with an error too.</summary>
-    private static Page Answer(string name, string? error, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK)
-    {
-        var body = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(body, Indented))
+    private static Page Answer(string name, string? error, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) =>
+        Page.Json(json =>
         {
-            json.WriteStartObject();
             write(json);
             json.WriteString("command", name);
             json.WriteString("error", error);
-            json.WriteEndObject();
-        }
-        return new(status, "application/json", body.WrittenMemory);
-    }
+        }, isIndented: true, status);
 
     private void Configuration(Utf8JsonWriter json)
     {

@@ -58,7 +58,6 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
             NullLoggerFactory.Instance);
     }
 
-    /// <summary>The address and the port.</summary>
     public IPEndPoint Endpoint { get; }
 
     IPEndPoint IListener.Local => Endpoint;
@@ -69,7 +68,6 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
     /// <summary>Closes the port. Requests that are being answered are completed first.</summary>
     public Task Close(CancellationToken cancel) => _kestrel.StopAsync(cancel);
 
-    /// <inheritdoc/>
     public void Dispose() => _kestrel.Dispose();
 
     HttpContext IHttpApplication<HttpContext>.CreateContext(IFeatureCollection contextFeatures) => new DefaultHttpContext(contextFeatures);

@@ -17,7 +17,6 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
     /// <summary>The open ports: for commands, then for metrics.</summary>
     public IReadOnlyList<HttpPort> Open => [.. _open];
 
-    /// <inheritdoc/>
     public Task StartingAsync(CancellationToken cancellationToken) => options.BeforeServing is null ? Listen() : Task.CompletedTask;
 
     /// <inheritdoc/>
@@ -38,23 +37,18 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
         return Task.CompletedTask;
     }
 
-    /// <inheritdoc/>
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
         foreach (var port in _open)
             await port.Close(cancellationToken);
     }
 
-    /// <inheritdoc/>
     public void Dispose() => server.HttpListeners.ForEach(static listener => listener.Dispose());
 
-    /// <inheritdoc/>
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <inheritdoc/>
     public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <inheritdoc/>
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     private HttpPort Bind(ListenAddress address, bool hasCommands)

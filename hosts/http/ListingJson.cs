@@ -20,7 +20,6 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
     private readonly CallerAccess _access = new(server.Machine.Tree, [], options.Settings.SkipAcl);
     private long _lines, _bytes;
 
-    /// <inheritdoc/>
     public bool IsFull => _lines >= options.Limits.ListingLines || _bytes > options.Limits.ListingBytes;
 
     /// <summary>Writes a connection at once.</summary>
@@ -54,24 +53,16 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
         json.WriteNumber("max_latency", connection.MaxLatency);
     }
 
-    /// <inheritdoc/>
     public void Session(SessionId session, Instant deadline)
     {
         if (HasRoom(sizeof(long)))
             _sessions.Add((deadline, session.Value));
     }
 
-    /// <inheritdoc/>
     public void Path(SessionId session, ReadOnlySpan<byte> path)
     {
         if (HasRoom(path.Length) && _access.MaySee(path))
             _paths.Add((session.Value, Encoding.UTF8.GetString(path)));
-    }
-
-    /// <inheritdoc/>
-    public void LeaveOut(int count)
-    {
-        // The format has no place for the number.
     }
 
     /// <summary>Writes the ids of the sessions for each expiry time, in milliseconds of the clock that the connections show too.</summary>

@@ -20,7 +20,6 @@ internal sealed class OtlpExport(ServerOptions options) : IHostedService, IDispo
 
     private MeterProvider? _provider;
 
-    /// <inheritdoc/>
     public Task StartAsync(CancellationToken cancellationToken)
     {
         _provider = Sdk.CreateMeterProviderBuilder()
@@ -37,7 +36,6 @@ internal sealed class OtlpExport(ServerOptions options) : IHostedService, IDispo
     public Task StopAsync(CancellationToken cancellationToken) =>
         Task.Run(() => _provider?.ForceFlush(FlushMilliseconds), cancellationToken);
 
-    /// <inheritdoc/>
     public void Dispose() => _provider?.Dispose();
 
     private static void Configure(OtlpExporterOptions exporter, Uri collector)

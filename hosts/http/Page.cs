@@ -1,4 +1,6 @@
+using System.Buffers;
 using System.Text;
+using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 
 namespace Quorate.Hosts.Http;
@@ -17,4 +19,17 @@ internal sealed record Page(int Status, string Type, ReadOnlyMemory<byte> Body)
 
     /// <summary>Creates a page of plain text.</summary>
     public static Page Text(int status, string text) => new(status, "text/plain; charset=utf-8", Encoding.UTF8.GetBytes(text + "\n"));
+
+    /// <summary>Creates a page with a JSON object.</summary>
+    public static Page Json(Action<Utf8JsonWriter> members, bool isIndented = false, int status = StatusCodes.Status200OK)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(body, new() { Indented = isIndented }))
+        {
+            json.WriteStartObject();
+            members(json);
+            json.WriteEndObject();
+        }
+        return new(status, "application/json", body.WrittenMemory);
+    }
 }

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
@@ -37,7 +36,7 @@ internal sealed class ZnodePages(ServerOptions options)
         if (!access.MayRead(slot))
             return Page.Text(
                 StatusCodes.Status403Forbidden, $"Only clients that authenticate may read {path}. Use the command quorate get.");
-        return Json(json =>
+        return Page.Json(json =>
         {
             json.WriteString("path", path);
             var data = tree.DataOf(slot, out _);
@@ -71,7 +70,7 @@ internal sealed class ZnodePages(ServerOptions options)
     }
 
     /// <summary>Returns the ephemeral znodes, from which the page derives locks, leaders and service instances.</summary>
-    public Page Ephemerals(Server server) => Json(json =>
+    public Page Ephemerals(Server server) => Page.Json(json =>
     {
         var tree = server.Machine.Tree;
         var access = new CallerAccess(tree, [], options.Settings.SkipAcl);
@@ -88,7 +87,7 @@ internal sealed class ZnodePages(ServerOptions options)
     });
 
     /// <summary>Returns the connections of this member with their sessions.</summary>
-    public static Page Sessions(Server server) => Json(json =>
+    public static Page Sessions(Server server) => Page.Json(json =>
     {
         json.WriteStartArray("sessions");
         var listing = new SessionListing(json, ChildrenMax);
@@ -98,7 +97,7 @@ internal sealed class ZnodePages(ServerOptions options)
     });
 
     /// <summary>Returns the state of the ensemble with its latest leaders.</summary>
-    public static Page Status(ServerStatus status, IReadOnlyList<LeaderRecord> leaders) => Json(json =>
+    public static Page Status(ServerStatus status, IReadOnlyList<LeaderRecord> leaders) => Page.Json(json =>
     {
         json.WritePropertyName("status");
         JsonSerializer.Serialize(json, status, ControlJson.Default.ServerStatus);
@@ -175,18 +174,6 @@ internal sealed class ZnodePages(ServerOptions options)
     }
 
     private static string Text(ReadOnlySpan<byte> utf8) => Encoding.UTF8.GetString(utf8);
-
-    private static Page Json(Action<Utf8JsonWriter> write)
-    {
-        var body = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(body))
-        {
-            json.WriteStartObject();
-            write(json);
-            json.WriteEndObject();
-        }
-        return new(StatusCodes.Status200OK, "application/json", body.WrittenMemory);
-    }
 
     /// <summary>Writes the connections that have a session.</summary>
     private sealed class SessionListing(Utf8JsonWriter json, int max) : IAdminListing

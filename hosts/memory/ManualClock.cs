@@ -10,10 +10,8 @@ internal sealed class ManualClock(ManualTime time) : TimeProvider
     private readonly PriorityQueue<ManualTimer, (long Due, long Number)> _due = new();
     private long _numbers;
 
-    /// <inheritdoc/>
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    /// <inheritdoc/>
     public override TimeZoneInfo LocalTimeZone => TimeZoneInfo.Utc;
 
     /// <summary>When the next timer fires.</summary>
@@ -22,17 +20,14 @@ internal sealed class ManualClock(ManualTime time) : TimeProvider
         get
         {
             lock (_gate)
-                return TryPeek(out var due) ? new(due) : Instant.Never;
+                return FirstDue() is { } due ? new(due) : Instant.Never;
         }
     }
 
-    /// <inheritdoc/>
     public override long GetTimestamp() => time.Now.Instant.Ticks;
 
-    /// <inheritdoc/>
     public override DateTimeOffset GetUtcNow() => DateTimeOffset.FromUnixTimeMilliseconds(time.Now.Wall.Milliseconds);
 
-    /// <inheritdoc/>
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
         var timer = new ManualTimer(this, callback, state);
@@ -50,21 +45,16 @@ internal sealed class ManualClock(ManualTime time) : TimeProvider
     private ManualTimer? Take()
     {
         lock (_gate)
-            return TryPeek(out var due) && due <= GetTimestamp() ? _due.Dequeue() : null;
+            return FirstDue() <= GetTimestamp() ? _due.Dequeue() : null;
     }
 
     /// <summary>Returns when the next timer is due. Drops entries of timers that were changed since.</summary>
-    private bool TryPeek(out long due)
+    private long? FirstDue()
     {
-        while (_due.TryPeek(out var timer, out var key))
-        {
-            due = key.Due;
+        for (; _due.TryPeek(out var timer, out var key); _due.Dequeue())
             if (timer.Number == key.Number)
-                return true;
-            _due.Dequeue();
-        }
-        due = 0;
-        return false;
+                return key.Due;
+        return null;
     }
 
     private sealed class ManualTimer(ManualClock clock, TimerCallback callback, object? state) : ITimer

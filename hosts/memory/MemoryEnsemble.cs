@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Globalization;
 using Quorate.Kernel;
 
 namespace Quorate.Hosts.Memory;
@@ -135,7 +134,6 @@ public sealed class MemoryEnsemble : IDisposable
                 foreach (var other in _members)
                     if (inside.Contains(one.Id.Value) != inside.Contains(other.Id.Value))
                         _cut.Add((one.Id.Value, other.Id.Value));
-            return true;
         });
     }
 
@@ -149,7 +147,6 @@ public sealed class MemoryEnsemble : IDisposable
                 Member(to).Deliver(InputKind.PeerConnected, from, default);
             }
         _cut.Clear();
-        return true;
     });
 
     /// <summary>
@@ -226,6 +223,12 @@ public sealed class MemoryEnsemble : IDisposable
         }
     }
 
+    internal void Settled(Action change) => Settled(() =>
+    {
+        change();
+        return true;
+    });
+
     /// <summary>Adds a transport through which clients connect to the members.</summary>
     internal void Add(MemoryTransport transport)
     {
@@ -271,7 +274,6 @@ public sealed class MemoryEnsemble : IDisposable
                 foreach (var other in _members)
                     if (other != member)
                         member.Deliver(InputKind.PeerConnected, other.Id.Value, default);
-            return true;
         });
         if (_time.RunsByItself)
             SpinWait.SpinUntil(HasServingLeader, ElectionTimeout);
@@ -339,13 +341,7 @@ public sealed class MemoryEnsemble : IDisposable
             _timer?.Change(Math.Max(0, (long)Math.Ceiling((next - Now.Instant).TotalMilliseconds)), Timeout.Infinite);
     }
 
-    private Instant NextDeadline()
-    {
-        var next = Instant.Never;
-        foreach (var member in _members)
-            next = Instant.Earlier(next, member.NextDeadline);
-        return next;
-    }
+    private Instant NextDeadline() => _members.Aggregate(Instant.Never, static (next, it) => Instant.Earlier(next, it.NextDeadline));
 
     private static Settings SettingsOf(Settings settings, byte id, int members)
     {
@@ -353,7 +349,7 @@ public sealed class MemoryEnsemble : IDisposable
             return settings;
         var all = new EnsembleMember[members];
         for (byte other = 1; other <= members; other++)
-            all[other - 1] = new(new(other), string.Create(CultureInfo.InvariantCulture, $"member-{other}:2888:3888"));
+            all[other - 1] = new(new(other), $"member-{other}:2888:3888");
         return settings with { Id = new(id), Ensemble = all };
     }
 

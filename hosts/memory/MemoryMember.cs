@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Quorate.Kernel;
 
@@ -90,7 +89,7 @@ public sealed class MemoryMember
         var connection = new MemoryConnection(this, new(++_lastConnection));
         _connections.Add(connection.Id.Value, new(connection, _options.Limits.FrameBytes));
         var origin = new Arena();
-        var port = string.Create(CultureInfo.InvariantCulture, $"{address}:{connection.Id.Value}");
+        var port = $"{address}:{connection.Id.Value}";
         ClientOrigin.Write(origin, Encoding.UTF8.GetBytes(port), Encoding.UTF8.GetBytes(address));
         Deliver(InputKind.ClientOpened, connection.Id.Value, origin.Written);
         return connection;
@@ -108,7 +107,6 @@ public sealed class MemoryMember
         IsPaused = false;
         while (!IsDown && _pausedInputs.TryDequeue(out var mail))
             _driver.Deliver(new() { Now = _ensemble.Now, Kind = mail.Kind, Subject = mail.Subject, Bytes = mail.Bytes });
-        return true;
     });
 
     /// <summary>
@@ -121,7 +119,6 @@ public sealed class MemoryMember
         if (power)
             _disk.LoseUnflushed();
         _ensemble.Unlink(this);
-        return true;
     });
 
     /// <summary>Restarts a member that was killed or has stopped, on its disk.</summary>
@@ -136,7 +133,6 @@ public sealed class MemoryMember
         (_driver, _scheduler) = NewProcess();
         Deliver(InputKind.Tick, 0, default);
         _ensemble.Link(this);
-        return true;
     });
 
     /// <summary>Replaces the disk of a member by an empty one. The member must be down.</summary>
@@ -174,14 +170,10 @@ public sealed class MemoryMember
         _diskHangs = false;
         while (_heldDiskRequests.TryDequeue(out var waiting))
             Disk(waiting.Request, waiting.Bytes);
-        return true;
     });
 
-    internal void Ask(OperatorRequest request, ReadOnlyMemory<byte> bytes) => _ensemble.Settled(() =>
-    {
-        Deliver(InputKind.Operator, (ulong)request, bytes.Span);
-        return true;
-    });
+    internal void Ask(OperatorRequest request, ReadOnlyMemory<byte> bytes) =>
+        _ensemble.Settled(() => Deliver(InputKind.Operator, (ulong)request, bytes.Span));
 
     internal void Reply(ConnectionId id, ReadOnlySpan<byte> frames)
     {
@@ -221,17 +213,14 @@ public sealed class MemoryMember
 
     internal void Receive(MemoryConnection connection, byte[] bytes) => _ensemble.Settled(() =>
     {
-        if (connection.IsClosed)
-            return false;
-        Split(_connections[connection.Id.Value], bytes);
-        return true;
+        if (!connection.IsClosed)
+            Split(_connections[connection.Id.Value], bytes);
     });
 
     internal void Close(MemoryConnection connection) => _ensemble.Settled(() =>
     {
         if (!connection.IsClosed)
             Close(_connections[connection.Id.Value]);
-        return true;
     });
 
     internal void Deliver(in Input input)

@@ -14,7 +14,7 @@ public sealed class MemoryTransport : ClientTransport
     private readonly MemoryEnsemble _ensemble;
     private readonly Lock _gate = new();
     private readonly List<Link> _links = [];
-    private TaskCompletionSource _healed = NewHealed();
+    private TaskCompletionSource? _healed;   // null before the first partition
 
     /// <summary>Creates a transport to the members of an ensemble.</summary>
     public MemoryTransport(MemoryEnsemble ensemble)
@@ -47,7 +47,9 @@ public sealed class MemoryTransport : ClientTransport
         }
     }
 
-    private bool IsCut => !_healed.Task.IsCompleted;
+    private bool IsCut => !Healed.IsCompleted;
+
+    private Task Healed => _healed?.Task ?? Task.CompletedTask;
 
     /// <summary>
     /// Partitions the clients of this transport from the ensemble. Messages are lost in both directions, and neither side is notified.
@@ -65,7 +67,7 @@ public sealed class MemoryTransport : ClientTransport
         Link[] links;
         lock (_gate)
         {
-            _healed.TrySetResult();
+            _healed?.TrySetResult();
             links = [.. _links];
         }
         foreach (var link in links)
@@ -94,13 +96,6 @@ public sealed class MemoryTransport : ClientTransport
         int.TryParse(server.Host.Split('.')[0].AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
             ? _ensemble.Members.FirstOrDefault(member => member.Id.Value == id)
             : null;
-
-    private static TaskCompletionSource NewHealed()
-    {
-        var whole = new TaskCompletionSource();
-        whole.SetResult();
-        return whole;
-    }
 
     /// <summary>A connection to a member.</summary>
     private sealed class Link(MemoryTransport transport, MemoryMember? member, ILinkOwner owner) : IClientLink, IDisposable
@@ -167,7 +162,7 @@ public sealed class MemoryTransport : ClientTransport
             try
             {
                 _waitsForHeal = transport.IsCut;
-                await transport._healed.Task.WaitAsync(_closed.Token).ConfigureAwait(false);
+                await transport.Healed.WaitAsync(_closed.Token).ConfigureAwait(false);
                 _waitsForHeal = false;
                 _connection = member.Connect();
                 owner.Opened();

@@ -25,7 +25,7 @@ public interface ITrace
     void Note(NoteLevel level, ulong subject, string text);
 
     /// <summary>Whether <see cref="Applied"/> is called. It costs a digest of the state for each entry.</summary>
-    bool SeesEntries { get; }
+    bool SeesEntries => false;
 
     /// <summary>Reports a new role, term or leader of this member.</summary>
     /// <param name="role">The role of this member.</param>
@@ -34,18 +34,18 @@ public interface ITrace
     void RoleChanged(Role role, Term term, ServerId leader);
 
     /// <summary>Whether <see cref="Committed"/> is called.</summary>
-    bool SeesCommits { get; }
+    bool SeesCommits => false;
 
     /// <summary>
     /// Reports that this member knows an entry to be committed: once per entry, in order, with the chained checksum after it.
     /// </summary>
-    void Committed(LogIndex index, Term term, ulong chain);
+    void Committed(LogIndex index, Term term, ulong chain) { }
 
     /// <summary>
     /// Reports that a snapshot up to an entry has replaced the state. Earlier entries that were not applied are never applied by this
     /// member.
     /// </summary>
-    void Installed(LogIndex index, Zxid zxid, Digest digest);
+    void Installed(LogIndex index, Zxid zxid, Digest digest) { }
 
     /// <summary>
     /// Reports that uncommitted entries after an index were removed from the log, because they contradict the leader's log.
@@ -56,7 +56,7 @@ public interface ITrace
     void SessionTimedOut(SessionId session) { }
 
     /// <summary>Reports an applied entry.</summary>
-    void Applied(in AppliedEntry entry);
+    void Applied(in AppliedEntry entry) { }
 
     /// <summary>Whether <see cref="Requested"/> is called.</summary>
     bool SeesRequests => false;
@@ -101,23 +101,8 @@ public sealed class NullTrace : ITrace
     private NullTrace() { }
 
     /// <inheritdoc/>
-    public bool SeesEntries => false;
-
-    /// <inheritdoc/>
     public void Note(NoteLevel level, ulong subject, string text) { }
 
     /// <inheritdoc/>
     public void RoleChanged(Role role, Term term, ServerId leader) { }
-
-    /// <inheritdoc/>
-    public bool SeesCommits => false;
-
-    /// <inheritdoc/>
-    public void Committed(LogIndex index, Term term, ulong chain) { }
-
-    /// <inheritdoc/>
-    public void Installed(LogIndex index, Zxid zxid, Digest digest) { }
-
-    /// <inheritdoc/>
-    public void Applied(in AppliedEntry entry) { }
 }

@@ -66,14 +66,9 @@ internal sealed class BackupRequests(Mailbox<QueuedInput> mailbox) : IDisposable
         Task changed;
         lock (_gate)
             changed = _stage != _reportedStage ? Task.CompletedTask : _changed.Task;
-        try
-        {
-            await changed.WaitAsync(waitMax, cancel);
-        }
-        catch (TimeoutException)
-        {
-            // The stage is the same. The lag may have changed.
-        }
+        // After the timeout the stage is the same, but the lag may have changed.
+        await changed.WaitAsync(waitMax, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancel.ThrowIfCancellationRequested();
         lock (_gate)
         {
             _reportedStage = _stage;

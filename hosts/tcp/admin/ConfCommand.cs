@@ -45,16 +45,13 @@ internal static class ConfCommand
 
     private static long SizeOf(string folder)
     {
-        var size = 0L;
         try
         {
-            foreach (var file in new DirectoryInfo(folder).EnumerateFiles())
-                size += file.Length;
+            return new DirectoryInfo(folder).EnumerateFiles().Sum(static file => file.Length);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // A folder that does not exist counts as empty. A folder that cannot be read stops the start soon after this.
+            return 0;   // a folder that does not exist counts as empty, and one that cannot be read stops the start soon after this
         }
-        return size;
     }
 }

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The lines of mntr that only the host knows. The kernel puts them at the end of its answer.</summary>
@@ -7,7 +5,6 @@ internal static class MntrLines
 {
     /// <summary>The lines; empty if the system does not tell the values. It blocks: keep it off the threads that serve sockets.</summary>
     public static string Text => FileDescriptors.InUse is { } used && FileDescriptors.Max is { } max
-        ? string.Create(
-            CultureInfo.InvariantCulture, $"zk_open_file_descriptor_count\t{used}\nzk_max_file_descriptor_count\t{max}\n")
+        ? $"zk_open_file_descriptor_count\t{used}\nzk_max_file_descriptor_count\t{max}\n"
         : "";
 }

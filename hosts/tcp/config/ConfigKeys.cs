@@ -1,5 +1,4 @@
 using System.Security.Authentication;
-using Microsoft.Extensions.Logging;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -144,20 +143,20 @@ internal static class ConfigKeys
         Limit("globalOutstandingLimit", "unanswered requests of all clients; at the limit, the server stops reading from clients",
             1, int.MaxValue, "requests", static (l, n) => l with { RequestsOutstanding = (int)n }),
         .. OwnLimits,
-        new("snapCount", "writes between two snapshots (100000)",
-            static (d, v) => d.SnapshotEveryEntries = v.Number(2, int.MaxValue, "writes")),
-        new("snapSizeLimitInKb", "kilobytes of journal between two snapshots; 0 or less for no limit",
-            static (d, v) => d.SnapshotEveryKilobytes = v.Number(int.MinValue, int.MaxValue, "kilobytes, 0 or less for no limit")),
+        Setting("snapCount", "writes between two snapshots (100000)",
+            static (s, v) => s with { SnapshotEveryEntries = v.Number(2, int.MaxValue, "writes") }),
+        Setting("snapSizeLimitInKb", "kilobytes of journal between two snapshots; 0 or less for no limit",
+            static (s, v) => s with { SnapshotEveryBytes = BytesOrNoLimit(v) }),
         new("preAllocSize", "kilobytes reserved for each journal segment (65536)",
             static (d, v) => d.SegmentKilobytes = v.Number(1, 16 << 20, "kilobytes")),
         new("autopurge.snapRetainCount", "snapshots to keep (3, the minimum)",
             static (d, v) => d.SnapshotsKept = v.Number(1, 1000, "snapshots")),
-        new("forceSync", "yes: writes are on disk before they are acknowledged; no: a crash may lose the latest writes",
-            static (d, v) => d.FlushBeforeReply = v.YesOrNo()),
+        Setting("forceSync", "yes: writes are on disk before they are acknowledged; no: a crash may lose the latest writes",
+            static (s, v) => s with { FlushBeforeReply = v.YesOrNo() }),
         new("fsync.warningthresholdms", "duration in milliseconds from which a flush is logged as slow (1000)",
             static (d, v) => d.SlowFlush = v.Number(0, int.MaxValue, "milliseconds")),
-        new("4lw.commands.whitelist", "four-letter words that are answered, separated by commas; * for all (srvr)",
-            static (d, v) => d.Commands = v.List()),
+        Setting("4lw.commands.whitelist", "four-letter words that are answered, separated by commas; * for all (srvr)",
+            static (s, v) => s with { FourLetterWordsAllowed = v.List() }),
         new("admin.enableServer", "true: opens the HTTP port admin.serverPort for operators (false, or true if that port is set)",
             static (d, v) => d.Http.EnableServer = v.Boolean()),
         new("admin.serverPort", "HTTP port for commands, metrics and health (8080 if enabled); 0 for none",
@@ -179,13 +178,13 @@ internal static class ConfigKeys
             static (d, v) => d.Http.MetricsHost = v.Text("an address or a name of this machine")),
         new("quorate.otlpEndpoint", "URL to which the metrics are sent by OTLP, as in http://collector:4318",
             static (d, v) => d.Http.Otlp = Url(v)),
-        new("extendedTypesEnabled", "true: TTL znodes may be created (true)", static (d, v) => d.ExtendedTypes = v.Boolean()),
-        new("enforceQuota", "true: hard quotas refuse writes (false)", static (d, v) => d.EnforceQuota = v.Boolean()),
-        new("skipACL", "yes: access control lists are ignored (no)", static (d, v) => d.SkipAcl = v.YesOrNo()),
-        new("readonlymode.enabled", "true: a member without a leader serves reads to clients that accept a read-only server (false)",
-            static (d, v) => d.ReadOnlyMode = v.Boolean()),
-        new("quorate.probationUntil", "time until which new sessions get ZooKeeper's guessable passwords, to survive an export (none)",
-            static (d, v) => d.ProbationEnd = v.Time()),
+        Setting("extendedTypesEnabled", "true: TTL znodes may be created (true)", static (s, v) => s with { ExtendedTypes = v.Boolean() }),
+        Setting("enforceQuota", "true: hard quotas refuse writes (false)", static (s, v) => s with { EnforceQuota = v.Boolean() }),
+        Setting("skipACL", "yes: access control lists are ignored (no)", static (s, v) => s with { SkipAcl = v.YesOrNo() }),
+        Setting("readonlymode.enabled", "true: a member without a leader serves reads to clients that accept a read-only server (false)",
+            static (s, v) => s with { ReadOnlyMode = v.Boolean() }),
+        Setting("quorate.probationUntil", "time until which new sessions get ZooKeeper's guessable passwords, to survive an export (none)",
+            static (s, v) => s with { ProbationEnd = v.Time() }),
         new("audit.enable", "true: the log says which client has changed or tried to change what (false)",
             static (d, v) => d.Audit = v.Boolean()),
         new("quorate.recordingBytes",
@@ -193,22 +192,23 @@ internal static class ConfigKeys
             static (d, v) => d.RecordingBytes = v.Value == "0" ? 0 : v.Number(RecordingBytesMin, long.MaxValue, "bytes, or 0 for none")),
         new("quorate.recordingDir", "folder of the recording (recording in dataDir)",
             static (d, v) => d.RecordingDir = v.Text("a folder")),
-        new("reconfigEnabled", "true: clients may change the members with reconfig (false)",
-            static (d, v) => d.Reconfig = v.Boolean()),
-        new("znode.container.checkIntervalMs", "milliseconds between deletions of empty containers and expired TTL znodes (60000)",
-            static (d, v) => d.ContainerCheck = v.Number(1, int.MaxValue, "milliseconds")),
-        new("znode.container.maxPerMinute", "maximum number of containers and TTL znodes deleted per minute (10000)",
-            static (d, v) => d.ContainersPerMinute = v.Number(1, int.MaxValue, "znodes")),
-        new("znode.container.maxNeverUsedIntervalMs", "milliseconds after which an unused container is deleted; 0 for never (0)",
-            static (d, v) => d.ContainerNeverUsed = v.Number(0, int.MaxValue, "milliseconds, 0 for never")),
-        new("DigestAuthenticationProvider.superDigest", "digest identity (user:base64) of the superuser",
-            static (d, v) => d.SuperDigest = SuperDigest(v)),
-        new("DigestAuthenticationProvider.digestAlg", "hash of the digest scheme: SHA1, SHA256 or SHA512 (SHA1)",
-            static (d, v) => d.DigestAlgorithm = DigestAlgorithm(v)),
-        new("DigestAuthenticationProvider.enabled", "false: all digest credentials are refused (true)",
-            static (d, v) => d.DigestEnabled = v.Boolean()),
-        new("X509AuthenticationProvider.superUser", "distinguished name in the client certificate of the superuser",
-            static (d, v) => d.SuperX509 = v.Text("a distinguished name")),
+        Setting("reconfigEnabled", "true: clients may change the members with reconfig (false)",
+            static (s, v) => s with { ReconfigEnabled = v.Boolean() }),
+        Setting("znode.container.checkIntervalMs", "milliseconds between deletions of empty containers and expired TTL znodes (60000)",
+            static (s, v) => s with { ContainerCheckInterval = TimeSpan.FromMilliseconds(v.Number(1, int.MaxValue, "milliseconds")) }),
+        Setting("znode.container.maxPerMinute", "maximum number of containers and TTL znodes deleted per minute (10000)",
+            static (s, v) => s with { ContainerDeletesPerMinute = v.Number(1, int.MaxValue, "znodes") }),
+        Setting("znode.container.maxNeverUsedIntervalMs", "milliseconds after which an unused container is deleted; 0 for never (0)",
+            static (s, v) =>
+                s with { ContainerNeverUsed = TimeSpan.FromMilliseconds(v.Number(0, int.MaxValue, "milliseconds, 0 for never")) }),
+        Setting("DigestAuthenticationProvider.superDigest", "digest identity (user:base64) of the superuser",
+            static (s, v) => s with { SuperDigest = SuperDigest(v) }),
+        Setting("DigestAuthenticationProvider.digestAlg", "hash of the digest scheme: SHA1, SHA256 or SHA512 (SHA1)",
+            static (s, v) => s with { DigestAlgorithm = DigestAlgorithm(v) }),
+        Setting("DigestAuthenticationProvider.enabled", "false: all digest credentials are refused (true)",
+            static (s, v) => s with { DigestEnabled = v.Boolean() }),
+        Setting("X509AuthenticationProvider.superUser", "distinguished name in the client certificate of the superuser",
+            static (s, v) => s with { SuperX509 = v.Text("a distinguished name") }),
         new("enforce.auth.enabled", "true: clients must authenticate with one of enforce.auth.schemes (false)",
             static (d, v) => d.EnforceAuth = v.Boolean()),
         new("quorate.closed", "true: clients need a verified identity, and only the super user changes the root and /zookeeper (false)",
@@ -220,19 +220,20 @@ internal static class ConfigKeys
             static (d, v) => d.EnsembleNames = v.List()),
         new("java.security.auth.login.config", "JAAS file with the users and the Kerberos key for SASL, in the section Server",
             static (d, v) => d.JaasFile = v.Text("a file")),
-        new("sasl.serverconfig", "name of that section (Server)", static (d, v) => d.JaasSection = v.Text("the name of a section")),
+        new("sasl.serverconfig", "name of that section (Server)",
+            static (d, v) => d.Sasl = d.Sasl with { Section = v.Text("the name of a section") }),
         new("sessionRequireClientSASLAuth", "true: clients must authenticate with SASL (false)",
             static (d, v) => d.RequireSasl = v.Boolean()),
-        new("allowSaslFailedClients", "true: clients whose SASL exchange fails are served without a sasl identity (false)",
-            static (d, v) => d.AllowFailedSasl = v.Boolean()),
+        Setting("allowSaslFailedClients", "true: clients whose SASL exchange fails are served without a sasl identity (false)",
+            static (s, v) => s with { ServesAfterFailedSasl = v.Boolean() }),
         new("superUser", "sasl identity of the superuser; superUser.N for further ones",
             static (d, v) => d.SuperSasl.Add(v.Text("a user or a Kerberos principal"))),
         new("kerberos.removeHostFromPrincipal", "true: sasl identities of Kerberos clients have no host (false)",
-            static (d, v) => d.RemoveHost = v.Boolean()),
+            static (d, v) => d.Sasl = d.Sasl with { RemovesHost = v.Boolean() }),
         new("kerberos.removeRealmFromPrincipal", "true: sasl identities of clients in the realm of the server have no realm (false)",
-            static (d, v) => d.RemoveRealm = v.Boolean()),
+            static (d, v) => d.Sasl = d.Sasl with { RemovesRealm = v.Boolean() }),
         new("security.auth_to_local", "rules that map Kerberos principals to short names (DEFAULT)",
-            static (d, v) => d.NameRules = PrincipalRules.Parse(v.Value) ?? throw v.Refused(PrincipalRules.Expected)),
+            static (d, v) => d.Sasl = d.Sasl with { Rules = PrincipalRules.Parse(v.Value) ?? throw v.Refused(PrincipalRules.Expected) }),
         new("ssl.keyStore.location", "PEM, PKCS#12 or JKS file with the server's certificate and key",
             static (d, v) => d.Tls.KeyStore = v.Text("a file")),
         new("ssl.keyStore.password", "password of that file", static (d, v) => d.Tls.KeyStorePassword = v.Value),
@@ -266,17 +267,17 @@ internal static class ConfigKeys
             static (d, v) => d.Ensemble.StandaloneEnabled = v.Boolean()),
         new("quorumListenOnAllIPs", "true: other members may connect through every address of this machine (false)",
             static (d, v) => d.Ensemble.ListenOnAll = v.Boolean()),
-        new("quorate.electionTimeout", "milliseconds without a leader before an election (500); up to 8 times that on slow machines",
-            static (d, v) => d.ElectionTimeout = v.Number(20, Day, "milliseconds")),
-        new("quorate.priority", "0 to 7: a leader hands the leadership over to a healthy voter with a higher priority (0)",
-            static (d, v) => d.Priority = v.Number(0, 7, "the highest leads")),
+        Setting("quorate.electionTimeout", "milliseconds without a leader before an election (500); up to 8 times that on slow machines",
+            static (s, v) => s with { ElectionTimeout = TimeSpan.FromMilliseconds(v.Number(20, Day, "milliseconds")) }),
+        Setting("quorate.priority", "0 to 7: a leader hands the leadership over to a healthy voter with a higher priority (0)",
+            static (s, v) => s with { Priority = v.Number(0, 7, "the highest leads") }),
         new("quorate.heartbeat", "milliseconds between two heartbeats of a leader (100, or a sixth of minSessionTimeout)",
             static (d, v) => d.Heartbeat = v.Number(1, Day, "milliseconds")),
         new("quorate.leaderlessTimeout",
             "milliseconds without a leader before client connections are closed (3000, or six election timeouts if that is longer)",
             static (d, v) => d.LeaderlessTimeout = v.Number(20, Day, "milliseconds")),
-        new("quorate.linearizableReads", "true: every read sees all writes that were acknowledged before it (false)",
-            static (d, v) => d.LinearizableReads = v.Boolean()),
+        Setting("quorate.linearizableReads", "true: every read sees all writes that were acknowledged before it (false)",
+            static (s, v) => s with { LinearizableReads = v.Boolean() }),
         new("quorate.peerSecret", "secret that all members share, 16 characters or more", static (d, v) => d.Ensemble.Secret = v),
         new("quorate.peerSecretFile", "file with that secret; while you change it, with the new one on a second line",
             static (d, v) => d.Ensemble.SecretFile = v),
@@ -289,14 +290,12 @@ internal static class ConfigKeys
         new("ssl.quorum.keyStore.location", "PEM, PKCS#12 or JKS file with the member's certificate and key",
             static (d, v) => d.Ensemble.Tls.KeyStore = v.Text("a file")),
         new("ssl.quorum.keyStore.password", "password of that file", static (d, v) => d.Ensemble.Tls.KeyStorePassword = v.Value),
-        new(
-            "ssl.quorum.keyStore.passwordPath", "file with that password",
+        new("ssl.quorum.keyStore.passwordPath", "file with that password",
             static (d, v) => (d.Ensemble.Tls.KeyStorePassword, d.Ensemble.Tls.KeyStorePasswordFile) = (v.FileText(), v.Value)),
         new("ssl.quorum.trustStore.location", "PEM, PKCS#12 or JKS file with the authorities that issue members' certificates",
             static (d, v) => d.Ensemble.Tls.TrustStore = v.Text("a file")),
         new("ssl.quorum.trustStore.password", "password of that file", static (d, v) => d.Ensemble.Tls.TrustStorePassword = v.Value),
-        new(
-            "ssl.quorum.trustStore.passwordPath", "file with that password",
+        new("ssl.quorum.trustStore.passwordPath", "file with that password",
             static (d, v) => (d.Ensemble.Tls.TrustStorePassword, d.Ensemble.Tls.TrustStorePasswordFile) = (v.FileText(), v.Value)),
         new("ssl.quorum.hostnameVerification", "true: a member's certificate must name the host of its server line (true)",
             static (d, v) => d.Ensemble.VerifyHostNames = v.Boolean()),
@@ -327,6 +326,12 @@ internal static class ConfigKeys
             d.LimitChanges.Add(limits => set(limits, number));
         });
 
+    private static ConfigKey Setting(string name, string description, Func<Settings, ConfigValue, Settings> set) =>
+        new(name, description, (d, v) => d.Settings = set(d.Settings, v));
+
+    private static long BytesOrNoLimit(ConfigValue value) =>
+        value.Number(int.MinValue, int.MaxValue, "kilobytes, 0 or less for no limit") is > 0 and var size ? size * 1024L : long.MaxValue;
+
     private static int Port(ConfigValue value) => value.Number(0, 65_535, "0 for none");
 
     private static string CommandUrl(ConfigValue value) =>
@@ -354,13 +359,9 @@ internal static class ConfigKeys
             _ => "SHA512",
         };
 
-    private static void Schemes(ServerOptionsBuilder draft, ConfigValue value)
-    {
-        foreach (var scheme in value.List())
-            if (scheme is not ("digest" or "x509" or "ip" or "sasl"))
-                throw value.Refused("a list of digest, x509, ip, sasl");
-        draft.Schemes = value.List();
-    }
+    private static void Schemes(ServerOptionsBuilder draft, ConfigValue value) =>
+        draft.Schemes = value.List().All(static scheme => scheme is "digest" or "x509" or "ip" or "sasl")
+            ? value.List() : throw value.Refused("a list of digest, x509, ip, sasl");
 
     private static SslProtocols Protocols(ConfigValue value)
     {

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.Extensions.Logging;
 
 namespace Quorate.Hosts.Tcp;
@@ -55,9 +54,9 @@ internal sealed class HttpOptionsBuilder
         if (port == 0)
             return null;
         if (host is null)
-            note(LogLevel.Information, string.Create(CultureInfo.InvariantCulture,
+            note(LogLevel.Information,
                 $"{key}={port} without an address: only this machine can connect. ZooKeeper would listen on every address; "
-                + $"for that, set {hostKey}=0.0.0.0. The port has neither TLS nor authentication."));
+                + $"for that, set {hostKey}=0.0.0.0. The port has neither TLS nor authentication.");
         return new(host ?? Loopback, port, key) { HostKey = hostKey };
     }
 

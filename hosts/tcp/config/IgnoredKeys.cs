@@ -1,3 +1,5 @@
+using System.IO.Enumeration;
+
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The ZooKeeper keys that have no effect in Quorate, each with the reason for the log.</summary>
@@ -106,11 +108,6 @@ internal static class IgnoredKeys
     ];
 
     /// <summary>Returns why a key has no effect; null if it is not one of these.</summary>
-    public static string? Reason(string name)
-    {
-        foreach (var (pattern, reason) in All)
-            if (pattern[^1] == '*' ? name.StartsWith(pattern[..^1], StringComparison.Ordinal) : name == pattern)
-                return reason;
-        return null;
-    }
+    public static string? Reason(string name) =>
+        Array.Find(All, key => FileSystemName.MatchesSimpleExpression(key.Pattern, name, ignoreCase: false)).Reason;
 }

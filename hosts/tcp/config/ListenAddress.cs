@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 
@@ -32,9 +31,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
 
     /// <summary>Returns host:port, with * for all addresses.</summary>
     public override string ToString() =>
-        string.Create(
-            CultureInfo.InvariantCulture,
-            $"{(Host is { } host && host.Contains(':', StringComparison.Ordinal) ? $"[{host}]" : Host ?? "*")}:{Port}");
+        $"{(Host is { } host && host.Contains(':', StringComparison.Ordinal) ? $"[{host}]" : Host ?? "*")}:{Port}";
 
     /// <summary>Creates a socket that listens on this address.</summary>
     /// <exception cref="StartRefusedException">The address cannot be bound. The message says what to change.</exception>

@@ -1,5 +1,4 @@
-using System.Globalization;
-using System.Text;
+using System.Text.RegularExpressions;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -8,7 +7,7 @@ namespace Quorate.Hosts.Tcp;
 /// A line has a key and a value, separated by =, : or white space. Comments begin with # or !. A line that ends in an odd number of
 /// backslashes continues in the next. A backslash escapes t, n, r, f, uXXXX, and any character with a special meaning.
 /// </remarks>
-internal static class PropertiesFile
+internal static partial class PropertiesFile
 {
     /// <summary>Returns the pairs in order, each with the number of its first line.</summary>
     /// <exception cref="FormatException">A uXXXX escape does not have four hexadecimal digits. The message names the line.</exception>
@@ -30,8 +29,8 @@ internal static class PropertiesFile
                 number++;
                 line += next.TrimStart(' ', '\t', '\f');
             }
-            var end = KeyEnd(line);
-            pairs.Add((Unescape(line[..end], begun), Unescape(line[ValueStart(line, end)..], begun).Trim(), begun));
+            var pair = Pair().Match(line).Groups;
+            pairs.Add((Unescape(pair["key"].Value, begun), Unescape(pair["value"].Value, begun).Trim(), begun));
         }
         return pairs;
     }
@@ -42,57 +41,20 @@ internal static class PropertiesFile
         return backslashes % 2 == 1;
     }
 
-    private static int KeyEnd(string line)
+    private static string Unescape(string text, int line) => Escape().Replace(text, escape => escape.Value[1..] switch
     {
-        for (var i = 0; i < line.Length; i++)
-        {
-            if (line[i] == '\\')
-                i++;
-            else if (line[i] is '=' or ':' or ' ' or '\t' or '\f')
-                return i;
-        }
-        return line.Length;
-    }
+        "t" => "\t",
+        "n" => "\n",
+        "r" => "\r",
+        "f" => "\f",
+        "u" => throw new FormatException($"line {line}: \\u must be followed by four hexadecimal digits"),
+        ['u', .. var digits] => $"{(char)Convert.ToUInt16(digits, 16)}",
+        var other => other,
+    });
 
-    private static int ValueStart(string line, int keyEnd)
-    {
-        var start = SkipSpace(line, keyEnd);
-        if (start < line.Length && line[start] is '=' or ':')
-            start = SkipSpace(line, start + 1);
-        return start;
-    }
+    [GeneratedRegex(@"\A(?<key>(\\.?|[^=: \t\f])*)[ \t\f]*[=:]?[ \t\f]*(?<value>.*)")]
+    private static partial Regex Pair();
 
-    private static int SkipSpace(string line, int at)
-    {
-        while (at < line.Length && line[at] is ' ' or '\t' or '\f')
-            at++;
-        return at;
-    }
-
-    private static string Unescape(string text, int line)
-    {
-        if (!text.Contains('\\', StringComparison.Ordinal))
-            return text;
-        var plain = new StringBuilder(text.Length);
-        for (var i = 0; i < text.Length; i++)
-        {
-            if (text[i] != '\\' || ++i == text.Length)
-            {
-                if (i < text.Length)
-                    plain.Append(text[i]);
-                continue;
-            }
-            if (text[i] == 'u')
-            {
-                if (i + 4 >= text.Length
-                    || !ushort.TryParse(text.AsSpan(i + 1, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var unit))
-                    throw new FormatException($"line {line}: \\u must be followed by four hexadecimal digits");
-                plain.Append((char)unit);
-                i += 4;
-                continue;
-            }
-            plain.Append(text[i] switch { 't' => '\t', 'n' => '\n', 'r' => '\r', 'f' => '\f', var other => other });
-        }
-        return plain.ToString();
-    }
+    [GeneratedRegex(@"\\(u[0-9A-Fa-f]{4}|.?)")]
+    private static partial Regex Escape();
 }

@@ -66,17 +66,13 @@ internal sealed record ServerLine(
         return new(new(id), fields[0], Port(line, fields[1]), Port(line, fields[2]), isObserver, clientHost, clientPort, line);
     }
 
-    private static (string? Host, int? Port) Client(ConfigValue line, string text)
+    private static (string? Host, int? Port) Client(ConfigValue line, string text) => Fields(text) switch
     {
-        var fields = Fields(text);
-        return fields switch
-        {
-            [var port] => (null, Port(line, port)),
-            [var host, var port] when IsAny(host) => (null, Port(line, port)),
-            [{ Length: > 0 } host, var port] => (host, Port(line, port)),
-            _ => throw line.Refused(Form),
-        };
-    }
+        [var port] => (null, Port(line, port)),
+        [var host, var port] when IsAny(host) => (null, Port(line, port)),
+        [{ Length: > 0 } host, var port] => (host, Port(line, port)),
+        _ => throw line.Refused(Form),
+    };
 
     private static int Port(ConfigValue line, string text) =>
         ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0
@@ -84,21 +80,12 @@ internal sealed record ServerLine(
             : throw line.Refused($"\"{text}\" is not a port from 1 to 65535 in {Form}");
 
     /// <summary>Splits a text at colons, except those within brackets.</summary>
-    private static List<string> Fields(string text)
+    private static List<string> Fields(string text) => text.Split(']', 2) switch
     {
-        var fields = new List<string>();
-        var end = text.StartsWith('[') ? text.IndexOf(']', StringComparison.Ordinal) : -1;
-        if (end > 0)
-        {
-            fields.Add(text[1..end]);
-            text = text[(end + 1)..];
-            if (!text.StartsWith(':'))
-                return [];
-            text = text[1..];
-        }
-        fields.AddRange(text.Split(':', StringSplitOptions.TrimEntries));
-        return fields;
-    }
+        [['[', .. var host], [':', .. var rest]] => [host, .. rest.Split(':', StringSplitOptions.TrimEntries)],
+        [['[', ..], _] => [],
+        _ => [.. text.Split(':', StringSplitOptions.TrimEntries)],
+    };
 
     private static string Bracketed(string host) => host.Contains(':', StringComparison.Ordinal) ? $"[{host}]" : host;
 }

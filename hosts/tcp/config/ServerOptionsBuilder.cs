@@ -17,6 +17,10 @@ internal sealed class ServerOptionsBuilder
     /// <summary>The zoo.cfg that was read; null if there was none.</summary>
     public string? File { get; set; }
 
+    /// <summary>The settings that a key sets directly, and the defaults of the others.</summary>
+    public Settings Settings { get; set; } = new();
+
+    public SaslOptions Sasl { get; set; } = new() { JaasFile = "" };
     public string? DataDir { get; set; }
     public string? DataLogDir { get; set; }
     public int? ClientPort { get; set; }
@@ -28,50 +32,25 @@ internal sealed class ServerOptionsBuilder
     public int? MinSessionTimeout { get; set; }
     public int? MaxSessionTimeout { get; set; }
     public int? FrameBytes { get; set; }
-    public int? SnapshotEveryEntries { get; set; }
-    public int? SnapshotEveryKilobytes { get; set; }
     public int? SegmentKilobytes { get; set; }
     public int? SnapshotsKept { get; set; }
-    public bool FlushBeforeReply { get; set; } = true;
     public int? SlowFlush { get; set; }
-    public string[]? Commands { get; set; }
-    public bool? ExtendedTypes { get; set; }
-    public bool EnforceQuota { get; set; }
-    public bool SkipAcl { get; set; }
     public bool Audit { get; set; }
     public long RecordingBytes { get; set; }
     public string? RecordingDir { get; set; }
-    public bool ReadOnlyMode { get; set; }
-    public WallTime ProbationEnd { get; set; }
-    public bool Reconfig { get; set; }
-    public int? ContainerCheck { get; set; }
-    public int? ContainersPerMinute { get; set; }
-    public int? ContainerNeverUsed { get; set; }
-    public string? SuperDigest { get; set; }
-    public string? DigestAlgorithm { get; set; }
-    public bool DigestEnabled { get; set; } = true;
-    public string? SuperX509 { get; set; }
     public bool X509Scheme { get; set; }
     public string? JaasFile { get; set; }
-    public string? JaasSection { get; set; }
     public bool SaslScheme { get; set; }
     public bool RequireSasl { get; set; }
-    public bool AllowFailedSasl { get; set; }
     public List<string> SuperSasl { get; } = [];
-    public bool RemoveHost { get; set; }
-    public bool RemoveRealm { get; set; }
-    public PrincipalRules NameRules { get; set; } = PrincipalRules.Default;
     public bool CreatesFolders { get; set; } = true;
     public bool EnforceAuth { get; set; }
     public bool IsClosed { get; set; }
     public string? DigestFile { get; set; }
     public string[] Schemes { get; set; } = [];
     public string[]? EnsembleNames { get; set; }
-    public int? ElectionTimeout { get; set; }
     public int? LeaderlessTimeout { get; set; }
     public int? Heartbeat { get; set; }
-    public int Priority { get; set; }
-    public bool LinearizableReads { get; set; }
     public TlsOptionsBuilder Tls { get; } = new("ssl.");
     public EnsembleOptionsBuilder Ensemble { get; } = new();
     public HttpOptionsBuilder Http { get; } = new();
@@ -79,11 +58,6 @@ internal sealed class ServerOptionsBuilder
     /// <summary>Changes of the default limits. They are applied last, since the defaults depend on <see cref="FrameBytes"/>.</summary>
     public List<Func<Limits, Limits>> LimitChanges { get; } = [];
 
-    /// <summary>Adds a note about a value.</summary>
-    public void Note(LogLevel level, ConfigValue value, string remark) =>
-        Note(level, $"{value.Origin}: {value.Key}={value.Shown}: {remark}.");
-
-    /// <summary>Adds a note.</summary>
     public void Note(LogLevel level, string text) => _notes.Add(new(level, text));
 
     /// <summary>Builds the options.</summary>
@@ -151,7 +125,6 @@ internal sealed class ServerOptionsBuilder
 
     private Settings BuildSettings()
     {
-        var defaults = new Settings();
         var shortest = TimeSpan.FromMilliseconds(MinSessionTimeout ?? 2L * TickMilliseconds);
         var longest = TimeSpan.FromMilliseconds(MaxSessionTimeout ?? 20L * TickMilliseconds);
         if (shortest > longest)
@@ -164,69 +137,42 @@ internal sealed class ServerOptionsBuilder
         if (EnforceAuth && Schemes.Length == 0)
             throw Refused(
                 "enforce.auth.enabled is true, but enforce.auth.schemes is empty. Name schemes, as in enforce.auth.schemes=digest");
-        var heartbeat = BuildHeartbeat(shortest, defaults);
-        var election = Milliseconds(ElectionTimeout) ?? defaults.ElectionTimeout;
+        var heartbeat = BuildHeartbeat(shortest);
+        var election = Settings.ElectionTimeout;
         if (election < heartbeat * 2)
             throw Refused(string.Create(CultureInfo.InvariantCulture,
                 $"quorate.electionTimeout ({election.TotalMilliseconds} ms) is shorter than two heartbeats (quorate.heartbeat, "
                 + $"{heartbeat.TotalMilliseconds} ms)"));
         var leaderless = Milliseconds(LeaderlessTimeout)
-            ?? (6 * election > defaults.LeaderlessTimeout ? 6 * election : defaults.LeaderlessTimeout);
+            ?? (6 * election > Settings.LeaderlessTimeout ? 6 * election : Settings.LeaderlessTimeout);
         if (leaderless < 2 * election)
             throw Refused(string.Create(CultureInfo.InvariantCulture,
                 $"quorate.leaderlessTimeout ({leaderless.TotalMilliseconds} ms) is shorter than two election timeouts "
                 + $"(quorate.electionTimeout, {election.TotalMilliseconds} ms): make it longer, or every election disconnects clients"));
-        if (SkipAcl)
+        if (Settings.SkipAcl)
             Note(LogLevel.Warning, "skipACL=yes: access control lists are ignored. Every client may do everything.");
 
-        return defaults with
+        return Settings with
         {
-            Id = Ensemble.Own?.Id ?? defaults.Id,
+            Id = Ensemble.Own?.Id ?? Settings.Id,
             Ensemble = Ensemble.Members,
-            LinearizableReads = LinearizableReads,
             MinSessionTimeout = shortest,
             MaxSessionTimeout = longest,
             HeartbeatInterval = heartbeat,
-            ElectionTimeout = election,
-            Priority = Priority,
             LeaderlessTimeout = leaderless,
-            ContainerCheckInterval = Milliseconds(ContainerCheck) ?? defaults.ContainerCheckInterval,
-            ContainerDeletesPerMinute = ContainersPerMinute ?? defaults.ContainerDeletesPerMinute,
-            ContainerNeverUsed = Milliseconds(ContainerNeverUsed) ?? defaults.ContainerNeverUsed,
-            SnapshotEveryEntries = SnapshotEveryEntries ?? defaults.SnapshotEveryEntries,
-            SnapshotEveryBytes = SnapshotEveryKilobytes switch
-            {
-                null => defaults.SnapshotEveryBytes,
-                <= 0 => long.MaxValue,
-                var kilobytes => (long)kilobytes << 10,
-            },
-            SnapshotsKept = AtLeast(SnapshotsKept, SnapshotsKeptMin, "autopurge.snapRetainCount", "snapshots") ?? defaults.SnapshotsKept,
+            SnapshotsKept = AtLeast(SnapshotsKept, SnapshotsKeptMin, "autopurge.snapRetainCount", "snapshots") ?? Settings.SnapshotsKept,
             SegmentBytes = AtLeast(SegmentKilobytes, SegmentKilobytesMin, "preAllocSize", "kilobytes") is { } segment
                 ? (long)segment << 10
-                : defaults.SegmentBytes,
-            FlushBeforeReply = FlushBeforeReply,
-            ExtendedTypes = ExtendedTypes ?? defaults.ExtendedTypes,
-            EnforceQuota = EnforceQuota,
-            SkipAcl = SkipAcl,
-            ReadOnlyMode = ReadOnlyMode,
-            ProbationEnd = ProbationEnd,
-            ReconfigEnabled = Reconfig,
+                : Settings.SegmentBytes,
             StandaloneEnabled = Ensemble.StandaloneEnabled,
-            SuperDigest = SuperDigest,
-            SuperX509 = SuperX509,
             SaslEnabled = SaslScheme || JaasFile is not null,
             SuperSasl = SuperSasl,
-            ServesAfterFailedSasl = AllowFailedSasl,
-            DigestAlgorithm = DigestAlgorithm ?? defaults.DigestAlgorithm,
-            DigestEnabled = DigestEnabled,
             EnsembleNames = EnsembleNames,
             RequiredSchemes = EnforceAuth || IsClosed ? Schemes : [],
             ClosedRoot = IsClosed,
             RequiresVerifiedIdentity = IsClosed,
             // Clients of a read-only server send isro to find a server that accepts writes.
-            FourLetterWordsAllowed = ReadOnlyMode
-                ? [.. Commands ?? defaults.FourLetterWordsAllowed, "isro"]
-                : Commands ?? defaults.FourLetterWordsAllowed,
+            FourLetterWordsAllowed = Settings.ReadOnlyMode ? [.. Settings.FourLetterWordsAllowed, "isro"] : Settings.FourLetterWordsAllowed,
         };
     }
 
@@ -258,11 +204,11 @@ internal sealed class ServerOptionsBuilder
                 $"{key} ({limit}) is smaller than jute.maxbuffer ({frame}): it must hold the longest {what} that a client can send"));
     }
 
-    private TimeSpan BuildHeartbeat(TimeSpan shortestSession, Settings defaults)
+    private TimeSpan BuildHeartbeat(TimeSpan shortestSession)
     {
         var longest = shortestSession / 6;
         if (Milliseconds(Heartbeat) is not { } heartbeat)
-            return longest < defaults.HeartbeatInterval ? longest : defaults.HeartbeatInterval;
+            return longest < Settings.HeartbeatInterval ? longest : Settings.HeartbeatInterval;
         return heartbeat <= longest ? heartbeat : throw Refused(string.Create(CultureInfo.InvariantCulture,
             $"quorate.heartbeat ({heartbeat.TotalMilliseconds} ms) is longer than a sixth of minSessionTimeout "
             + $"({shortestSession.TotalMilliseconds} ms)"));
@@ -307,14 +253,7 @@ internal sealed class ServerOptionsBuilder
     private SaslOptions? BuildSasl()
     {
         if (JaasFile is not null)
-            return new()
-            {
-                JaasFile = JaasFile,
-                Section = JaasSection ?? "Server",
-                RemovesHost = RemoveHost,
-                RemovesRealm = RemoveRealm,
-                Rules = NameRules,
-            };
+            return Sasl with { JaasFile = JaasFile };
         const string Missing = "java.security.auth.login.config is not set: name the JAAS file with the users or the Kerberos key";
         if ((EnforceAuth || IsClosed) && Schemes is ["sasl"])
             throw Refused("clients must authenticate with SASL, but " + Missing);

@@ -181,21 +181,18 @@ public sealed class ZooConfig
 
     private void NoteProvider(ConfigValue value)
     {
-        var known = value.Value.EndsWith(".X509AuthenticationProvider", StringComparison.Ordinal)
-            || value.Value.EndsWith(".DigestAuthenticationProvider", StringComparison.Ordinal)
-            || value.Value.EndsWith(".IPAuthenticationProvider", StringComparison.Ordinal);
-        var isSasl = value.Value.EndsWith(".SASLAuthenticationProvider", StringComparison.Ordinal);
-        _builder.SaslScheme |= isSasl;
-        var names = value.Value.EndsWith(".EnsembleAuthenticationProvider", StringComparison.Ordinal);
-        if (names)
+        if (Is("SASL"))
+            _builder.SaslScheme = true;
+        else if (Is("Ensemble"))
             _builder.EnsembleNames ??= [];
-        _builder.X509Scheme |= value.Value.EndsWith(".X509AuthenticationProvider", StringComparison.Ordinal);
-        if (known)
-            _builder.Note(
-                LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: world, ip, digest and x509 are built in.");
-        else if (!names && !isSasl)
+        else if (Is("X509") || Is("Digest") || Is("IP"))
+            _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: world, ip, digest and x509 are built in.");
+        else
             throw value.Refused("Java classes cannot run here, and this one may replace a built-in scheme by a stricter one. Remove the "
                 + "line if digest, x509, ip and sasl are enough");
+        _builder.X509Scheme |= Is("X509");
+
+        bool Is(string kind) => value.Value.EndsWith($".{kind}AuthenticationProvider", StringComparison.Ordinal);
     }
 
     private static string Suggestion(string name)

@@ -153,13 +153,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     {
         try
         {
-            foreach (var (file, length) in WithDescriptor(dataFolder, _ => FoundWithSetAside(dataFolder, logFolder)))
-            {
-                var entry = into[into.Reserve(EntryBytes)];
-                entry[0] = (byte)file.Kind;
-                BinaryPrimitives.WriteUInt64LittleEndian(entry[1..], file.Number);
-                BinaryPrimitives.WriteInt64LittleEndian(entry[(1 + sizeof(ulong))..], length);
-            }
+            Encode(WithDescriptor(dataFolder, _ => FoundWithSetAside(dataFolder, logFolder)), into);
             return DiskOutcome.Done;
         }
         catch (Exception e) when (DiskErrors.IsFileError(e))
@@ -175,6 +169,18 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         _open.Clear();
     }
 
+    /// <summary>Writes files in the format of <see cref="IDisk.List"/>.</summary>
+    public static void Encode(List<(DiskFile File, long Length)> files, Arena into)
+    {
+        foreach (var (file, length) in files)
+        {
+            var entry = into[into.Reserve(EntryBytes)];
+            entry[0] = (byte)file.Kind;
+            BinaryPrimitives.WriteUInt64LittleEndian(entry[1..], file.Number);
+            BinaryPrimitives.WriteInt64LittleEndian(entry[(1 + sizeof(ulong))..], length);
+        }
+    }
+
     /// <summary>Returns the name of a file in its folder.</summary>
     public static string NameOf(DiskFile file) => file.ToOriginal().Kind switch
     {
@@ -186,23 +192,15 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     };
 
     /// <summary>Returns the file with a name; null if it is not a file of a member.</summary>
-    public static DiskFile? FileOf(string name)
+    public static DiskFile? FileOf(string name) => name.Split('-') switch
     {
-        if (name == "superblock")
-            return new(DiskFileKind.Superblock, 0);
-        if (name == "tailmark")
-            return new(DiskFileKind.TailMark, 0);
-        var dash = name.IndexOf('-', StringComparison.Ordinal);
-        if (dash < 0 || name.Length - dash != 17
-            || !ulong.TryParse(name.AsSpan(dash + 1), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number))
-            return null;
-        return name[..dash] switch
-        {
-            "journal" => new(DiskFileKind.Journal, number),
-            "snapshot" => new(DiskFileKind.Snapshot, number),
-            _ => null,
-        };
-    }
+        ["superblock"] => new DiskFile(DiskFileKind.Superblock, 0),
+        ["tailmark"] => new DiskFile(DiskFileKind.TailMark, 0),
+        [var kind and ("journal" or "snapshot"), { Length: 16 } digits]
+            when ulong.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number) =>
+            new DiskFile(kind == "journal" ? DiskFileKind.Journal : DiskFileKind.Snapshot, number),
+        _ => null,
+    };
 
     private SafeFileHandle? Open(DiskFile file)
     {

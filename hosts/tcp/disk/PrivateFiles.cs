@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Runtime.Versioning;
 using Microsoft.Extensions.Logging;
 
@@ -95,9 +94,9 @@ internal static class PrivateFiles
             foreach (var file in new DirectoryInfo(folder).EnumerateFiles())
                 if (file.LinkTarget is null && Tighten(file.FullName, others))
                     changed++;
-            return changed == 0 ? null : new(LogLevel.Warning, string.Create(CultureInfo.InvariantCulture,
+            return changed == 0 ? null : new(LogLevel.Warning,
                 $"{key}={folder}: other users of this machine had permissions on the folder or on files in it ({changed} changed). "
-                + $"Only the owner {(isOfGroup ? "and the group have" : "has")} permissions now."));
+                + $"Only the owner {(isOfGroup ? "and the group have" : "has")} permissions now.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
@@ -8,8 +6,6 @@ namespace Quorate.Hosts.Tcp;
 /// </summary>
 internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
 {
-    private const int EntryBytes = 1 + sizeof(ulong) + sizeof(long);
-
     private readonly string _logFolder = DiskFiles.LogFolderBeside(dataFolder, logFolder);
 
     /// <summary>The files with their lengths, sorted by kind and number.</summary>
@@ -47,13 +43,7 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
 
     public DiskOutcome List(Arena into)
     {
-        foreach (var (file, length) in Listing(DiskFiles.FoundWithSetAside))
-        {
-            var entry = into[into.Reserve(EntryBytes)];
-            entry[0] = (byte)file.Kind;
-            BinaryPrimitives.WriteUInt64LittleEndian(entry[1..], file.Number);
-            BinaryPrimitives.WriteInt64LittleEndian(entry[(1 + sizeof(ulong))..], length);
-        }
+        DiskFiles.Encode(Listing(DiskFiles.FoundWithSetAside), into);
         return DiskOutcome.Done;
     }
 

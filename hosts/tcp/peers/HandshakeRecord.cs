@@ -18,7 +18,7 @@ internal enum HandshakeRecordKind : byte
 /// 64 bytes, little-endian: magic (6), version (2), kind (1), fault (1), from (1), to (1), flags (1), zeros (3), run (8), zeros (8),
 /// payload (32). Magic and version keep their positions in all future versions.
 /// </remarks>
-internal readonly ref struct HandshakeRecord
+internal readonly ref struct HandshakeRecord(ReadOnlySpan<byte> bytes)
 {
     public const int Length = 64;
     public const int PayloadLength = 32;
@@ -30,10 +30,7 @@ internal readonly ref struct HandshakeRecord
     private const ushort Version = 4;
     private const byte HasSecretFlag = 1;
 
-    private readonly ReadOnlySpan<byte> _bytes;
-
-    /// <summary>Reads a record that was checked.</summary>
-    public HandshakeRecord(ReadOnlySpan<byte> bytes) => _bytes = bytes;
+    private readonly ReadOnlySpan<byte> _bytes = bytes;
 
     private static ReadOnlySpan<byte> Magic => "QrPeer"u8;
 

@@ -8,7 +8,6 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="secrets">Returns the secrets that the members share at present.</param>
 internal sealed class LocalPeer(ServerId id, Func<PeerSecrets> secrets)
 {
-    /// <summary>The id of the server.</summary>
     public ServerId Id => id;
 
     /// <summary>A random id, chosen when the process started. It distinguishes two processes with the same server id.</summary>

@@ -64,7 +64,6 @@ internal static class PeerFaults
         _ => "The log of that server may say more.",
     };
 
-    /// <summary>Describes a fault.</summary>
     public static string Describe(PeerFault fault) => fault switch
     {
         PeerFault.Incomplete => "the connection ended during the handshake",

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -88,8 +87,7 @@ internal sealed class PeerListener : IListener
         }
         catch (Exception e) when (e is AuthenticationException || Transport.IsEnd(e))
         {
-            Refuse(caller, e is AuthenticationException ? e.Message : PeerFaults.Describe(PeerFault.Incomplete));
-            return null;
+            return Refuse(caller, e is AuthenticationException ? e.Message : PeerFaults.Describe(PeerFault.Incomplete));
         }
         catch (Exception e)
         {
@@ -115,7 +113,7 @@ internal sealed class PeerListener : IListener
         if (fault == PeerFault.ProbeOnly)
             return null;
         if (greeting.Peer.Value > 0)
-            caller = string.Create(CultureInfo.InvariantCulture, $"{caller}, which claims to be member {greeting.Peer}");
+            caller = $"{caller}, which claims to be member {greeting.Peer}";
         if (fault != PeerFault.None)
             return Refuse(caller, PeerFaults.Describe(fault));
 

@@ -20,7 +20,6 @@ internal sealed class PeerSlot(ServerId id)
     private volatile PeerAddress[] _addresses = [];
     private volatile bool _isClosed;
 
-    /// <summary>The id of the member.</summary>
     public ServerId Id { get; } = id;
 
     /// <summary>The addresses of the member. If there are several, one of them is correct.</summary>

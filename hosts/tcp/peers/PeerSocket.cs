@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Globalization;
 using Microsoft.Extensions.Logging;
 
 namespace Quorate.Hosts.Tcp;
@@ -12,7 +11,7 @@ namespace Quorate.Hosts.Tcp;
 /// Received buffers go to the kernel thread without a copy, like those of clients. Sending never blocks. If the unsent bytes exceed a
 /// limit, the link is closed and restored; consensus sends the missing data again.
 /// </remarks>
-internal sealed class PeerSocket
+internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddress, Transport transport, PeerServices services)
 {
     private const int ReceiveBytesMin = 16 << 10;
     private const int ReceiveBytesMax = 256 << 10;
@@ -20,47 +19,30 @@ internal sealed class PeerSocket
 
     private static readonly byte[] EmptyFrame = new byte[PeerFrames.HeadLength];
 
-    private readonly Transport _transport;
-    private readonly SocketInputs _inputs;
-    private readonly PeerServices _services;
+    private readonly SocketInputs _inputs = new(transport, services.Mailbox);
+    private readonly Transport _transport = transport;
+    private readonly PeerServices _services = services;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TaskCompletionSource? _answer;
     private int _questions;   // pings that are not answered yet
     private string? _endReason;
     private int _receiveBytes = ReceiveBytesMin;
 
-    /// <summary>Creates a link on a connection.</summary>
-    /// <param name="id">The id of the other member.</param>
-    /// <param name="run">The id of its process.</param>
-    /// <param name="place">The peer's address, for the log.</param>
-    /// <param name="transport">The connection.</param>
-    /// <param name="services">The services that all links share.</param>
-    public PeerSocket(ServerId id, ulong run, string place, Transport transport, PeerServices services)
-    {
-        Id = id;
-        ProcessId = run;
-        RemoteAddress = place;
-        _transport = transport;
-        _inputs = new(transport, services.Mailbox);
-        _services = services;
-        Output = new(transport, new(long.MaxValue, services.UnsentBytesMax, long.MaxValue))
-        {
-            Drained = static () => { },
-            Ended = static () => { },
-        };
-    }
-
     /// <summary>The id of the other member.</summary>
-    public ServerId Id { get; }
+    public ServerId Id => id;
 
     /// <summary>The id of the other member's process.</summary>
-    public ulong ProcessId { get; }
+    public ulong ProcessId => processId;
 
     /// <summary>The peer's address.</summary>
-    public string RemoteAddress { get; }
+    public string RemoteAddress => remoteAddress;
 
     /// <summary>The unsent frames.</summary>
-    public SocketOutput Output { get; }
+    public SocketOutput Output { get; } = new(transport, new(long.MaxValue, services.UnsentBytesMax, long.MaxValue))
+    {
+        Drained = static () => { },
+        Ended = static () => { },
+    };
 
     /// <summary>
     /// Completes when the link has ended and the kernel thread will learn that before any event of a new link with the same member.
@@ -106,7 +88,7 @@ internal sealed class PeerSocket
         if (Output.Append(head, frame) || _endReason is not null)
             return;
         HostMeters.SlowPeers.Add(1);
-        Abort(string.Create(CultureInfo.InvariantCulture, $"it does not read its input, and {Output.UnsentBytes} bytes are unsent"));
+        Abort($"it does not read its input, and {Output.UnsentBytes} bytes are unsent");
     }
 
     /// <summary>Closes the link at once, with a reason for the log.</summary>
@@ -169,9 +151,8 @@ internal sealed class PeerSocket
                         return ("this server stops", false);
                 }
                 if (tooLong > 0)
-                    return (string.Create(CultureInfo.InvariantCulture,
-                        $"it sent a frame of {tooLong} bytes, but only "
-                        + $"{_services.FrameBytesMax} are allowed: run the same version on all members"), true);
+                    return ($"it sent a frame of {tooLong} bytes, but only "
+                        + $"{_services.FrameBytesMax} are allowed: run the same version on all members", true);
             }
         }
         finally

@@ -27,7 +27,6 @@ internal sealed class PeerTls
         _verifyHosts = verifyHosts;
     }
 
-    /// <summary>The certificates.</summary>
     public Reloadable<TlsCertificates> Certificates { get; }
 
     /// <summary>The host at which other members reach this one; null if it is unknown.</summary>

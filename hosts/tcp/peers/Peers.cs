@@ -13,7 +13,6 @@ internal sealed class Peers
         _links[link.Id.Value] = link;
     }
 
-    /// <summary>Removes a link.</summary>
     public void Remove(PeerSocket link)
     {
         Invariant.Holds(_links[link.Id.Value] == link);

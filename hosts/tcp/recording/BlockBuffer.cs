@@ -10,10 +10,8 @@ internal sealed class BlockBuffer
     private readonly List<byte[]> _blocks = [];
     private int _free;   // unused bytes of the last block
 
-    /// <summary>The number of written bytes.</summary>
     public long Length { get; private set; }
 
-    /// <summary>Appends bytes.</summary>
     public void Write(ReadOnlySpan<byte> bytes)
     {
         Length += bytes.Length;

@@ -30,7 +30,6 @@ internal sealed unsafe class ImageBuffer : IDisposable
 
     private Span<byte> Bytes => new(_bytes, _capacity);
 
-    /// <summary>Appends bytes.</summary>
     public void Write(ReadOnlySpan<byte> bytes)
     {
         if (Length + bytes.Length <= _capacity)

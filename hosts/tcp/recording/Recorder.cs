@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 using Quorate.Kernel.Ground;
@@ -157,8 +156,8 @@ internal sealed class Recorder(RecordingWriter writer, RecordingOptions options,
             StateWriter.Write(server, trace, image, deadline);
             (_imageBytes, _timeouts) = (image.Length, 0);
             if (image.Length > options.ImageMemoryMax)
-                Suspend(string.Create(CultureInfo.InvariantCulture,
-                    $"An image of the server's state needs more than its share of the memory, {options.ImageMemoryMax >> 20} MiB."), now);
+                Suspend(
+                    $"An image of the server's state needs more than its share of the memory, {options.ImageMemoryMax >> 20} MiB.", now);
             else if (image.Length > options.FileBytes)
                 Suspend("An image of the server's state needs more than a quarter of quorate.recordingBytes. Increase it.", now);
             return image.IsComplete;
@@ -166,8 +165,7 @@ internal sealed class Recorder(RecordingWriter writer, RecordingOptions options,
         catch (TimeoutException)
         {
             if (++_timeouts > SilentTimeouts)
-                Suspend(string.Create(CultureInfo.InvariantCulture,
-                    $"An image of the server's state takes more than {options.PauseMax.TotalMilliseconds:F0} ms.")
+                Suspend($"An image of the server's state takes more than {options.PauseMax.TotalMilliseconds:F0} ms."
                     + " To end these attempts, set quorate.recordingBytes=0.", now);
         }
         catch (Exception e)

@@ -25,19 +25,13 @@ internal sealed class RecordingFile : IDisposable
             using var header = new BinaryReader(_file, Encoding.UTF8, leaveOpen: true);
             Header = RecordingHeader.Read(header);
         }
-        catch (Exception e) when (e is EndOfStreamException or FormatException)
+        catch (Exception e) when (e is EndOfStreamException or FormatException or InvalidDataException)
         {
             Dispose();
-            throw new InvalidDataException($"{path} is empty or was cut off.");
-        }
-        catch (InvalidDataException e)
-        {
-            Dispose();
-            throw new InvalidDataException($"{path}: {e.Message}", e);
+            throw new InvalidDataException(e is InvalidDataException ? $"{path}: {e.Message}" : $"{path} is empty or was cut off.", e);
         }
     }
 
-    /// <summary>The path of the file.</summary>
     public string Path { get; }
 
     /// <summary>What identifies the file.</summary>
@@ -126,7 +120,6 @@ internal sealed class RecordingFile : IDisposable
         }
     }
 
-    /// <summary>Closes the file.</summary>
     public void Dispose()
     {
         _input.Dispose();

@@ -70,7 +70,6 @@ internal static class RecordingFormat
 /// <param name="Continues">Whether the file continues the one before. Otherwise the process has started, or inputs are missing.</param>
 internal readonly record struct RecordingHeader(string Build, ServerId Member, ulong Run, ulong Number, bool Continues)
 {
-    /// <summary>Encodes the header.</summary>
     public byte[] ToBytes()
     {
         var bytes = new MemoryStream();

@@ -86,7 +86,6 @@ internal sealed class RecordingReplay : IDisposable
         return false;
     }
 
-    /// <summary>Closes the file.</summary>
     public void Dispose() => _file.Dispose();
 
     private string Place(long first, string what)

@@ -94,7 +94,6 @@ internal sealed class RecordingRing(RecordingOptions options, ServerId member, u
         (_file, _fileBytes) = (null, 0);
     }
 
-    /// <inheritdoc/>
     public void Dispose() => CloseFile();
 
     private void KeepFree(long bytes)

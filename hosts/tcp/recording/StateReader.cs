@@ -7,7 +7,7 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>Restores the state that <see cref="StateWriter"/> has written.</summary>
 [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = "The state is restored without constructors.")]
-internal sealed class StateReader
+internal sealed class StateReader(BinaryReader input)
 {
     /// <summary>
     /// The assemblies whose types can be in an image. A forged image can therefore create nothing that opens files or runs code.
@@ -18,9 +18,6 @@ internal sealed class StateReader
     private readonly List<object> _objects = [];
     private readonly List<StateType> _types = [];
     private readonly Queue<(object Value, StateType Type)> _unread = new();
-    private readonly BinaryReader _input;
-
-    private StateReader(BinaryReader input) => _input = input;
 
     /// <summary>Reads an image.</summary>
     /// <param name="input">The image.</param>
@@ -39,7 +36,7 @@ internal sealed class StateReader
 
     private object? ReadReference()
     {
-        var number = _input.Read7BitEncodedInt64();
+        var number = input.Read7BitEncodedInt64();
         if (number == 0)
             return null;
         if (number <= _objects.Count)
@@ -49,7 +46,7 @@ internal sealed class StateReader
         var type = ReadType();
         if (type.Type == typeof(string))
         {
-            var text = _input.ReadString();
+            var text = input.ReadString();
             _objects.Add(text);
             return text;
         }
@@ -61,17 +58,17 @@ internal sealed class StateReader
         return value;
     }
 
-    private int ReadSize() => checked((int)_input.Read7BitEncodedInt64());
+    private int ReadSize() => checked((int)input.Read7BitEncodedInt64());
 
     private StateType ReadType()
     {
-        var number = _input.Read7BitEncodedInt64();
+        var number = input.Read7BitEncodedInt64();
         if (number >= 1 && number <= _types.Count)
             return _types[(int)number - 1];
         if (number != _types.Count + 1)
             throw Damaged();
-        var name = _input.ReadString();
-        var fingerprint = _input.ReadUInt64();
+        var name = input.ReadString();
+        var fingerprint = input.ReadUInt64();
         var type = Find(name) is { } found ? StateType.Of(found) : throw new InvalidDataException($"This build has no type {name}.");
         if (type.Fingerprint != fingerprint)
             throw new InvalidDataException($"In this build, {name} has other fields.");
@@ -103,7 +100,7 @@ internal sealed class StateReader
             ref var first = ref MemoryMarshal.GetArrayDataReference(array);
             var length = (long)array.Length * element.Size;
             for (long done = 0; done < length; done += int.MaxValue)
-                _input.BaseStream.ReadExactly(MemoryMarshal.CreateSpan(
+                input.BaseStream.ReadExactly(MemoryMarshal.CreateSpan(
                     ref Unsafe.AddByteOffset(ref first, (nint)done), (int)Math.Min(length - done, int.MaxValue)));
         }
         else
@@ -121,11 +118,11 @@ internal sealed class StateReader
     {
         if (slot.Value is not { } type)
             return ReadReference();
-        if (slot.IsNullable && _input.Read7BitEncodedInt64() == 0)
+        if (slot.IsNullable && input.Read7BitEncodedInt64() == 0)
             return null;
         var boxed = RuntimeHelpers.GetUninitializedObject(type.Type);
         if (type.IsPlain)
-            _input.BaseStream.ReadExactly(BoxedValue.Bytes(boxed, type.Size));
+            input.BaseStream.ReadExactly(BoxedValue.Bytes(boxed, type.Size));
         else
             ReadFields(boxed, type);
         return boxed;

@@ -44,7 +44,6 @@ internal sealed class StateType
             Fingerprint = Hash(Name, Fingerprint ^ (item.Value?.Fingerprint ?? 0));
     }
 
-    /// <summary>The type.</summary>
     public Type Type { get; }
 
     /// <summary>The name by which another process finds the type.</summary>

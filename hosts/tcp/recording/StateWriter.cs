@@ -12,7 +12,7 @@ namespace Quorate.Hosts.Tcp;
 /// needs no code for this, and a new field is in the image at once. Large arrays are copied as bytes, so a connection, which consists of
 /// objects, takes much longer than a znode.
 /// </remarks>
-internal sealed class StateWriter
+internal sealed class StateWriter(ImageBuffer output, Instant deadline)
 {
     /// <summary>The number of bytes of an array that are copied between two readings of the clock.</summary>
     private const int CopiedBytes = 1 << 20;
@@ -20,10 +20,6 @@ internal sealed class StateWriter
     private readonly Dictionary<object, int> _numbers = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<Type, (int Number, StateType Type)> _types = [];
     private readonly Queue<object> _unwritten = new();
-    private readonly ImageBuffer _output;
-    private readonly Instant _deadline;
-
-    private StateWriter(ImageBuffer output, Instant deadline) => (_output, _deadline) = (output, deadline);
 
     /// <summary>Writes an image.</summary>
     /// <param name="root">The object to begin with.</param>
@@ -43,7 +39,7 @@ internal sealed class StateWriter
 
     private void CheckTime()
     {
-        if (SystemClock.Instant() >= _deadline)
+        if (SystemClock.Instant() >= deadline)
             throw new TimeoutException();
     }
 
@@ -52,13 +48,13 @@ internal sealed class StateWriter
     {
         if (value is null)
         {
-            _output.WriteNumber(0);
+            output.WriteNumber(0);
             return;
         }
         ref var number = ref CollectionsMarshal.GetValueRefOrAddDefault(_numbers, value, out var isKnown);
         if (!isKnown)
             number = _numbers.Count;
-        _output.WriteNumber((ulong)number);
+        output.WriteNumber((ulong)number);
         if (isKnown)
             return;
         CheckTime();
@@ -67,13 +63,13 @@ internal sealed class StateWriter
         switch (value)
         {
             case string text:
-                _output.WriteText(text);
+                output.WriteText(text);
                 return;
             case Array array:
-                _output.WriteNumber((ulong)array.Length);
+                output.WriteNumber((ulong)array.Length);
                 break;
             case var _ when type.Collection is { } collection:
-                _output.WriteNumber((ulong)collection.CapacityOf(value));
+                output.WriteNumber((ulong)collection.CapacityOf(value));
                 break;
         }
         _unwritten.Enqueue(value);
@@ -95,14 +91,14 @@ internal sealed class StateWriter
     {
         if (_types.TryGetValue(type, out var known))
         {
-            _output.WriteNumber((ulong)known.Number);
+            output.WriteNumber((ulong)known.Number);
             return known.Type;
         }
         var described = StateType.Of(type);
         _types.Add(type, (_types.Count + 1, described));
-        _output.WriteNumber((ulong)_types.Count);
-        _output.WriteText(described.Name);
-        _output.Write(MemoryMarshal.AsBytes<ulong>([described.Fingerprint]));
+        output.WriteNumber((ulong)_types.Count);
+        output.WriteText(described.Name);
+        output.Write(MemoryMarshal.AsBytes<ulong>([described.Fingerprint]));
         return described;
     }
 
@@ -112,7 +108,7 @@ internal sealed class StateWriter
         if (type.Collection is not null)
         {
             var contents = StateCollection.Contents(value);
-            _output.WriteNumber((ulong)(contents.Count / type.Items.Length));
+            output.WriteNumber((ulong)(contents.Count / type.Items.Length));
             for (var i = 0; i < contents.Count; i++)
                 WriteSlot(contents[i], type.Items[i % type.Items.Length]);
         }
@@ -125,7 +121,7 @@ internal sealed class StateWriter
             for (long done = 0; done < length; done += CopiedBytes)
             {
                 CheckTime();
-                _output.Write(MemoryMarshal.CreateReadOnlySpan(
+                output.Write(MemoryMarshal.CreateReadOnlySpan(
                     ref Unsafe.AddByteOffset(ref first, (nint)done), (int)Math.Min(length - done, CopiedBytes)));
             }
         }
@@ -147,11 +143,11 @@ internal sealed class StateWriter
     private void WriteSlot(object? value, StateSlot slot)
     {
         if (slot.IsNullable)
-            _output.WriteNumber(value is null ? 0u : 1u);
+            output.WriteNumber(value is null ? 0u : 1u);
         if (slot.Value is not { } type)
             WriteReference(value);
         else if (value is not null && type.IsPlain)
-            _output.Write(BoxedValue.Bytes(value, type.Size));
+            output.Write(BoxedValue.Bytes(value, type.Size));
         else if (value is not null)
             WriteFields(value, type);
     }

@@ -1,57 +1,32 @@
-using System.Text;
+using System.Text.RegularExpressions;
 
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Parses the directives of DIGEST-MD5, such as <c>username="bob",qop=auth</c>.</summary>
-internal static class DigestDirectives
+internal static partial class DigestDirectives
 {
     /// <summary>Returns the directives by name; null if the text has another form, or a directive twice.</summary>
     public static Dictionary<string, string>? Parse(string text)
     {
         var found = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
-        for (var at = 0; ;)
+        var end = 0;
+        foreach (Match directive in Directive().Matches(text))
         {
-            while (at < text.Length && (text[at] == ',' || IsSpace(text[at])))
-                at++;
-            if (at == text.Length)
-                return found;
-            var equals = text.AsSpan(at).IndexOfAny('=', ',') + at;
-            if (equals < at || text[equals] == ',')
+            var value = directive.Groups["plain"] is { Success: true } plain
+                ? plain.Value.TrimEnd()
+                : string.Concat(directive.Groups["quoted"].Captures);
+            if (!found.TryAdd(directive.Groups["name"].Value.Trim(), value))
                 return null;
-            var name = text[at..equals].Trim();
-            at = equals + 1;
-            while (at < text.Length && IsSpace(text[at]))
-                at++;
-            if (Value(text, ref at) is not { } value || !found.TryAdd(name, value))
-                return null;
+            end += directive.Length;
         }
+        return text.AsSpan(end).TrimStart(", \t\r\n").IsEmpty ? found : null;
     }
 
-    /// <summary>Reads a value up to the comma behind it or the end of the text.</summary>
-    private static string? Value(string text, ref int at)
-    {
-        var isQuoted = at < text.Length && text[at] == '"';
-        var start = at;
-        if (!isQuoted)
-        {
-            while (at < text.Length && text[at] != ',')
-                at++;
-            return text[start..at].TrimEnd();
-        }
-        var value = new StringBuilder();
-        for (at++; at < text.Length; at++)
-        {
-            if (text[at] == '"')
-            {
-                for (at++; at < text.Length && IsSpace(text[at]); at++) { }
-                return at == text.Length || text[at] == ',' ? value.ToString() : null;
-            }
-            if (text[at] == '\\' && ++at == text.Length)
-                return null;
-            value.Append(text[at]);
-        }
-        return null;
-    }
-
-    private static bool IsSpace(char character) => character is ' ' or '\t' or '\r' or '\n';
+    // Clients choose the text. The atomic groups keep the time linear.
+    [GeneratedRegex("""
+        \G(?>[,\x20\t\r\n]*) (?<name>[^=,]*) = (?>[\x20\t\r\n]*)
+        ( " (?>(\\(?<quoted>.) | (?<quoted>[^"\\]+))*) " [\x20\t\r\n]* (?=,|\z)
+        | (?!") (?<plain>[^,]*) )
+        """, RegexOptions.IgnorePatternWhitespace | RegexOptions.Singleline)]
+    private static partial Regex Directive();
 }

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Unicode;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -24,8 +25,6 @@ internal sealed class DigestMd5Exchange(
 {
     /// <summary>RFC 2831 limits the client's token.</summary>
     private const int TokenBytesMax = 4096;
-
-    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
 
     private enum Stage
     {
@@ -86,18 +85,8 @@ internal sealed class DigestMd5Exchange(
             : SaslAnswer.Failed($"the user {AuditLine.Quote(user)} does not exist or has another password");
     }
 
-    private static string Decode(string latin1)
-    {
-        var bytes = Encoding.Latin1.GetBytes(latin1);
-        try
-        {
-            return StrictUtf8.GetString(bytes);
-        }
-        catch (DecoderFallbackException)
-        {
-            return latin1;
-        }
-    }
+    private static string Decode(string latin1) =>
+        Encoding.Latin1.GetBytes(latin1) is var bytes && Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : latin1;
 
     private static string Hex(string latin1) => Convert.ToHexStringLower(Md5(Encoding.Latin1.GetBytes(latin1)));
 

@@ -1,5 +1,4 @@
-using System.Globalization;
-using System.Text;
+using System.Text.RegularExpressions;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -13,7 +12,7 @@ internal sealed record JaasModule(string Module, IReadOnlyDictionary<string, str
 /// A section is <c>Name { module flag option="value" ...; ... };</c> with comments as in Java. The flag, such as required, has no meaning
 /// for servers.
 /// </remarks>
-internal sealed class JaasFile
+internal sealed partial class JaasFile
 {
     private readonly string _text;
     private int _at;
@@ -88,85 +87,33 @@ internal sealed class JaasFile
     /// <summary>Reads the next token. At the end of the text it is empty.</summary>
     private void Advance()
     {
-        SkipSpace();
-        _isQuoted = _at < _text.Length && _text[_at] == '"';
-        if (_isQuoted)
-        {
-            _at++;
-            _token = Quoted();
-            return;
-        }
-        var start = _at;
-        if (_at < _text.Length && IsMark(_text[_at]))
-            _at++;
-        else
-            while (_at < _text.Length && !char.IsWhiteSpace(_text[_at]) && !IsMark(_text[_at]) && _text[_at] != '"'
-                && !Follows("//") && !Follows("/*"))
-                _at++;
-        _token = _text[start.._at];
+        var token = Token().Match(_text, _at);
+        (_at, _isQuoted) = (_at + token.Length, token.Groups["quoted"].Success);
+        _token = _isQuoted ? Escape().Replace(token.Groups["quoted"].Value, Unescape) : token.Groups["plain"].Value;
+        if (_isQuoted && !token.Groups["closed"].Success)
+            throw Fault("a closing quotation mark is missing");
     }
 
-    private string Quoted()
+    private string Unescape(Match escape) => escape.Value[1] switch
     {
-        var value = new StringBuilder();
-        for (; _at < _text.Length && _text[_at] is not ('\n' or '\r'); _at++)
-        {
-            if (_text[_at] == '"')
-            {
-                _at++;
-                return value.ToString();
-            }
-            if (_text[_at] == '\\' && _at + 1 < _text.Length)
-                value.Append(Unescape(_text[++_at]));
-            else
-                value.Append(_text[_at]);
-        }
-        throw Fault("a closing quotation mark is missing");
-    }
+        >= '0' and <= '7' => throw Fault("octal escapes are not supported; write the character"),
+        'n' => "\n",
+        't' => "\t",
+        'r' => "\r",
+        'f' => "\f",
+        'b' => "\b",
+        _ => escape.Value[1..],
+    };
 
-    private char Unescape(char escaped)
-    {
-        if (escaped is >= '0' and <= '7')
-            throw Fault("octal escapes are not supported; write the character");
-        return escaped switch
-        {
-            'n' => '\n',
-            't' => '\t',
-            'r' => '\r',
-            'f' => '\f',
-            'b' => '\b',
-            _ => escaped,
-        };
-    }
+    private FormatException Fault(string what) => new($"line {1 + _text.AsSpan(0, _at).Count('\n')}: {what}");
 
-    private void SkipSpace()
-    {
-        while (_at < _text.Length)
-        {
-            if (char.IsWhiteSpace(_text[_at]))
-                _at++;
-            else if (Follows("//"))
-                _at = EndOf("\n");
-            else if (Follows("/*"))
-                _at = EndOf("*/");
-            else
-                return;
-        }
-    }
+    [GeneratedRegex("""
+        \G( \s | //[^\n]* | /\*.*?(\*/|\z) )*                # space and comments
+        ( " (?<quoted>(\\. | [^"\r\n])*) (?<closed>")?       # a quoted word
+        | (?<plain>[{};=] | ((?!//|/\*)[^\s{};="])*) )       # a mark, a word, or the end
+        """, RegexOptions.IgnorePatternWhitespace | RegexOptions.Singleline)]
+    private static partial Regex Token();
 
-    private bool Follows(string mark) => _text.AsSpan(_at).StartsWith(mark, StringComparison.Ordinal);
-
-    private int EndOf(string mark)
-    {
-        var end = _text.IndexOf(mark, _at + 2, StringComparison.Ordinal);
-        return end < 0 ? _text.Length : end + mark.Length;
-    }
-
-    private static bool IsMark(char character) => character is '{' or '}' or ';' or '=';
-
-    private FormatException Fault(string what)
-    {
-        var line = 1 + _text.AsSpan(0, Math.Min(_at, _text.Length)).Count('\n');
-        return new(string.Create(CultureInfo.InvariantCulture, $"line {line}: {what}"));
-    }
+    [GeneratedRegex(@"\\.", RegexOptions.Singleline)]
+    private static partial Regex Escape();
 }

@@ -9,33 +9,14 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="audits">Whether to log the requests of clients.</param>
 internal sealed class LoggerTrace(ILogger log, ILogger clientLog, LeaderHistory leaders, bool audits) : ITrace
 {
-    public bool SeesEntries => false;
-
     public void Note(NoteLevel level, ulong subject, string text)
     {
         var logLevel = LevelOf(level);
         HostLog.Note(subject == 0 ? log : clientLog, logLevel, text);
     }
 
-    public bool SeesCommits => false;
-
     // The kernel also writes a text for everything that an operator should know.
     public void RoleChanged(Role role, Term term, ServerId leader) => leaders.Add(term, leader);
-
-    public void Committed(LogIndex index, Term term, ulong chain)
-    {
-        // Only the simulator's checkers need this.
-    }
-
-    public void Installed(LogIndex index, Zxid zxid, Digest digest)
-    {
-        // Only the simulator's checkers need this.
-    }
-
-    public void Applied(in AppliedEntry entry)
-    {
-        // Only the simulator's checkers need this.
-    }
 
     public bool SeesRequests => audits;
 
