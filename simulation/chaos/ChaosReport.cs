@@ -65,7 +65,7 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Out
     {
         var events = 0L;
         var trials = new Trials(RunsMax, () => events >= EventsMax);
-        var shrinker = new Shrinker(outcome.Scenario, _violation, trials, static _ => { }, Run);
+        var shrinker = new Shrinker(outcome.Scenario, _violation, trials, static _ => { }, candidate => Run(candidate).Violation);
         if (Run(outcome.Scenario).Violation is null)
             return (outcome.Scenario, _violation, 0);
         shrinker.Run();

@@ -17,7 +17,6 @@ internal sealed class BoundedLog<T>(int most, bool isNewest)
     /// <summary>The time up to which no item is missing.</summary>
     public TrueTime Until { get; private set; } = TrueTime.Never;
 
-    /// <summary>The items.</summary>
     public IEnumerable<T> Items => _items.Select(static kept => kept.Item);
 
     /// <summary>Adds an item, if necessary in place of the oldest.</summary>

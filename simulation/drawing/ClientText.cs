@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Globalization;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Histories;
 
@@ -43,7 +42,7 @@ internal sealed class ClientText
             texts.Add(text);
         }
         if (texts.Count > FramesMax)
-            texts = [.. texts.Take(FramesMax), string.Create(CultureInfo.InvariantCulture, $"and {texts.Count - FramesMax} more")];
+            texts = [.. texts.Take(FramesMax), $"and {texts.Count - FramesMax} more"];
         return (layer, string.Join('\n', texts));
     }
 

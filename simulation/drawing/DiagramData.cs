@@ -1,4 +1,3 @@
-using System.Globalization;
 using Quorate.Kernel;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Resources;
@@ -35,7 +34,6 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
     private readonly SortedDictionary<int, FaultSpan> _activeFaults = [];
     private readonly List<RecordedDiskRequest> _activeDiskRequests = [];
     private readonly SortedDictionary<int, RecordedCommit> _lastCommit = [];
-    private World _world = null!;
 
     /// <summary>The messages in the order in which they were sent.</summary>
     public IEnumerable<RecordedMessage> Messages => _messages.Items;
@@ -43,16 +41,13 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
     /// <summary>Writes and flushes.</summary>
     public IEnumerable<RecordedDiskRequest> DiskRequests => _diskRequests.Items;
 
-    /// <summary>Commits.</summary>
     public IEnumerable<RecordedCommit> Commits => _commits.Items;
 
-    /// <summary>Changes of roles.</summary>
     public IEnumerable<RoleChange> RoleChanges => _roleChanges.Items;
 
     /// <summary>Log messages of members.</summary>
     public IEnumerable<MemberNote> Notes => _notes.Items;
 
-    /// <summary>Faults.</summary>
     public IReadOnlyList<FaultSpan> Faults => _faults;
 
     /// <summary>Locks and leaderships held by clients.</summary>
@@ -62,10 +57,9 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
     public IReadOnlyList<(TrueTime At, Phase Phase)> Phases => _phases;
 
     /// <summary>The recorded world, available when the run has started.</summary>
-    public World World => _world;
+    public World World { get; private set; } = null!;
 
-    /// <summary>The current true time.</summary>
-    public TrueTime Now => _world.Now;
+    public TrueTime Now => World.Now;
 
     /// <summary>The period in which nothing is missing.</summary>
     public (TrueTime From, TrueTime To) Window => (
@@ -73,7 +67,7 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
         TrueTime.Earlier(TrueTime.Earlier(Now, _messages.Until), TrueTime.Earlier(_diskRequests.Until, _commits.Until)));
 
     /// <summary>Starts to record a world.</summary>
-    public void Begin(World world) => _world = world;
+    public void Begin(World world) => World = world;
 
     /// <summary>Creates the recorder for a direction of a link.</summary>
     public Route NewRoute(int sender, int receiver, ulong connection = 0) => new(this, sender, receiver, connection);
@@ -141,29 +135,25 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
             span.Ended = Now;
     }
 
-    /// <inheritdoc/>
     public override void Started(ServerId member) => AddRoleChange(member, role: null, isUp: true, default, default);
 
-    /// <inheritdoc/>
     public override void Ended(ServerId member)
     {
         AddRoleChange(member, role: null, isUp: false, default, default);
         foreach (var work in _activeDiskRequests)
-            if (work.Node == _world.NodeOf(member))
+            if (work.Node == World.NodeOf(member))
                 work.Ended = Now;
-        _activeDiskRequests.RemoveAll(work => work.Node == _world.NodeOf(member));
+        _activeDiskRequests.RemoveAll(work => work.Node == World.NodeOf(member));
     }
 
-    /// <inheritdoc/>
     public override void Became(ServerId member, Role role, Term term, ServerId leader) =>
         AddRoleChange(member, role, isUp: true, term, leader);
 
-    /// <inheritdoc/>
     public override void Committed(ServerId member, LogIndex index, Term term, ulong chain)
     {
         if (Now < from)
             return;
-        var node = _world.NodeOf(member);
+        var node = World.NodeOf(member);
         if (_lastCommit.TryGetValue(node, out var last) && last.At == Now && index == last.Last.Next)
         {
             last.Last = index;
@@ -173,53 +163,48 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
         _commits.Add(Now, _lastCommit[node]);
     }
 
-    /// <inheritdoc/>
     public override void Applied(ServerId member, in AppliedEntry entry)
     {
-        if (!_lastCommit.TryGetValue(_world.NodeOf(member), out var mark) || mark.Texts.Count == RecordedCommit.TextsMax
+        if (!_lastCommit.TryGetValue(World.NodeOf(member), out var mark) || mark.Texts.Count == RecordedCommit.TextsMax
             || entry.Index < mark.First || entry.Index > mark.Last)
             return;
-        mark.Texts.Add(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{entry.Index}: {PeerText.Of(entry.Command)}, {entry.Answer?.ToString() ?? "not applied"}, zxid {entry.Zxid}"));
+        mark.Texts.Add($"{entry.Index}: {PeerText.Of(entry.Command)}, {entry.Answer?.ToString() ?? "not applied"}, zxid {entry.Zxid}");
     }
 
-    /// <inheritdoc/>
     public override void Noted(ServerId member, NoteLevel level, string text) =>
-        _notes.Add(Now, new(_world.NodeOf(member), Now, level, text));
+        _notes.Add(Now, new(World.NodeOf(member), Now, level, text));
 
     /// <summary>Records a note about a computer.</summary>
     public void AddNote(int node, string text) => _notes.Add(Now, new(node, Now, NoteLevel.Information, text));
 
-    /// <inheritdoc/>
     public override void Entered(Phase phase, TrueTime now)
     {
         _phases.Add((now, phase));
-        if (phase == Phase.Calm && _world.Scenario.Others != OthersState.Well)
+        if (phase == Phase.Calm && World.Scenario.Others != OthersState.Well)
             MarkOthers();
     }
 
     /// <summary>Records the state of the members outside the core in the calm phase as faults without an end.</summary>
     private void MarkOthers()
     {
-        foreach (var member in _world.Members)
+        foreach (var member in World.Members)
         {
-            if (_world.Scenario.Core.Contains(member.Id))
+            if (World.Scenario.Core.Contains(member.Id))
                 continue;
-            var others = _world.Computers.Where(other => other.Node != member.Node).Select(static other => other.Node).ToList();
-            var outward = _world.Scenario.Others is OthersState.CutOff or OthersState.OnlyReceives
+            var others = World.Computers.Where(other => other.Node != member.Node).Select(static other => other.Node).ToList();
+            var outward = World.Scenario.Others is OthersState.CutOff or OthersState.OnlyReceives
                 ? others.Select(other => (member.Node, other))
                 : [];
-            var inward = _world.Scenario.Others is OthersState.CutOff or OthersState.OnlySends
+            var inward = World.Scenario.Others is OthersState.CutOff or OthersState.OnlySends
                 ? others.Select(other => (other, member.Node))
                 : [];
-            var words = _world.Scenario.Others == OthersState.CutOff ? "cut off" : ScenarioValueText.Name(_world.Scenario.Others);
+            var words = World.Scenario.Others == OthersState.CutOff ? "cut off" : ScenarioValueText.Name(World.Scenario.Others);
             _faults.Add(new(
-                Now, _world.Scenario.Others == OthersState.Down ? "crash" : "cut", $"member {member.Id} is {words} for good", [member.Node],
+                Now, World.Scenario.Others == OthersState.Down ? "crash" : "cut", $"member {member.Id} is {words} for good", [member.Node],
                 [.. outward, .. inward]));
         }
     }
 
     private void AddRoleChange(ServerId member, Role? role, bool isUp, Term term, ServerId leader) =>
-        _roleChanges.Add(Now, new(_world.NodeOf(member), Now, role, isUp, term, leader));
+        _roleChanges.Add(Now, new(World.NodeOf(member), Now, role, isUp, term, leader));
 }

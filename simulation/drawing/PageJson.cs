@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Quorate.Kernel;
@@ -14,8 +13,7 @@ internal abstract class PageJson
 {
     private const int CharactersMax = 400;
 
-    private readonly List<string> _words = [];
-    private readonly Dictionary<string, int> _wordIndexes = new(StringComparer.Ordinal);
+    private readonly OrderedDictionary<string, int> _words = new(StringComparer.Ordinal);
 
     /// <summary>Returns the JSON text. Characters with a meaning in HTML are escaped.</summary>
     public string Json()
@@ -26,7 +24,7 @@ internal abstract class PageJson
             json.WriteStartObject();
             WriteContent(json);
             json.WriteStartArray("words");
-            foreach (var word in _words)
+            foreach (var word in _words.Keys)
                 json.WriteStringValue(word);
             json.WriteEndArray();
             json.WriteEndObject();
@@ -38,14 +36,7 @@ internal abstract class PageJson
     protected abstract void WriteContent(Utf8JsonWriter json);
 
     /// <summary>Returns the index of a text.</summary>
-    protected int Word(string text)
-    {
-        if (_wordIndexes.TryGetValue(text, out var place))
-            return place;
-        _wordIndexes.Add(text, _words.Count);
-        _words.Add(text);
-        return _words.Count - 1;
-    }
+    protected int Word(string text) => _words.TryAdd(text, _words.Count) ? _words.Count - 1 : _words[text];
 
     /// <summary>Returns the beginning of a long text.</summary>
     protected static string Clip(string text) => text.Length <= CharactersMax ? text : text[..CharactersMax] + "…";
@@ -54,11 +45,11 @@ internal abstract class PageJson
     protected static string DiskText(EffectKind kind, DiskPlace place)
     {
         var file = place.File.Kind is DiskFileKind.Journal or DiskFileKind.Snapshot
-            ? string.Create(CultureInfo.InvariantCulture, $"{ScenarioValueText.Name(place.File.Kind)} {place.File.Number}")
+            ? $"{ScenarioValueText.Name(place.File.Kind)} {place.File.Number}"
             : ScenarioValueText.Name(place.File.Kind);
         return kind == EffectKind.DiskFlush
             ? $"flush {file}"
-            : string.Create(CultureInfo.InvariantCulture, $"write {place.Length} bytes to {file} at {place.Offset}");
+            : $"write {place.Length} bytes to {file} at {place.Offset}";
     }
 
     /// <summary>Writes an array of arrays.</summary>

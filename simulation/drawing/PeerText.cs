@@ -19,7 +19,7 @@ internal static class PeerText
     {
         if (!PeerCodec.TryRead(frame, out var message))
             return (Layer.Handshakes, string.Create(CultureInfo.InvariantCulture, $"{frame.Length} bytes that are not a frame"));
-        var (layer, words) = (LayerOf(message.Kind), Read(message));
+        var (layer, words) = (LayerOf(message.Kind), Read(message.Kind, message.Body));
         return (layer, string.Create(CultureInfo.InvariantCulture, $"{words}\nin term {message.Term}, {frame.Length} bytes"));
     }
 
@@ -42,64 +42,34 @@ internal static class PeerText
         return command.Session.Value == 0 ? what : $"{what} of session {command.Session}";
     }
 
-    private static string Read(in PeerMessage message)
+    private static string Read(PeerKind kind, ReadOnlySpan<byte> body) => kind switch
     {
-        var body = message.Body;
-        switch (message.Kind)
+        PeerKind.PreVote or PeerKind.Vote when VoteRequest.Read(body) is var ballot =>
+            $"request {(kind == PeerKind.Vote ? "vote" : "pre-vote")}, term {ballot.Term}\n"
+            + $"log ends at {ballot.LastIndex}/{ballot.LastTerm}{(ballot.Forced ? "; leadership transfer" : "")}",
+        PeerKind.PreVoteAnswer or PeerKind.VoteAnswer when VoteAnswer.Read(body) is var answer =>
+            $"{(kind == PeerKind.VoteAnswer ? "vote" : "pre-vote")} {(answer.Granted ? "granted" : "refused")}, term {answer.Term}",
+        PeerKind.TimeoutNow => "start an election now",
+        PeerKind.Append => Append(body),
+        PeerKind.AppendAnswer => Answer(FollowerAnswer.Read(body)),
+        PeerKind.Heartbeat when Heartbeat.Read(body) is var heartbeat =>
+            $"heartbeat, committed {heartbeat.Commit}\nround {heartbeat.Round}{(heartbeat.RepairedToken != 0 ? ", repair complete" : "")}",
+        PeerKind.HeartbeatAnswer => "heartbeat reply, " + Answer(FollowerAnswer.Read(body)),
+        PeerKind.StateComparison when StateComparison.Read(body) is var evidence => evidence.Kind switch
         {
-            case PeerKind.PreVote or PeerKind.Vote:
-                var ballot = VoteRequest.Read(body);
-                return $"{(message.Kind == PeerKind.Vote ? "request vote" : "request pre-vote")}, term {ballot.Term}\n"
-                    + $"log ends at {ballot.LastIndex}/{ballot.LastTerm}{(ballot.Forced ? "; leadership transfer" : "")}";
-            case PeerKind.PreVoteAnswer or PeerKind.VoteAnswer:
-                var answer = VoteAnswer.Read(body);
-                var granted = (message.Kind, answer.Granted) switch
-                {
-                    (PeerKind.VoteAnswer, true) => "vote granted",
-                    (PeerKind.VoteAnswer, false) => "vote refused",
-                    (_, true) => "pre-vote granted",
-                    _ => "pre-vote refused",
-                };
-                return $"{granted}, term {answer.Term}";
-            case PeerKind.TimeoutNow:
-                return "start an election now";
-            case PeerKind.Append:
-                return Append(body);
-            case PeerKind.AppendAnswer:
-                return Answer(FollowerAnswer.Read(body));
-            case PeerKind.Heartbeat:
-                var heartbeat = Heartbeat.Read(body);
-                return $"heartbeat, committed {heartbeat.Commit}\nround "
-                    + $"{heartbeat.Round}{(heartbeat.RepairedToken != 0 ? ", repair complete" : "")}";
-            case PeerKind.HeartbeatAnswer:
-                return "heartbeat reply, " + Answer(FollowerAnswer.Read(body));
-            case PeerKind.StateComparison:
-                var evidence = StateComparison.Read(body);
-                return evidence.Kind switch
-                {
-                    StateComparisonKind.Contradicted => $"a majority contradicts entry {evidence.Position.Index}",
-                    StateComparisonKind.Query => $"compare entry {evidence.Position.Index}",
-                    _ => $"state at entry {evidence.Position.Index}",
-                };
-            case PeerKind.Outdated:
-                var held = OutdatedNotice.Read(body).Held.Index;
-                return $"stop: your log has lost committed entry {held}";
-            case PeerKind.SnapshotChunk:
-                return Portion(body);
-            case PeerKind.SnapshotAnswer:
-                return PortionAnswer(body);
-            case PeerKind.Forward:
-                return Forward(body);
-            case PeerKind.Refused:
-                return "refused: send it again";
-            case PeerKind.TouchReport:
-                return TouchReport(body);
-            case PeerKind.Confirmed:
-                return Confirmed(body);
-            default:
-                return "greeting";
-        }
-    }
+            StateComparisonKind.Contradicted => $"a majority contradicts entry {evidence.Position.Index}",
+            StateComparisonKind.Query => $"compare entry {evidence.Position.Index}",
+            _ => $"state at entry {evidence.Position.Index}",
+        },
+        PeerKind.Outdated => $"stop: your log has lost committed entry {OutdatedNotice.Read(body).Held.Index}",
+        PeerKind.SnapshotChunk => Portion(body),
+        PeerKind.SnapshotAnswer => PortionAnswer(body),
+        PeerKind.Forward => Forward(body),
+        PeerKind.Refused => "refused: send it again",
+        PeerKind.TouchReport => TouchReport(body),
+        PeerKind.Confirmed => Confirmed(body),
+        _ => "greeting",
+    };
 
     private static string Append(ReadOnlySpan<byte> body)
     {

@@ -14,35 +14,19 @@ namespace Quorate.Simulation.Drawing;
 internal sealed record RoleChange(int Node, TrueTime At, Role? Role, bool IsUp, Term Term, ServerId Leader);
 
 /// <summary>Entries that a member learnt at once to be committed, with the effects of the first ones.</summary>
-internal sealed class RecordedCommit(int node, TrueTime at, LogIndex first)
+internal sealed record RecordedCommit(int Node, TrueTime At, LogIndex First)
 {
     public const int TextsMax = 8;
 
-    public int Node => node;
-
-    public TrueTime At => at;
-
-    public LogIndex First { get; } = first;
-
-    public LogIndex Last { get; set; } = first;
+    public LogIndex Last { get; set; } = First;
 
     /// <summary>Descriptions of the first entries, added when they are applied.</summary>
     public List<string> Texts { get; } = [];
 }
 
 /// <summary>A write or flush on a member's disk.</summary>
-internal sealed class RecordedDiskRequest(int node, TrueTime begun, EffectKind kind, DiskPlace place, DiskTicket ticket)
+internal sealed record RecordedDiskRequest(int Node, TrueTime Begun, EffectKind Kind, DiskPlace Place, DiskTicket Ticket)
 {
-    public int Node => node;
-
-    public TrueTime Begun => begun;
-
-    public EffectKind Kind => kind;
-
-    public DiskPlace Place => place;
-
-    public DiskTicket Ticket => ticket;
-
     /// <summary>When the request ended, or the server that sent it.</summary>
     public TrueTime Ended { get; set; } = TrueTime.Never;
 
@@ -50,35 +34,17 @@ internal sealed class RecordedDiskRequest(int node, TrueTime begun, EffectKind k
     public DiskOutcome? Outcome { get; set; }
 }
 
-/// <summary>A fault with its resolved targets.</summary>
-internal sealed class FaultSpan(
-    TrueTime begun, string kind, string text, IReadOnlyList<int> targets, IReadOnlyList<(int From, int To)> directions)
+/// <summary>A fault with its resolved targets. Its kind and its text are those of its line in the scenario.</summary>
+internal sealed record FaultSpan(
+    TrueTime Begun, string Kind, string Text, IReadOnlyList<int> Targets, IReadOnlyList<(int From, int To)> Directions)
 {
-    public TrueTime Begun => begun;
-
-    /// <summary>The kind of fault, as in scenarios.</summary>
-    public string Kind => kind;
-
-    /// <summary>The line of the fault in the scenario.</summary>
-    public string Text => text;
-
-    public IReadOnlyList<int> Targets => targets;
-
-    public IReadOnlyList<(int From, int To)> Directions => directions;
-
     /// <summary>When the fault ended, or <see cref="TrueTime.Never"/> while it lasts.</summary>
     public TrueTime Ended { get; set; } = TrueTime.Never;
 }
 
 /// <summary>The time during which a client held a lock or led.</summary>
-internal sealed class LockSpan(int node, TrueTime begun, HeldLock held)
+internal sealed record LockSpan(int Node, TrueTime Begun, HeldLock Lock)
 {
-    public int Node => node;
-
-    public TrueTime Begun => begun;
-
-    public HeldLock Lock => held;
-
     /// <summary>When the holder released the lock or learnt that it was lost, or <see cref="TrueTime.Never"/>.</summary>
     public TrueTime Ended { get; set; } = TrueTime.Never;
 

@@ -1,4 +1,3 @@
-using System.Text;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Times;
 
@@ -54,9 +53,7 @@ internal static class SpaceTimeDiagram
     /// <summary>Returns an embedded file.</summary>
     public static string Text(string name)
     {
-        using var stream = typeof(SpaceTimeDiagram).Assembly.GetManifestResourceStream(name)!;
-        var bytes = new byte[stream.Length];
-        stream.ReadExactly(bytes);
-        return Encoding.UTF8.GetString(bytes);
+        using var reader = new StreamReader(typeof(SpaceTimeDiagram).Assembly.GetManifestResourceStream(name)!);
+        return reader.ReadToEnd();
     }
 }

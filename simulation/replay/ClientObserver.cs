@@ -16,7 +16,7 @@ internal sealed class ClientObserver(MemberObserver events, MemberTimeline story
     {
         public readonly Dictionary<int, (OpCode Op, long At, Request? Request)> Asked = [];
         public SessionId Session;
-        public bool HasSession, HasSentFrame;
+        public bool HasSentFrame;
     }
 
     /// <summary>Adds the connections that are open when a file begins.</summary>
@@ -30,9 +30,9 @@ internal sealed class ClientObserver(MemberObserver events, MemberTimeline story
 
     void IAdminListing.Connection(in ConnectionView connection)
     {
-        if (connection.Session == SessionId.None || !_clients.TryAdd(connection.Id.Value, NewClient(connection.Session)))
-            return;
-        Add(connection.Session, SessionChange.Connected, connection.TimeoutMilliseconds);
+        if (connection.Session != SessionId.None
+            && _clients.TryAdd(connection.Id.Value, new() { Session = connection.Session, HasSentFrame = true }))
+            Add(connection.Session, SessionChange.Connected, connection.TimeoutMilliseconds);
     }
 
     /// <summary>A client connected.</summary>
@@ -70,7 +70,7 @@ internal sealed class ClientObserver(MemberObserver events, MemberTimeline story
         if (!_clients.Remove(connection, out var client))
             return;
         GiveUp(client);
-        if (client.HasSession)
+        if (client.Session != SessionId.None)
             Add(client.Session, SessionChange.Disconnected);
     }
 
@@ -86,15 +86,13 @@ internal sealed class ClientObserver(MemberObserver events, MemberTimeline story
         _clients.Clear();
     }
 
-    private static Client NewClient(SessionId session) => new() { Session = session, HasSession = true, HasSentFrame = true };
-
     private void Replied(Client client, ReadOnlySpan<byte> frame)
     {
-        if (!client.HasSession)
+        if (client.Session == SessionId.None)
         {
             if (!ConnectResponseView.TryRead(frame, out var response) || response.IsRefused)
                 return;
-            (client.Session, client.HasSession) = (response.Session, true);
+            client.Session = response.Session;
             Add(response.Session, SessionChange.Connected, response.TimeoutMilliseconds);
             return;
         }

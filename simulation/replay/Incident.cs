@@ -102,37 +102,27 @@ internal sealed class Incident
         }
     }
 
-    private static IEnumerable<WaitPeriod> WaitsOf(MemberTimeline member)
+    private static List<WaitPeriod> WaitsOf(MemberTimeline member)
     {
-        WaitPeriod? period = null;
-        var sessions = new HashSet<SessionId>();
+        var periods = new List<WaitPeriod>();
         foreach (var request in member.LongRequests.OrderBy(static request => request.From))
         {
-            if (period is null || request.From > period.To + WaitGapMicroseconds)
-            {
-                if (period is not null)
-                    yield return period;
-                period = new(member.Id, request.From);
-                sessions.Clear();
-            }
-            sessions.Add(request.Session);
-            period.To = Math.Max(period.To, request.To);
-            period.Longest = Math.Max(period.Longest, request.Wait);
-            period.Requests++;
-            period.Unanswered += request.IsAnswered ? 0 : 1;
-            period.Clients = sessions.Count;
+            if (periods is not [.., var last] || request.From > last.To + WaitGapMicroseconds)
+                periods.Add(new(member.Id, request.From));
+            periods[^1].Requests.Add(request);
+            periods[^1].To = Math.Max(periods[^1].To, request.To);
         }
-        if (period is not null)
-            yield return period;
+        return periods;
     }
 
     private string Text(WaitPeriod wait)
     {
-        var (requests, clients) = (IncidentText.Count(wait.Requests, "request"), IncidentText.Count(wait.Clients, "client"));
+        var requests = IncidentText.Count(wait.Requests.Count, "request");
+        var clients = IncidentText.Count(wait.Requests.DistinctBy(static request => request.Session).Count(), "client");
         var text = $"{requests} of {clients} of member {wait.Member} waited up to {IncidentText.Duration(wait.Longest)}, "
             + $"until {IncidentText.Time(wait.To)}.";
-        if (wait.Unanswered > 0)
-            text += $" {wait.Unanswered} got no reply.";
+        if (wait.Requests.Count(static request => !request.IsAnswered) is > 0 and var unanswered)
+            text += $" {unanswered} got no reply.";
         var reasons = ReasonsOf(wait).ToList();
         return reasons.Count == 0 ? text : $"{text} At that time, {string.Join("; ", reasons)}.";
     }
@@ -174,17 +164,9 @@ internal sealed class WaitPeriod(ServerId member, long from)
     /// <summary>When the last one was answered or given up.</summary>
     public long To { get; set; }
 
-    /// <summary>The longest wait.</summary>
-    public long Longest { get; set; }
+    public List<IncidentRequest> Requests { get; } = [];
 
-    /// <summary>The number of requests.</summary>
-    public int Requests { get; set; }
-
-    /// <summary>The number of requests without a reply.</summary>
-    public int Unanswered { get; set; }
-
-    /// <summary>The number of clients.</summary>
-    public int Clients { get; set; }
+    public long Longest => Requests.Max(static request => request.Wait);
 }
 
 /// <summary>The kinds of lines, in the order in which they are told at the same time.</summary>

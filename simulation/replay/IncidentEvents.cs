@@ -70,7 +70,6 @@ internal sealed record IncidentDiskRequest(long From, EffectKind Kind, DiskPlace
 /// <summary>Entries that a member learnt at once to be committed.</summary>
 internal sealed record IncidentCommit(long At, LogIndex First)
 {
-    /// <summary>The last entry.</summary>
     public LogIndex Last { get; set; } = First;
 
     /// <summary>Descriptions of the first entries.</summary>

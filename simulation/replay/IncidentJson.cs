@@ -155,12 +155,7 @@ internal sealed class IncidentJson : PageJson
     }
 
     /// <summary>Returns by how much the clock of a member is ahead of that of the first member.</summary>
-    private long OffsetOf(int member)
-    {
-        var there = Fastest(0, member);
-        var back = Fastest(member, 0);
-        return there is null || back is null ? 0 : (there.Value - back.Value) / 2;
-    }
+    private long OffsetOf(int member) => (Fastest(0, member) - Fastest(member, 0)) / 2 ?? 0;
 
     private long? Fastest(int from, int to) => _messages
         .Where(message => message.From == from && message.To == to && message.Received is not null)
@@ -168,19 +163,7 @@ internal sealed class IncidentJson : PageJson
 
     private long Time(int lane, long at) => Math.Max(0, at - _offsets[lane] - _began);
 
-    private int LaneOf(ServerId member)
-    {
-        for (var lane = 0; lane < _incident.Members.Count; lane++)
-            if (_incident.Members[lane].Id == member)
-                return lane;
-        throw new ArgumentException($"There is no member {member}.");
-    }
+    private int LaneOf(ServerId member) => _incident.Members.Index().First(lane => lane.Item.Id == member).Index;
 
-    private int LaneOf(SessionId session)
-    {
-        for (var client = 0; client < _view.Clients.Count; client++)
-            if (_view.Clients[client] == session)
-                return _incident.Members.Count + client;
-        throw new ArgumentException($"The session {session} is not drawn.");
-    }
+    private int LaneOf(SessionId session) => _incident.Members.Count + _view.Clients.Index().First(lane => lane.Item == session).Index;
 }

@@ -27,10 +27,8 @@ internal sealed class MemberTimeline(ServerId id, IncidentView? view = null)
     private ClockReading _anchor, _last;
     private long _paused;     // the sum of all pauses, so that disk requests do not seem to last longer because of them
 
-    /// <summary>The member.</summary>
     public ServerId Id => id;
 
-    /// <summary>The current time.</summary>
     public long Now { get; private set; }
 
     /// <summary>The time of the first input.</summary>

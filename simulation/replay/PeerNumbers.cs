@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Globalization;
 using System.Runtime.InteropServices;
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
@@ -49,7 +48,7 @@ internal static class PeerNumbers
             PeerKind.TouchReport or PeerKind.Confirmed => $" {a}",
             _ => "",
         };
-        return string.Create(CultureInfo.InvariantCulture, $"{kind}{fields}\nin term {frame[1]}, {frame[2]} bytes");
+        return $"{kind}{fields}\nin term {frame[1]}, {frame[2]} bytes";
     }
 
     private static (ulong, ulong, ulong, ulong) FieldsOf(PeerKind kind, ReadOnlySpan<byte> body) => kind switch

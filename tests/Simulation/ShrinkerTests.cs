@@ -12,28 +12,22 @@ public class ShrinkerTests
         new("Durability", "Operation 12 of client 3 was acknowledged and is nowhere.", new(50_000_000));
 
     /// <summary>Applies a rule instead of running scenarios, and records their order.</summary>
-    private sealed class Rule(Predicate<Scenario> isGuilty, int most = int.MaxValue) : ITrials
+    private sealed class Rule(Predicate<Scenario> isGuilty, int most = int.MaxValue)
     {
-        public int Runs { get; private set; }
+        public Trials Trials { get; } = new(most);
 
-        public bool IsOver => Runs >= most;
+        public int Runs => Trials.Runs;
 
-        public (int Place, Violation Violation)? First(IReadOnlyList<Scenario> candidates, Func<Scenario, Violation?> run)
+        public Violation? Run(Scenario candidate)
         {
-            for (var place = 0; place < candidates.Count && !IsOver; place++)
-            {
-                Runs++;
-                Assert.Null(candidates[place].Check());
-                if (isGuilty(candidates[place]))
-                    return (place, Broken);
-            }
-            return null;
+            Assert.Null(candidate.Check());
+            return isGuilty(candidate) ? Broken : null;
         }
     }
 
-    private static Scenario Shrunk(Scenario scenario, ITrials trials)
+    private static Scenario Shrunk(Scenario scenario, Rule rule)
     {
-        var shrinker = new Shrinker(scenario, Broken, trials, static _ => { });
+        var shrinker = new Shrinker(scenario, Broken, rule.Trials, static _ => { }, rule.Run);
         shrinker.Run();
         return shrinker.Scenario;
     }
@@ -165,5 +159,12 @@ public class ShrinkerTests
         Assert.Equal(3, trials.Runs);
         Assert.Null(trials.First(scenarios, static tried => tried.Seed >= 3 ? Broken : null));
         Assert.True(trials.IsOver);
+    }
+
+    [Fact]
+    public void Several_threads_find_the_same_candidate()
+    {
+        var scenarios = Enumerable.Range(1, 40).Select(static seed => new Scenario { Seed = (ulong)seed }).ToList();
+        Assert.Equal((19, Broken), new Trials(100, jobs: 4).First(scenarios, static tried => tried.Seed >= 20 ? Broken : null));
     }
 }

@@ -22,15 +22,12 @@ internal static class Acl
                 if (parsed.GetValue(entries) is { Length: > 0 } texts)
                     await client.SetAclAsync(name, Array.ConvertAll(texts, AclText.Parse), cancellationToken: cancel);
                 foreach (var rule in (await client.GetAclAsync(name, cancel)).Entries)
-                    if (output.IsJson)
-                        output.Json(json =>
-                        {
-                            json.WriteString("scheme", rule.Scheme);
-                            json.WriteString("id", rule.Id);
-                            json.WriteString("permissions", AclText.WritePermissions(rule.Permissions));
-                        });
-                    else
-                        output.Line(AclText.Write(rule));
+                    output.Result(AclText.Write(rule), json =>
+                    {
+                        json.WriteString("scheme", rule.Scheme);
+                        json.WriteString("id", rule.Id);
+                        json.WriteString("permissions", AclText.WritePermissions(rule.Permissions));
+                    });
             });
     }
 }

@@ -13,17 +13,9 @@ internal static class Create
         var sequential = new Option<bool>("--sequential") { Description = "Add a number of ten digits to the name." };
         var ephemeral = new Option<bool>("--ephemeral") { Description = "Delete the znode when this command ends: press Ctrl-C." };
         var container = new Option<bool>("--container") { Description = "Delete the znode some time after its last child." };
-        var ttl = new Option<TimeSpan?>("--ttl")
-        {
-            Description = "Delete the znode after this time without changes and children.",
-            HelpName = "[D.]HH:MM:SS",
-        };
+        var ttl = ValueOption.Of<TimeSpan?>("--ttl", "[D.]HH:MM:SS", "Delete the znode after this time without changes and children.");
         var parents = new Option<bool>("--parents", "-p") { Description = "Create missing ancestors; an existing znode is no error." };
-        var acl = new Option<string[]>("--acl")
-        {
-            Description = "Who may do what, as in world:anyone:r.",
-            HelpName = "SCHEME:ID:PERMISSIONS",
-        };
+        var acl = ValueOption.Of<string[]>("--acl", "SCHEME:ID:PERMISSIONS", "Who may do what, as in world:anyone:r.");
         return DataCommand.Create(
             "create", "Creates a znode, and prints its path.", [path, .. data.Symbols, sequential, ephemeral, container, ttl, parents, acl],
             async (client, parsed, output, cancel) =>
@@ -44,14 +36,7 @@ internal static class Create
                 {
                     return;
                 }
-                if (output.IsJson)
-                    output.Json(json =>
-                    {
-                        json.WriteString("path", created.Path);
-                        DataOutput.StatMember(json, created.Stat);
-                    });
-                else
-                    output.Line(created.Path);
+                output.Result(created.Path, created.Path, created.Stat);
                 if (parsed.GetValue(ephemeral) && SessionOptions.Shared is null)
                     await UntilInterrupted(client, created.Path, cancel);
             });

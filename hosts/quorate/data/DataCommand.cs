@@ -55,15 +55,10 @@ internal static class DataCommand
             {
                 return code;
             }
-            catch (Exception e) when (e is UnknownOutcomeException or ConnectionLossException or SessionExpiredException)
-            {
-                await Console.Error.WriteLineAsync($"quorate: {e.Message}");
-                return Unanswered;
-            }
             catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
             {
                 await Console.Error.WriteLineAsync($"quorate: {e.Message}");
-                return Refused;
+                return e is UnknownOutcomeException or ConnectionLossException or SessionExpiredException ? Unanswered : Refused;
             }
         });
         return command;

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Quorate.Hosts.Tcp;
@@ -62,6 +61,22 @@ internal sealed class DataOutput(bool isJson) : IDisposable
         Write("\n"u8);
     }
 
+    /// <summary>Writes a result as a line of text, or as a JSON object for programs.</summary>
+    public void Result(string text, Action<Utf8JsonWriter> members)
+    {
+        if (isJson)
+            Json(members);
+        else
+            Line(text);
+    }
+
+    /// <summary>Writes a result about a znode. Programs get its path and its Stat.</summary>
+    public void Result(string text, string path, Stat stat) => Result(text, json =>
+    {
+        json.WriteString("path", path);
+        StatMember(json, stat);
+    });
+
     /// <summary>Writes data as a JSON member: <c>data</c> if they are UTF-8 text, else <c>dataBase64</c>.</summary>
     public static void DataMember(Utf8JsonWriter json, byte[] data)
     {
@@ -84,7 +99,7 @@ internal sealed class DataOutput(bool isJson) : IDisposable
         json.WriteNumber("childrenVersion", stat.Cversion);
         json.WriteNumber("aclVersion", stat.Aversion);
         if (stat.EphemeralOwner.Value != 0)
-            json.WriteString("ephemeralOwner", Owner(stat));
+            json.WriteString("ephemeralOwner", stat.EphemeralOwner.ToString());
         json.WriteNumber("dataLength", stat.DataLength);
         json.WriteNumber("children", stat.NumChildren);
         json.WriteEndObject();
@@ -95,16 +110,12 @@ internal sealed class DataOutput(bool isJson) : IDisposable
     {
         Line($"created    {ReportRows.Time(stat.Ctime)}  zxid {stat.Czxid}");
         Line($"modified   {ReportRows.Time(stat.Mtime)}  zxid {stat.Mzxid}");
-        Line(string.Create(CultureInfo.InvariantCulture, $"version    {stat.Version}  of the ACL {stat.Aversion}"));
-        Line(string.Create(CultureInfo.InvariantCulture, $"data       {stat.DataLength} bytes"));
-        Line(string.Create(
-            CultureInfo.InvariantCulture, $"children   {stat.NumChildren}  version {stat.Cversion}  zxid {stat.Pzxid}"));
+        Line($"version    {stat.Version}  of the ACL {stat.Aversion}");
+        Line($"data       {stat.DataLength} bytes");
+        Line($"children   {stat.NumChildren}  version {stat.Cversion}  zxid {stat.Pzxid}");
         if (stat.EphemeralOwner.Value != 0)
-            Line($"owner      session {Owner(stat)}");
+            Line($"owner      session {stat.EphemeralOwner}");
     }
-
-    /// <summary>Returns the session that owns an ephemeral, as servers log it.</summary>
-    public static string Owner(Stat stat) => "0x" + stat.EphemeralOwner.Value.ToString("x", CultureInfo.InvariantCulture);
 
     private void Write(ReadOnlySpan<byte> bytes) => _stream.Write(bytes);
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Data;
@@ -27,10 +26,7 @@ internal static class Delete
                     count = await DeleteSubtree(client, name, expected, cancel);
                 else
                     await client.DeleteAsync(name, expected, cancel);
-                if (output.IsJson)
-                    output.Json(json => json.WriteNumber("deleted", count));
-                else
-                    output.Line(string.Create(CultureInfo.InvariantCulture, $"Deleted {count} znode{(count == 1 ? "" : "s")}."));
+                output.Result($"Deleted {ReportRows.Count(count, "znode")}.", json => json.WriteNumber("deleted", count));
             });
     }
 
@@ -43,15 +39,14 @@ internal static class Delete
             try
             {
                 var paths = await Subtree(client, root, cancel);
-                for (var i = paths.Count - 1; i >= 0; i--)   // children after their parents: the leaves go first
+                paths.Reverse();   // the leaves go first
+                foreach (var some in paths.Chunk(DeletesPerTransaction))
                 {
                     var transaction = client.Transaction();
-                    var first = Math.Max(0, i + 1 - DeletesPerTransaction);
-                    for (var next = i; next >= first; next--)
-                        transaction.Delete(paths[next], next == 0 ? version : ZooClient.AnyVersion);
+                    foreach (var path in some)
+                        transaction.Delete(path, path == root ? version : ZooClient.AnyVersion);
                     await transaction.CommitAsync(cancel);
-                    deleted += i + 1 - first;
-                    i = first;
+                    deleted += some.Length;
                 }
                 return deleted;
             }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 
 namespace Quorate.Cli.Data;
 
@@ -68,19 +67,10 @@ internal static class List
         private void Print(string name, (string Path, Stat Stat, IReadOnlyList<string> Children) znode, int depth)
         {
             var stat = znode.Stat;
-            if (output.IsJson)
-                output.Json(json =>
-                {
-                    json.WriteString("path", znode.Path);
-                    DataOutput.StatMember(json, stat);
-                });
-            else if (withStat)
-                output.Line(string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"{stat.DataLength,8}  {stat.NumChildren,8}  {stat.Version,7}  {ReportRows.Time(stat.Mtime)}  {Indent(depth)}{name}")
-                    + (stat.EphemeralOwner.Value == 0 ? "" : $"  (ephemeral, session {DataOutput.Owner(stat)})"));
-            else
-                output.Line(Indent(depth) + name);
+            var text = !withStat ? Indent(depth) + name
+                : $"{stat.DataLength,8}  {stat.NumChildren,8}  {stat.Version,7}  {ReportRows.Time(stat.Mtime)}  {Indent(depth)}{name}"
+                    + (stat.EphemeralOwner.Value == 0 ? "" : $"  (ephemeral, session {stat.EphemeralOwner})");
+            output.Result(text, znode.Path, stat);
         }
 
         private static string Indent(int depth) => new(' ', 2 * depth);

@@ -58,7 +58,7 @@ internal static class Quota
         foreach (var (key, value) in wanted)
             limits[key] = value!.Value;
         var text = Encoding.ASCII.GetBytes(string.Join(
-            ',', limits.Select(static limit => string.Create(CultureInfo.InvariantCulture, $"{limit.Key}={limit.Value}"))));
+            ',', limits.Select(static limit => $"{limit.Key}={limit.Value}")));
         await client.EnsureExistsAsync(folder, cancel);
         if (await client.ExistsAsync(folder + LimitsName, cancel) is null)
             await client.Transaction().Create(folder + LimitsName, text).Create(folder + StatsName, "count=0,bytes=0"u8.ToArray())
@@ -87,10 +87,8 @@ internal static class Quota
         else
             foreach (var (key, name, _) in Limits)
                 if (limits.TryGetValue(key, out var limit))
-                    output.Line(string.Create(
-                        CultureInfo.InvariantCulture,
-                        $"{name[2..],-11} "
-                        + $"{usage.GetValueOrDefault(key.StartsWith("count", StringComparison.Ordinal) ? "count" : "bytes")} of {limit}"));
+                    output.Line($"{name[2..],-11} "
+                        + $"{usage.GetValueOrDefault(key.StartsWith("count", StringComparison.Ordinal) ? "count" : "bytes")} of {limit}");
     }
 
     /// <summary>Reads the limits that are set. ZooKeeper writes −1 for the others.</summary>

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Net.Security;
 using System.Text;
 using Quorate.Cli.Operator;
@@ -22,24 +21,13 @@ internal sealed class SessionOptions
             static _ => Environment.GetEnvironmentVariable(ServerVariable) is { Length: > 0 } servers ? servers : LocalServer,
     };
 
-    private readonly Option<string?> _folder = new("--dir")
-    {
-        Description = "The data folder or the zoo.cfg of a server on this machine. You are its super user then, without a password.",
-        HelpName = "PATH",
-    };
+    private readonly Option<string?> _folder = ValueOption.Of<string?>("--dir", "PATH",
+        "The data folder or the zoo.cfg of a server on this machine. You are its super user then, without a password.");
 
-    private readonly Option<string[]> _identities = new("--auth")
-    {
-        Description = $"An identity, as in digest:user:password. {IdentityVariable} can hold one, which other users cannot read.",
-        HelpName = "SCHEME:CREDENTIAL",
-    };
+    private readonly Option<string[]> _identities = ValueOption.Of<string[]>("--auth", "SCHEME:CREDENTIAL",
+        $"An identity, as in digest:user:password. {IdentityVariable} can hold one, which other users cannot read.");
 
-    private readonly Option<int> _wait = new("--wait")
-    {
-        Description = "How long to wait for a server that answers.",
-        HelpName = "SECONDS",
-        DefaultValueFactory = static _ => WaitSeconds,
-    };
+    private readonly Option<int> _wait = ValueOption.Wait("How long to wait for a server that answers.", WaitSeconds, least: 1);
 
     private readonly Option<bool> _tls = new("--tls")
     {
@@ -59,12 +47,6 @@ internal sealed class SessionOptions
     /// <summary>Adds the options to a command.</summary>
     public SessionOptions(Command command)
     {
-        _wait.Validators.Add(static result =>
-        {
-            if (result.Tokens is [{ Value: var text }]
-                && !(int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) && seconds is > 0 and <= 86_400))
-                result.AddError($"--wait {text} is not allowed: 1 to 86400 seconds.");
-        });
         foreach (var option in All)
             command.Add(option);
     }

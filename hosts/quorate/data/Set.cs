@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Data;
@@ -20,14 +19,7 @@ internal static class Set
                 var bytes = await data.ReadAsync(parsed, cancel)
                     ?? throw new StartRefusedException("There are no data. Give DATA, --file FILE, or - for the standard input.");
                 var stat = await client.SetDataAsync(name, bytes, parsed.GetValue(version) ?? ZooClient.AnyVersion, cancel);
-                if (output.IsJson)
-                    output.Json(json =>
-                    {
-                        json.WriteString("path", name);
-                        DataOutput.StatMember(json, stat);
-                    });
-                else
-                    output.Line(string.Create(CultureInfo.InvariantCulture, $"{name} has version {stat.Version}."));
+                output.Result($"{name} has version {stat.Version}.", name, stat);
             });
     }
 

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 
 namespace Quorate.Cli.Data;
 
@@ -41,7 +40,7 @@ internal static class Watch
 
     private static void Print(DataOutput output, ZnodeEvent change, byte[]? data)
     {
-        var time = DateTimeOffset.UtcNow.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+        var time = ReportRows.Time(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         var kind = change.Kind switch
         {
             WatchEvent.NodeCreated => "created",
@@ -49,14 +48,7 @@ internal static class Watch
             WatchEvent.NodeDataChanged => "changed",
             _ => "children",
         };
-        if (!output.IsJson)
-        {
-            output.Line($"{time}  {kind,-8}  {change.Path}");
-            if (data is { Length: > 0 })
-                output.DataLine(data);
-            return;
-        }
-        output.Json(json =>
+        output.Result($"{time}  {kind,-8}  {change.Path}", json =>
         {
             json.WriteString("time", time);
             json.WriteString("event", kind);
@@ -64,5 +56,7 @@ internal static class Watch
             if (data is not null)
                 DataOutput.DataMember(json, data);
         });
+        if (!output.IsJson && data is { Length: > 0 })
+            output.DataLine(data);
     }
 }

@@ -16,30 +16,21 @@ internal sealed class DnsCommand
     private readonly Option<IPEndPoint> _listen = Address("--listen", "The address for DNS over UDP and TCP.");
     private readonly Option<IPEndPoint> _http = Address("--http", "The address for Prometheus' http_sd, at the path /http_sd.");
 
-    private readonly Option<string[]> _leaders = new("--leader")
-    {
-        Description = "Answer NAME.leader.quorate with the leader of the election at PATH. Can be repeated.",
-        HelpName = "NAME=PATH",
-    };
+    private readonly Option<string[]> _leaders = ValueOption.Of<string[]>("--leader", "NAME=PATH",
+        "Answer NAME.leader.quorate with the leader of the election at PATH. Can be repeated.");
 
     private readonly Option<ServiceLayout> _layout = new("--layout") { Description = "How the instances are stored." };
 
-    private readonly Option<string?> _root = new("--root")
-    {
-        Description = $"The znode above the services. Without it: {ServiceRegistry.DefaultRoot}, or /dubbo for the layout Dubbo.",
-        HelpName = "PATH",
-    };
+    private readonly Option<string?> _root = ValueOption.Of<string?>("--root", "PATH",
+        $"The znode above the services. Without it: {ServiceRegistry.DefaultRoot}, or /dubbo for the layout Dubbo.");
 
     private readonly Option<bool> _suspects = new("--keep-suspects")
     {
         Description = "Keep answering with instances that have vanished together. Another program can have their address by then.",
     };
 
-    private readonly Option<string?> _cache = new("--cache")
-    {
-        Description = "A folder for the last lists of instances, so that this command can start while no server answers.",
-        HelpName = "DIR",
-    };
+    private readonly Option<string?> _cache = ValueOption.Of<string?>("--cache", "DIR",
+        "A folder for the last lists of instances, so that this command can start while no server answers.");
 
     private readonly Command _command;
     private readonly SessionOptions _session;

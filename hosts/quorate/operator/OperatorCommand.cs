@@ -52,15 +52,10 @@ internal static class OperatorCommand
             {
                 return code;
             }
-            catch (StartRefusedException e)
+            catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
             {
                 await Console.Error.WriteLineAsync($"quorate: {e.Message}");
-                return Unanswered;
-            }
-            catch (Exception e) when (e is ZooException or ArgumentException)
-            {
-                await Console.Error.WriteLineAsync($"quorate: {e.Message}");
-                return Refused;
+                return e is StartRefusedException ? Unanswered : Refused;
             }
         });
         return command;

@@ -27,22 +27,8 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
 
     /// <summary>Creates the option for the timeout of a running member.</summary>
     public static Option<int> Wait(
-        string description = "How long to wait until a running member has caught up and made the backup.", int byDefault = WaitSeconds)
-    {
-        var wait = new Option<int>("--wait")
-        {
-            Description = description,
-            HelpName = "SECONDS",
-            DefaultValueFactory = _ => byDefault,
-        };
-        wait.Validators.Add(static result =>
-        {
-            if (result.Tokens is [{ Value: var text }]
-                && !(int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) && seconds <= 86_400))
-                result.AddError($"--wait {text} is not allowed: 0 to 86400 seconds.");
-        });
-        return wait;
-    }
+        string description = "How long to wait until a running member has caught up and made the backup.", int byDefault = WaitSeconds) =>
+        ValueOption.Wait(description, byDefault, least: 0);
 
     /// <summary>Returns the state of the server.</summary>
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
@@ -66,7 +52,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
 
     /// <summary>Requests that a member takes over the leadership; 0 for the most advanced one.</summary>
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
-    public Task MoveLeadership(int to, CancellationToken cancel) => Call(string.Create(CultureInfo.InvariantCulture, $"move {to}"), cancel);
+    public Task MoveLeadership(int to, CancellationToken cancel) => Call($"move {to}", cancel);
 
     /// <summary>Requests the commit of an upgrade. The next status shows the result.</summary>
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>

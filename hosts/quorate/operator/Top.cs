@@ -54,5 +54,5 @@ internal static class Top
 
     private static string Rate(TrafficSample sample, long count) => (count / sample.Seconds).ToString("0", CultureInfo.InvariantCulture);
 
-    private static string Time(double milliseconds) => string.Create(CultureInfo.InvariantCulture, $"{milliseconds:0.00} ms");
+    private static string Time(double milliseconds) => $"{milliseconds:0.00} ms";
 }

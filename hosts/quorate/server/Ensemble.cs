@@ -3,7 +3,6 @@ using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using Quorate.Hosts.Tcp;
@@ -28,22 +27,12 @@ internal static class Ensemble
 
     public static Command Command()
     {
-        var members = new Option<int?>("--members")
-        {
-            Description = $"Number of members, 1 to {MembersMax}. Default: 3.",
-            HelpName = "N",
-        };
-        var folder = new Option<string>("--dir")
-        {
-            Description = "Folder for the data of all members. If it already holds an ensemble, that ensemble is started again.",
-            HelpName = "DIR",
-            DefaultValueFactory = static _ => "ensemble",
-        };
-        var port = new Option<int?>("--port")
-        {
-            Description = $"Client port of the first member; the others use the next ports. Default: {FirstPort} or the next free one.",
-            HelpName = "PORT",
-        };
+        var members = ValueOption.Of<int?>("--members", "N", $"Number of members, 1 to {MembersMax}. Default: 3.");
+        var folder = ValueOption.Of<string>("--dir", "DIR",
+            "Folder for the data of all members. If it already holds an ensemble, that ensemble is started again.",
+            static () => "ensemble");
+        var port = ValueOption.Of<int?>("--port", "PORT",
+            $"Client port of the first member; the others use the next ports. Default: {FirstPort} or the next free one.");
         var verbose = new Option<bool>("--verbose")
         {
             Description = "Print the logs of the members. Without it, they are only in the file log in the folder of each.",
@@ -63,10 +52,17 @@ internal static class Ensemble
         try
         {
             var members = Members(folder, count, port);
-            using var stop = new StopSignal(members);
+            using var late = new CancellationTokenSource();
+            late.Token.Register(() => members.ForEach(static member => member.Kill()));
+            using var stop = new InterruptSignal();
             foreach (var member in members)
                 member.Start();
-            var ends = members.ConvertAll(member => Follow(member, stop, isVerbose));
+            stop.Token.Register(() =>
+            {
+                members.ForEach(static member => member.Ask());
+                late.CancelAfter(StopTimeout);
+            });
+            var ends = members.ConvertAll(member => Follow(member, isVerbose, stop.Token));
             await Task.WhenAll(members.Select((member, i) => UntilServing(member, ends[i])));
             if (!ends.TrueForAll(static end => end.IsCompleted))
                 Print(folder, members);
@@ -153,58 +149,21 @@ internal static class Ensemble
     }
 
     /// <summary>Writes the log of a member to its file until it ends. An end that you have not asked for is reported.</summary>
-    private static async Task Follow(LocalMember member, StopSignal stop, bool isVerbose)
+    private static async Task Follow(LocalMember member, bool isVerbose, CancellationToken stop)
     {
         var last = "";
         await using (var log = member.CreateLog())
-            await member.Read((member, line) =>
+            await member.Read(line =>
             {
                 last = line;
                 log.WriteLine(line);
                 if (isVerbose)
                     Console.WriteLine($"{member.Id} | {line}");
             });
-        if (stop.IsAsked && member.ExitCode == 0)
+        if (stop.IsCancellationRequested && member.ExitCode == 0)
             return;
         Console.WriteLine($"Member {member.Id} {member.ExitText}. Its log, {member.Log}, ends with: {last}");
-        if (!stop.IsAsked)
+        if (!stop.IsCancellationRequested)
             Console.WriteLine($"  start it again: quorate serve {member.Config}");
-    }
-
-    /// <summary>Passes a request to stop to the members. Members that do not stop in time are killed.</summary>
-    private sealed class StopSignal : IDisposable
-    {
-        private readonly List<LocalMember> _members;
-        private readonly List<PosixSignalRegistration> _signals = [];
-        private readonly CancellationTokenSource _late = new();
-        private bool _isAsked;
-
-        public StopSignal(List<LocalMember> members)
-        {
-            _members = members;
-            _late.Token.Register(() => _members.ForEach(static member => member.Kill()));
-            foreach (var signal in (PosixSignal[])[PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP])
-                _signals.Add(PosixSignalRegistration.Create(signal, Ask));
-        }
-
-        public bool IsAsked => Volatile.Read(ref _isAsked);
-
-        public void Dispose()
-        {
-            foreach (var signal in _signals)
-                signal.Dispose();
-            _late.Dispose();
-        }
-
-        private void Ask(PosixSignalContext signal)
-        {
-            signal.Cancel = true;
-            // If the signal goes to the whole process group, it can arrive more than once, and the members get it as well.
-            if (Interlocked.Exchange(ref _isAsked, true))
-                return;
-            foreach (var member in _members)
-                member.Ask();
-            _late.CancelAfter(StopTimeout);
-        }
     }
 }

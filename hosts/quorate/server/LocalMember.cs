@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using Quorate.Cli.Jobs;
 using Quorate.Hosts.Tcp;
 
@@ -12,7 +11,6 @@ internal sealed class LocalMember(byte id, string folder)
 {
     private const string ConfigName = "zoo.cfg";
     private const string FolderPrefix = "member-";
-    private const int Signalled = 128;
 
     private Process? _process;
 
@@ -31,9 +29,9 @@ internal sealed class LocalMember(byte id, string folder)
     public int ExitCode => _process!.ExitCode;
 
     /// <summary>A description of how the process ended.</summary>
-    public string ExitText => ExitCode > Signalled
-        ? string.Create(CultureInfo.InvariantCulture, $"was killed by signal {ExitCode - Signalled}")
-        : string.Create(CultureInfo.InvariantCulture, $"ended with {ExitCode}");
+    public string ExitText => ExitCode > InterruptSignal.Signalled
+        ? $"was killed by signal {ExitCode - InterruptSignal.Signalled}"
+        : $"ended with {ExitCode}";
 
     /// <summary>Returns the members that have a folder in a directory, sorted by id.</summary>
     public static List<LocalMember> Found(string directory)
@@ -48,7 +46,7 @@ internal sealed class LocalMember(byte id, string folder)
 
     /// <summary>Returns the member with an id, whether its folder exists or not.</summary>
     public static LocalMember At(string directory, byte id) =>
-        new(id, Path.Combine(Path.GetFullPath(directory), string.Create(CultureInfo.InvariantCulture, $"{FolderPrefix}{id}")));
+        new(id, Path.Combine(Path.GetFullPath(directory), $"{FolderPrefix}{id}"));
 
     /// <summary>Writes the configuration of the member.</summary>
     /// <param name="servers">The server lines of all members.</param>
@@ -59,17 +57,16 @@ internal sealed class LocalMember(byte id, string folder)
         PrivateFiles.RefuseLink(folder);
         PrivateFiles.RefuseLink(data);
         FileSync.CreateFolder(data);
-        FileSync.WriteText(Path.Combine(data, "myid"), string.Create(CultureInfo.InvariantCulture, $"{id}\n"));
-        FileSync.WriteText(Config, string.Create(CultureInfo.InvariantCulture,
-            $"# Member {id} of an experimental ensemble, created by quorate ensemble.\n"
+        FileSync.WriteText(Path.Combine(data, "myid"), $"{id}\n");
+        FileSync.WriteText(Config, $"# Member {id} of an experimental ensemble, created by quorate ensemble.\n"
             + $"tickTime=2000\ndataDir={data}\n4lw.commands.whitelist=*\n"
-            + $"quorate.peerSecretFile={secretFile}\n{servers}"));
+            + $"quorate.peerSecretFile={secretFile}\n{servers}");
     }
 
     /// <summary>Returns the port for clients from the configuration.</summary>
     public string ClientPort()
     {
-        var line = File.ReadLines(Config).FirstOrDefault(IsOwn) ?? "";
+        var line = File.ReadLines(Config).FirstOrDefault(it => it.StartsWith($"server.{id}=", StringComparison.Ordinal)) ?? "";
         return line[(line.LastIndexOfAny([';', ':']) + 1)..];
     }
 
@@ -100,7 +97,7 @@ internal sealed class LocalMember(byte id, string folder)
     }
 
     /// <summary>Passes on the output of the process line by line, until it has ended.</summary>
-    public async Task Read(Action<LocalMember, string> line)
+    public async Task Read(Action<string> line)
     {
         await Task.WhenAll(Read(_process!.StandardOutput, line), Read(_process.StandardError, line));
         await _process.WaitForExitAsync();
@@ -117,15 +114,11 @@ internal sealed class LocalMember(byte id, string folder)
             UnixProcess.Signal(_process.Id, UnixProcess.Terminate);
     }
 
-    /// <summary>Kills the process.</summary>
     public void Kill() => _process!.Kill();
 
-    private bool IsOwn(string line) =>
-        line.StartsWith(string.Create(CultureInfo.InvariantCulture, $"server.{id}="), StringComparison.Ordinal);
-
-    private async Task Read(StreamReader output, Action<LocalMember, string> line)
+    private static async Task Read(StreamReader output, Action<string> line)
     {
         while (await output.ReadLineAsync() is { } text)
-            line(this, text);
+            line(text);
     }
 }

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Cli;
 
 /// <summary>The formats of the log.</summary>
@@ -31,7 +29,7 @@ internal static class LogFormats
         try
         {
             var target = File.ResolveLinkTarget(StandardError, returnFinalTarget: false)?.Name;
-            return target == string.Create(CultureInfo.InvariantCulture, $"socket:[{inode}]") ? LogFormat.Journald : LogFormat.Text;
+            return target == $"socket:[{inode}]" ? LogFormat.Journald : LogFormat.Text;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -33,14 +33,13 @@ internal static class LogLineFormat
 
     private static string Text(DateTimeOffset time, LogLevel level, string text, Exception? exception)
     {
-        var line = string.Create(
-            CultureInfo.InvariantCulture, $"{time:yyyy-MM-dd HH:mm:ss.fffzzz}  {NameOf(level),-7}  {text.ReplaceLineEndings(" ")}");
+        var line = $"{time:yyyy-MM-dd HH:mm:ss.fffzzz}  {NameOf(level),-7}  {text.ReplaceLineEndings(" ")}";
         return exception is null ? line : $"{line}{Environment.NewLine}{exception}";
     }
 
     private static string Journald(LogLevel level, string text, Exception? exception)
     {
-        var prefix = string.Create(CultureInfo.InvariantCulture, $"<{PriorityOf(level)}>");
+        var prefix = $"<{PriorityOf(level)}>";
         var line = prefix + text.ReplaceLineEndings(" ");
         // Each line is an entry of its own in the journal.
         return exception is null ? line : $"{line}\n{prefix}{exception.ToString().ReplaceLineEndings("\n" + prefix)}";
@@ -75,11 +74,8 @@ internal static class LogLineFormat
             case null:
                 json.WriteNull(name);
                 break;
-            case int number:
-                json.WriteNumber(name, number);
-                break;
-            case long number:
-                json.WriteNumber(name, number);
+            case int or long:
+                json.WriteNumber(name, Convert.ToInt64(value, CultureInfo.InvariantCulture));
                 break;
             case double number:
                 json.WriteNumber(name, number);

@@ -10,19 +10,13 @@ internal sealed class LogOptions
 {
     private static readonly string[] Formats = ["text", "json", "journald"];
 
-    private readonly Option<string?> _format = new("--log-format")
-    {
-        Description = "The format of the log: text, json or journald. Without it, QUORATE_LOG_FORMAT counts, then the kind of the output.",
-        HelpName = "FORMAT",
-        DefaultValueFactory = static _ => Environment.GetEnvironmentVariable("QUORATE_LOG_FORMAT"),
-    };
+    private readonly Option<string?> _format = ValueOption.Of<string?>("--log-format", "FORMAT",
+        "The format of the log: text, json or journald. Without it, QUORATE_LOG_FORMAT counts, then the kind of the output.",
+        static () => Environment.GetEnvironmentVariable("QUORATE_LOG_FORMAT"));
 
-    private readonly Option<string?> _level = new("--log-level")
-    {
-        Description = "The lowest level that is logged: debug, info, warning or error. Without it, QUORATE_LOG_LEVEL counts, then info.",
-        HelpName = "LEVEL",
-        DefaultValueFactory = static _ => Environment.GetEnvironmentVariable("QUORATE_LOG_LEVEL"),
-    };
+    private readonly Option<string?> _level = ValueOption.Of<string?>("--log-level", "LEVEL",
+        "The lowest level that is logged: debug, info, warning or error. Without it, QUORATE_LOG_LEVEL counts, then info.",
+        static () => Environment.GetEnvironmentVariable("QUORATE_LOG_LEVEL"));
 
     /// <summary>Adds the options to a command.</summary>
     public LogOptions(Command command)

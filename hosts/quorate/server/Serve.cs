@@ -36,11 +36,7 @@ internal static class Serve
             if (result.Tokens is [{ Value: ['-', ..] option }])
                 result.AddError($"There is no option {option}. See: quorate serve --help");
         });
-        var sets = new Option<string[]>("--set")
-        {
-            Description = "sets any key of a zoo.cfg, as in --set snapCount=50000",
-            HelpName = "KEY=VALUE",
-        };
+        var sets = ValueOption.Of<string[]>("--set", "KEY=VALUE", "sets any key of a zoo.cfg, as in --set snapCount=50000");
         var command = new Command("serve", "Runs a server until you stop it (Ctrl-C, SIGTERM).") { file, sets };
         var log = new LogOptions(command);
         var keys = new List<Option<string>>();

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using System.Reflection;
 using Quorate.Hosts.Tcp;
@@ -33,7 +32,7 @@ internal static class StartupMessage
     private static void Row(string name, string value) => Console.WriteLine($"  {name,-9}{value}");
 
     private static string Text(IPEndPoint endpoint) =>
-        IsAny(endpoint.Address) ? string.Create(CultureInfo.InvariantCulture, $"every address, port {endpoint.Port}") : endpoint.ToString();
+        IsAny(endpoint.Address) ? $"every address, port {endpoint.Port}" : endpoint.ToString();
 
     private static string Reachable(IPEndPoint endpoint) =>
         (IsAny(endpoint.Address) ? new IPEndPoint(IPAddress.Loopback, endpoint.Port) : endpoint).ToString();

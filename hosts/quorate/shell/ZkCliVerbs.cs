@@ -33,12 +33,8 @@ internal static class ZkCliVerbs
     {
         if (!Verbs.TryGetValue(words[0], out var verb))
             return words;
-        var translated = new List<string>(verb.Words);
-        foreach (var word in words.AsSpan(1))
-            if (words[0] == "setAcl")
-                translated.AddRange(word.Split(','));
-            else
-                translated.Add(Array.Find(verb.Options, option => option.From == word).To ?? word);
-        return translated;
+        return [.. verb.Words, .. words[0] == "setAcl"
+            ? words[1..].SelectMany(static word => word.Split(','))
+            : words[1..].Select(word => Array.Find(verb.Options, option => option.From == word).To ?? word)];
     }
 }

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using Quorate.Simulation;
 using Quorate.Simulation.Checking;
 
@@ -54,10 +53,8 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
         lock (_gate)
         {
             var seconds = Math.Max(_clock.Elapsed.TotalSeconds, 0.001);
-            return string.Create(
-                CultureInfo.InvariantCulture,
-                $"{Done:N0} seeds, {Done / seconds:0.0}/s, {_simulated.TotalHours:N1} h simulated "
-                + $"({_simulated.TotalSeconds / seconds:N0} times real time), {Faults.Total:N0} faults");
+            return $"{Done:N0} seeds, {Done / seconds:0.0}/s, {_simulated.TotalHours:N1} h simulated "
+                + $"({_simulated.TotalSeconds / seconds:N0} times real time), {Faults.Total:N0} faults";
         }
     }
 

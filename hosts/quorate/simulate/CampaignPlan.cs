@@ -1,4 +1,3 @@
-using System.Globalization;
 using Quorate.Hosts.Tcp;
 using Quorate.Simulation;
 
@@ -32,12 +31,11 @@ internal sealed record CampaignPlan(ulong First, double? Minutes, ulong Count, i
     {
         var range = Minutes is null ? $"Seeds {First} to {First + (Count - 1)}" : $"Seeds from {First} on, for {Minutes:0.##} minutes";
         var shard = Shard.Of == 1 ? "" : $", shard {Shard.Index + 1}/{Shard.Of}";
-        return string.Create(CultureInfo.InvariantCulture, $"{range}{shard}, {Jobs} in parallel");
+        return $"{range}{shard}, {Jobs} in parallel";
     }
 
     /// <summary>Returns the command that runs one seed again.</summary>
-    public string RepeatCommand(ulong seed) =>
-        string.Create(CultureInfo.InvariantCulture, $"quorate simulate --seed {seed}{MembersOption}");
+    public string RepeatCommand(ulong seed) => $"quorate simulate --seed {seed}{MembersOption}";
 
     /// <summary>Returns the command that continues after some of the shard's seeds and some of its time.</summary>
     public string ContinueCommand(ulong turns, TimeSpan elapsed)
@@ -46,7 +44,7 @@ internal sealed record CampaignPlan(ulong First, double? Minutes, ulong Count, i
         var left = Limit is { } limit
             ? $"--minutes {Math.Max(0.1, (limit - elapsed).TotalMinutes):0.0}"
             : $"--seeds {Count - turns * Shard.Of}";
-        return string.Create(CultureInfo.InvariantCulture, $"quorate simulate --seed {first} {left}{shard}{MembersOption}");
+        return $"quorate simulate --seed {first} {left}{shard}{MembersOption}";
     }
 
     private string MembersOption => Members is { } members ? $" --members {members}" : "";
@@ -55,9 +53,8 @@ internal sealed record CampaignPlan(ulong First, double? Minutes, ulong Count, i
     {
         { Members: < 1 or > Scenario.MembersMax } => $"--members {Members} is not allowed: 1 to {Scenario.MembersMax}.",
         { Jobs: < 1 } => $"--jobs {Jobs} is not allowed: 1 or more are needed.",
-        { Minutes: not null and not (> 0 and <= MinutesMax) } => string.Create(
-            CultureInfo.InvariantCulture,
-            $"--minutes {Minutes} is not allowed. Use more than 0 and at most {MinutesMax} (a year), or --seeds N."),
+        { Minutes: not null and not (> 0 and <= MinutesMax) } =>
+            $"--minutes {Minutes} is not allowed. Use more than 0 and at most {MinutesMax} (a year), or --seeds N.",
         { Minutes: null, Count: 0 } => "--seeds 0 is not allowed: 1 or more are needed.",
         { Minutes: null } when First > ulong.MaxValue - (Count - 1) =>
             $"--seed {First} --seeds {Count} goes beyond the last seed, {ulong.MaxValue}. Start at a smaller seed, or run fewer.",

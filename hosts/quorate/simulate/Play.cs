@@ -23,18 +23,10 @@ internal static class Play
 
     public static Command Command()
     {
-        var port = new Option<ushort>("--port")
-        {
-            Description = "Port on 127.0.0.1; 0 chooses a free one.",
-            HelpName = "PORT",
-            DefaultValueFactory = static _ => DefaultPort,
-        };
+        var port = ValueOption.Of<ushort>("--port", "PORT", "Port on 127.0.0.1; 0 chooses a free one.", static () => DefaultPort);
         var noBrowser = new Option<bool>("--no-browser") { Description = "Only print the address." };
-        var export = new Option<string?>("--export")
-        {
-            Description = "Write the files of the page into a folder for any static web host, and serve nothing.",
-            HelpName = "DIR",
-        };
+        var export = ValueOption.Of<string?>("--export", "DIR",
+            "Write the files of the page into a folder for any static web host, and serve nothing.");
         var command = new Command("play", "Opens a simulated ensemble in your browser, for you to break. Runs until you press Ctrl-C.")
         {
             port, noBrowser, export,

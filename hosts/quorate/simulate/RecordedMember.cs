@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Simulation.Incidents;
@@ -12,7 +11,6 @@ namespace Quorate.Cli;
 /// <param name="redactedCopy">The path of the copy; null for a recording.</param>
 internal sealed class RecordedMember(ServerId id, List<string> files, string? redactedCopy = null)
 {
-    /// <summary>The member.</summary>
     public ServerId Id => id;
 
     /// <summary>The path of the redacted copy; null for a recording.</summary>
@@ -39,8 +37,7 @@ internal sealed class RecordedMember(ServerId id, List<string> files, string? re
         if (!isSame)
             Failure ??= $"The replay of member {id} failed at {IncidentText.DateAndTime(story.Now)}. quorate redact has printed why.";
         var when = redactedCopy is null ? $"in {IncidentText.Duration(clock.ElapsedMilliseconds * 1000)}" : "when the copy was made";
-        return string.Create(CultureInfo.InvariantCulture,
-            $"member {id}: {inputs:N0} inputs {when}, {(isSame ? "" : "NOT ")}with the same effects as recorded");
+        return $"member {id}: {inputs:N0} inputs {when}, {(isSame ? "" : "NOT ")}with the same effects as recorded";
     }
 
     private void Run(MemberObserver observer, Action<Server>? receiving)

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Runtime.CompilerServices;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
@@ -77,8 +76,8 @@ internal sealed class Replay(IReadOnlyList<string> paths, ReplayOptions options)
             throw new StartRefusedException(
                 "--until needs a build that is not native: dotnet run --project hosts/quorate -c Release -- simulate --replay ...");
         if (!Debugger.IsAttached)
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-                $"member {story.Id} is at {IncidentText.Time(story.Now)}. Attach a debugger to process {Environment.ProcessId}."));
+            Console.WriteLine(
+                $"member {story.Id} is at {IncidentText.Time(story.Now)}. Attach a debugger to process {Environment.ProcessId}.");
         while (!Debugger.IsAttached)
             Thread.Sleep(100);
         _stopAt = long.MaxValue;

@@ -26,46 +26,22 @@ internal static class Simulate
 
     public static Command Command()
     {
-        var seed = new Option<ulong>("--seed") { Description = "The first seed.", DefaultValueFactory = static _ => 1, HelpName = "S" };
-        var seeds = new Option<ulong>("--seeds")
-        {
-            Description = "Number of seeds to run.",
-            DefaultValueFactory = static _ => 1,
-            HelpName = "N",
-        };
-        var minutes = new Option<double?>("--minutes")
-        {
-            Description = "Runs seeds for this many minutes, instead of --seeds.",
-            HelpName = "M",
-        };
-        var jobs = new Option<int>("--jobs")
-        {
-            Description = "Number of seeds to run in parallel.",
-            DefaultValueFactory = static _ => Environment.ProcessorCount,
-            HelpName = "N",
-        };
-        var shard = new Option<string?>("--shard")
-        {
-            Description = "Runs only every N-th seed, starting with the I-th. I is 1 to N.",
-            HelpName = "I/N",
-        };
-        var members = new Option<int?>("--members") { Description = "Number of voting members, instead of the seed's.", HelpName = "N" };
+        var seed = ValueOption.Of<ulong>("--seed", "S", "The first seed.", static () => 1);
+        var seeds = ValueOption.Of<ulong>("--seeds", "N", "Number of seeds to run.", static () => 1);
+        var minutes = ValueOption.Of<double?>("--minutes", "M", "Runs seeds for this many minutes, instead of --seeds.");
+        var jobs = ValueOption.Of<int>("--jobs", "N", "Number of seeds to run in parallel.", static () => Environment.ProcessorCount);
+        var shard = ValueOption.Of<string?>("--shard", "I/N", "Runs only every N-th seed, starting with the I-th. I is 1 to N.");
+        var members = ValueOption.Of<int?>("--members", "N", "Number of voting members, instead of the seed's.");
         var replay = new Option<string[]>("--replay")
         {
             Description = "Runs a scenario from a file instead of seeds, or recordings and their redacted copies: files or folders.",
             AllowMultipleArgumentsPerToken = true,
             HelpName = "FILE",
         };
-        var until = new Option<string?>("--until")
-        {
-            Description = "Stops the replay of a recording at this time for a debugger, as in 03:12:04.5 (UTC).",
-            HelpName = "TIME",
-        };
-        var save = new Option<string?>("--save")
-        {
-            Description = "Writes the scenario to a file for --replay. With several seeds, the scenario of the seed that failed.",
-            HelpName = "FILE",
-        };
+        var until = ValueOption.Of<string?>("--until", "TIME",
+            "Stops the replay of a recording at this time for a debugger, as in 03:12:04.5 (UTC).");
+        var save = ValueOption.Of<string?>("--save", "FILE",
+            "Writes the scenario to a file for --replay. With several seeds, the scenario of the seed that failed.");
         var shrink = new Option<int?>("--shrink")
         {
             Description =
@@ -73,11 +49,8 @@ internal static class Simulate
             Arity = ArgumentArity.ZeroOrOne,
             HelpName = "RUNS",
         };
-        var draw = new Option<string?>("--draw")
-        {
-            Description = "Draws the run as an HTML page. With several seeds, the run of the seed that failed.",
-            HelpName = "FILE",
-        };
+        var draw = ValueOption.Of<string?>("--draw", "FILE",
+            "Draws the run as an HTML page. With several seeds, the run of the seed that failed.");
         var drawFrom = new Option<string?>("--draw-from")
         {
             Description = "The time from which messages are drawn, as in 12.5s, or 03:12:04.5 for a recording. Default: around the "
@@ -172,14 +145,14 @@ internal static class Simulate
         if (options.Log)
             foreach (var line in outcome.Log)
                 Console.WriteLine(line);
-        Console.Out.WriteLines(string.Create(CultureInfo.InvariantCulture, $"""
+        Console.Out.WriteLines($"""
             seed         {scenario.Seed}
             members      {scenario.Members} and {scenario.Observers} observers, {scenario.Processes.Count()} clients, {scenario.Faults.Count} faults
             simulated    {outcome.Simulated.TotalSeconds:0.0} s in {took.TotalMilliseconds:0} ms, {outcome.Events:N0} events
             storm load   {outcome.StormLoad}
             faults fired {Faults(outcome.Faults)}
             digest       {outcome.Digest}
-            """));
+            """);
         foreach (var fault in outcome.IneffectiveFaults)
             Console.WriteLine($"no effect    {fault}");
         if (outcome.Excuse is { } excuse)
@@ -207,8 +180,8 @@ internal static class Simulate
             Console.WriteLine($"never fired: {string.Join(", ", never)}");
         var excused = campaign.Excused.OrderBy(static run => run.Seed).GroupBy(static run => run.Reason, static run => run.Seed).ToList();
         foreach (var runs in excused)
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"excused: {runs.Count()} because {runs.Key.Name}, first seed "
-                + $"{runs.First()}: {(double)runs.Count() / campaign.Done:P2}, recorded {runs.Key.RecordedShare:P2}"));
+            Console.WriteLine($"excused: {runs.Count()} because {runs.Key.Name}, first seed "
+                + $"{runs.First()}: {(double)runs.Count() / campaign.Done:P2}, recorded {runs.Key.RecordedShare:P2}");
         if (campaign.Found is { } found)
             return Conclude(found.Outcome, found.Repeats, plan.RepeatCommand(found.Outcome.Scenario.Seed), plan, options);
         if (excused.Find(runs => runs.Key.IsTooFrequent((ulong)runs.Count(), campaign.Done)) is { } frequent)
@@ -243,7 +216,9 @@ internal static class Simulate
         if (options.Shrink is { } runs && verdict is not null && repeats)
         {
             using var interruption = new InterruptSignal();
-            (scenario, verdict) = Shrink(scenario, verdict, new(plan.Jobs, runs, ShrinkingTime, interruption.Token));
+            var clock = Stopwatch.StartNew();
+            (scenario, verdict) = Shrink(
+                scenario, verdict, new(runs, () => clock.Elapsed >= ShrinkingTime || interruption.ExitCode is not null, plan.Jobs));
             drawn += " --shrink";
         }
         var isBroken = verdict is not null || !repeats;
@@ -271,7 +246,7 @@ internal static class Simulate
         return Violated;
     }
 
-    private static (Scenario, Violation) Shrink(Scenario scenario, Violation violation, ParallelTrials trials)
+    private static (Scenario, Violation) Shrink(Scenario scenario, Violation violation, Trials trials)
     {
         var shrinker = new Shrinker(scenario, violation, trials, Console.WriteLine);
         shrinker.Run();
@@ -290,7 +265,7 @@ internal static class Simulate
     private static string Faults(FaultCounts counts)
     {
         var fired = Enum.GetValues<FaultClass>().Where(fault => counts[fault] > 0)
-            .Select(fault => string.Create(CultureInfo.InvariantCulture, $"{fault} {counts[fault]:N0}"));
+            .Select(fault => $"{fault} {counts[fault]:N0}");
         return counts.Total == 0 ? "none" : string.Join(", ", fired);
     }
 }

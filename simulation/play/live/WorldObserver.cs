@@ -82,17 +82,11 @@ internal sealed class WorldObserver
             Confirmed = status.Confirmed,
             Instances = status.Instances?.Select(NodeOfClient).ToArray(),
             Ejected = status.Ejected?.Select(NodeOfClient).ToArray(),
-            Calls = status.Calls is { } calls ? Newest(calls) : null,
+            Calls = status.Calls?.TakeLast(CallsShown).Select(ViewOf).ToArray(),
         };
     }
 
-    private CallView[] Newest(IReadOnlyList<PastCall> calls)
-    {
-        var views = new List<CallView>();
-        for (var i = Math.Max(0, calls.Count - CallsShown); i < calls.Count; i++)
-            views.Add(new(Milliseconds(calls[i].At.Ticks), NodeOfClient(calls[i].Callee), calls[i].IsAnswered));
-        return [.. views];
-    }
+    private CallView ViewOf(PastCall call) => new(Milliseconds(call.At.Ticks), NodeOfClient(call.Callee), call.IsAnswered);
 
     private int NodeOfClient(int number) => World.Actors[number - 1].Node;
 

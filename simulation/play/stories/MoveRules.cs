@@ -11,7 +11,6 @@ internal sealed class MoveRules(LiveWorld world, Scenario scenario)
 
     private const int SlowDrift = -600_000;
 
-    /// <summary>The number of computers.</summary>
     public int NodeCount => scenario.Servers + scenario.Clients.Count;
 
     /// <summary>The nodes that a split has cut off from the rest; empty without a split.</summary>

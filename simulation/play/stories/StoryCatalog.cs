@@ -19,7 +19,6 @@ internal static class StoryCatalog
 
     private static readonly Move Repair = new(MoveKind.Repair);
 
-    /// <summary>All stories.</summary>
     public static IReadOnlyList<Story> All { get; } =
         [Services(), Leader(), Turns(), Registry("registry", members: 3, seed: 1), Registry("registry5", members: 5, seed: 26)];
 

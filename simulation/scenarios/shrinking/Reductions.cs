@@ -104,33 +104,26 @@ internal static class Reductions
     /// <summary>Halves or rounds durations and times.</summary>
     public static List<Scenario> Shorter(Scenario scenario)
     {
-        var candidates = new List<Scenario>();
-        if (!scenario.HasPrograms)
-            candidates.AddRange(
-            [
-                scenario with { Storm = Half(scenario.Storm), Calm = Half(scenario.Calm) },
-                scenario with { Storm = Half(scenario.Storm) },
-                scenario with { Calm = Half(scenario.Calm) },
-                scenario with { WarmUp = Half(scenario.WarmUp) },
-            ]);
-        for (var i = 0; i < scenario.Faults.Count; i++)
-        {
-            var fault = scenario.Faults[i];
-            if (fault.Lasts)
-                candidates.Add(With(scenario, i, fault with { Duration = Half(fault.Duration) }));
-            foreach (var unit in (ReadOnlySpan<int>)[1000, 100, 10])
-                candidates.Add(With(
-                    scenario, i, fault with { At = TimeSpan.FromMilliseconds(Math.Round(fault.At.TotalMilliseconds / unit) * unit) }));
-            if (fault.Targets.Count > 1)
-                candidates.AddRange(
-                    fault.Targets.Select(target => With(scenario, i,
-                        fault with { Targets = [.. fault.Targets.Where(other => other != target)] })));
-            if (fault.Receivers.Count > 1)
-                candidates.AddRange(
-                    fault.Receivers.Select(target => With(scenario, i,
-                        fault with { Receivers = [.. fault.Receivers.Where(other => other != target)] })));
-        }
-        return candidates;
+        List<Scenario> candidates = scenario.HasPrograms ? [] :
+        [
+            scenario with { Storm = Half(scenario.Storm), Calm = Half(scenario.Calm) },
+            scenario with { Storm = Half(scenario.Storm) },
+            scenario with { Calm = Half(scenario.Calm) },
+            scenario with { WarmUp = Half(scenario.WarmUp) },
+        ];
+        return [.. candidates, .. scenario.Faults.SelectMany((fault, i) => Smaller(fault).Select(smaller => With(scenario, i, smaller)))];
+    }
+
+    private static IEnumerable<Fault> Smaller(Fault fault)
+    {
+        if (fault.Lasts)
+            yield return fault with { Duration = Half(fault.Duration) };
+        foreach (var unit in (int[])[1000, 100, 10])
+            yield return fault with { At = TimeSpan.FromMilliseconds(Math.Round(fault.At.TotalMilliseconds / unit) * unit) };
+        foreach (var target in fault.Targets.Count > 1 ? fault.Targets : [])
+            yield return fault with { Targets = [.. fault.Targets.Where(other => other != target)] };
+        foreach (var target in fault.Receivers.Count > 1 ? fault.Receivers : [])
+            yield return fault with { Receivers = [.. fault.Receivers.Where(other => other != target)] };
     }
 
     /// <summary>Returns a record with all values reset, and then with each value reset on its own.</summary>

@@ -15,9 +15,9 @@ namespace Quorate.Simulation.Shrinking;
 /// <param name="violation">The violation of the scenario.</param>
 /// <param name="trials">Runs the candidates.</param>
 /// <param name="report">Receives progress messages, a line each.</param>
-/// <param name="run">Runs a scenario, or null for the default.</param>
+/// <param name="run">Runs a scenario and returns its violation; null for the default.</param>
 internal sealed class Shrinker(
-    Scenario scenario, Violation violation, ITrials trials, Action<string> report, Func<Scenario, Outcome>? run = null)
+    Scenario scenario, Violation violation, Trials trials, Action<string> report, Func<Scenario, Violation?>? run = null)
 {
     private readonly ViolationMatcher _matcher = new(violation);
     private readonly HashSet<string> _tried = new(StringComparer.Ordinal) { ScenarioText.Print(scenario) };
@@ -62,19 +62,11 @@ internal sealed class Shrinker(
     private void EndAtViolation()
     {
         var least = TimeSpan.FromMilliseconds(Math.Ceiling((Violation.At - Times.TrueTime.Start).TotalMilliseconds));
+        var ended = Scenario with { Faults = [.. Scenario.Faults.Where(fault => fault.At <= least)] };
         if (Scenario.HasPrograms)
-        {
-            // User code decides how long the storm lasts.
-            Try([Scenario with { Faults = [.. Scenario.Faults.Where(fault => fault.At <= least)] }]);
-            return;
-        }
-        if (least >= Scenario.WarmUp + Scenario.Storm)
-            return;
-        Try([Scenario with
-        {
-            Storm = least > Scenario.WarmUp ? least - Scenario.WarmUp : TimeSpan.FromMilliseconds(1),
-            Faults = [.. Scenario.Faults.Where(fault => fault.At <= least)],
-        }]);
+            Try([ended]);   // user code decides how long the storm lasts
+        else if (least < Scenario.WarmUp + Scenario.Storm)
+            Try([ended with { Storm = least > Scenario.WarmUp ? least - Scenario.WarmUp : TimeSpan.FromMilliseconds(1) }]);
     }
 
     /// <summary>
@@ -96,11 +88,8 @@ internal sealed class Shrinker(
     private void DropOperations()
     {
         Repeat(Reductions.FewerOperations);
-        for (var number = 1; number <= Scenario.Clients.Count; number++)
-        {
-            var client = number;
+        foreach (var client in Enumerable.Range(1, Scenario.Clients.Count))
             Repeat(scenario => Reductions.FewerOperations(scenario, client));
-        }
     }
 
     /// <summary>Applies the first reduction that keeps the violation, and repeats this with new candidates.</summary>
@@ -121,13 +110,9 @@ internal sealed class Shrinker(
     {
         if (trials.IsOver)
             return null;
-        var (candidates, places) = (new List<Scenario>(), new List<int>());
-        for (var place = 0; place < cuts.Count; place++)
-            if (cuts[place].Check() is null && _tried.Add(ScenarioText.Print(cuts[place])))
-            {
-                candidates.Add(cuts[place]);
-                places.Add(place);
-            }
+        var places = Enumerable.Range(0, cuts.Count)
+            .Where(i => cuts[i].Check() is null && _tried.Add(ScenarioText.Print(cuts[i]))).ToList();
+        var candidates = places.ConvertAll(place => cuts[place]);
         if (trials.First(candidates, FindSameViolation) is not { } found)
             return null;
         foreach (var behind in candidates.Skip(found.Place + 1))
@@ -137,5 +122,5 @@ internal sealed class Shrinker(
     }
 
     private Violation? FindSameViolation(Scenario candidate) =>
-        (run ?? Outcome.Of)(candidate).Violation is { } found && _matcher.Matches(found) ? found : null;
+        (run is null ? Outcome.Of(candidate).Violation : run(candidate)) is { } found && _matcher.Matches(found) ? found : null;
 }

@@ -11,7 +11,7 @@ internal sealed class ViolationMatcher(Violation violation)
     /// <summary>The minimum percentage of words that both texts must have in common.</summary>
     private const int CommonMin = 60;
 
-    private readonly SortedSet<string> _words = Words(violation);
+    private readonly HashSet<string> _words = Words(violation);
 
     public bool Matches(Violation other)
     {
@@ -22,14 +22,9 @@ internal sealed class ViolationMatcher(Violation violation)
         return common * 100 >= CommonMin * (words.Count + _words.Count - common);
     }
 
-    private static SortedSet<string> Words(Violation violation)
-    {
-        var words = new SortedSet<string>(StringComparer.Ordinal);
-        foreach (var word in Reason(violation).Split([' ', ',', ';', ':', '.', '(', ')', '[', ']'], StringSplitOptions.RemoveEmptyEntries))
-            if (word.All(char.IsLetter))
-                words.Add(word.ToLowerInvariant());
-        return words;
-    }
+    private static HashSet<string> Words(Violation violation) =>
+        [.. Reason(violation).Split([' ', ',', ';', ':', '.', '(', ')', '[', ']'], StringSplitOptions.RemoveEmptyEntries)
+            .Where(static word => word.All(char.IsLetter)).Select(static word => word.ToLowerInvariant())];
 
     /// <summary>
     /// Returns the part of a violation that identifies its cause. If the core did not come to rest, the text lists the state of all

@@ -1,0 +1,25 @@
+using System.CommandLine;
+using System.Globalization;
+
+namespace Quorate.Cli;
+
+/// <summary>Creates options that take a value.</summary>
+internal static class ValueOption
+{
+    /// <summary>Creates an option that the help shows as its name, the name of its value, and the description.</summary>
+    public static Option<T> Of<T>(string name, string valueName, string description, Func<T>? byDefault = null) =>
+        new(name) { HelpName = valueName, Description = description, DefaultValueFactory = byDefault is null ? null : _ => byDefault() };
+
+    /// <summary>Creates the option --wait, for up to a day.</summary>
+    public static Option<int> Wait(string description, int byDefault, int least)
+    {
+        var wait = Of("--wait", "SECONDS", description, () => byDefault);
+        wait.Validators.Add(result =>
+        {
+            if (result.Tokens is [{ Value: var text }]
+                && (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var time) || time < least || time > 86_400))
+                result.AddError($"--wait {text} is not allowed: {least} to 86400 seconds.");
+        });
+        return wait;
+    }
+}
