@@ -19,7 +19,7 @@ internal static class ClientErrors
         ErrorCode.QuotaExceeded => new QuotaExceededException(op, path),
         ErrorCode.NoWatcher => new NoWatcherException(op, path),
         ErrorCode.AuthFailed => new AuthFailedException(op, path),
-        ErrorCode.SessionExpired => new SessionExpiredException(op, path, "The session has expired. Create a new client to continue."),
+        ErrorCode.SessionExpired => new SessionExpiredException(op, path, "The session has expired. Continue in a new session."),
         ErrorCode.ThrottledOp => new TooManyRequestsException(op, path, "the server is overloaded and did not carry it out"),
         ErrorCode.ReconfigDisabled or ErrorCode.ReconfigInProgress or ErrorCode.NewConfigNoQuorum => new ReconfigRefusedException(error),
         ErrorCode.SessionClosedRequireSaslAuth => new(error, op, path,
@@ -47,7 +47,7 @@ internal static class ClientErrors
             ErrorCode.SessionExpired => new SessionExpiredException(op, path, state switch
             {
                 SessionState.Closed => $"{Describe(op, path)} was not sent: the session is closed.",
-                _ => $"{Describe(op, path)} was not carried out: the session has expired. Create a new client to continue.",
+                _ => $"{Describe(op, path)} was not carried out: the session has expired. Continue in a new session.",
             }),
             ErrorCode.AuthFailed => new AuthFailedException(op, path),
             _ => OfThisClient(error, op, path),
@@ -72,16 +72,16 @@ internal static class ClientErrors
     /// <summary>Creates the exception for a wait for a lock that timed out while the connection had no session.</summary>
     public static ConnectionLossException NoSession(string queue, QuorateConnection connection) => new(OpCode.Create, queue,
         $"Timed out waiting for {queue}: there is no session with '{connection.Options.ConnectionString}'. "
-        + (connection.Problem?.Message ?? "Check that the servers run."));
+        + (connection.LastError?.Message ?? "Check that the servers run."));
 
     /// <summary>Creates the exception for a request that this client refused to send.</summary>
     public static ZooException OfThisClient(ErrorCode error, OpCode op, string? path) => error switch
     {
         ErrorCode.ThrottledOp => new TooManyRequestsException(op, path,
-            "this client has too many waiting requests or bytes, or watches too many paths (ZooClientOptions.OutstandingMax)"),
+            "this client has too many waiting requests or bytes, or watches too many paths (ZooClientOptions.MaxOutstandingRequests)"),
         ErrorCode.BadArguments => new(error, op, path,
             $"{Describe(op, path)} was not sent: it is longer than the servers accept. Shorten its data, or raise the servers' "
-            + "jute.maxbuffer and ZooClientOptions.FrameBytes."),
+            + "jute.maxbuffer and ZooClientOptions.MaxRequestBytes."),
         _ => Of(error, op, path),
     };
 
@@ -92,7 +92,7 @@ internal static class ClientErrors
     /// <param name="what">What ended with the session.</param>
     public static ZooException SessionOver(SessionState state, OpCode op, string? path = null, string what = "")
     {
-        var after = (path is null ? "" : $", and {what} at {path} ended with it") + ". Create a new client to continue.";
+        var after = (path is null ? "" : $", and {what} at {path} ended with it") + ". Continue in a new session.";
         return state switch
         {
             SessionState.AuthFailed => new AuthFailedException(op, path),

@@ -4,13 +4,16 @@ using System.Security.Cryptography;
 namespace Quorate;
 
 /// <summary>
-/// A connection that opens a new session whenever the current one has ended, after a random delay that grows. It connects when the first
-/// session is requested. It is safe for use by many threads.
+/// The connection of a program to Quorate or ZooKeeper, for data, locks and elections. Create one and share it: it is thread-safe. It
+/// connects at its first use, and opens a new session whenever the current one has ended.
 /// </summary>
 /// <remarks>
-/// A <see cref="ZooClient"/> is one session and ends with it, so that no decision made under one session is carried out under the next.
-/// The locks and elections of a connection continue with new sessions by themselves.
-/// For state of your own, use <see cref="GetSessionsAsync"/>, and set it up again for each session.
+/// A read or write waits for a session, and fails as <see cref="GetSessionAsync"/> does if none can be opened. If its session ends before
+/// it is carried out, it is sent in the next one. No write is carried out twice. Calls that overlap can be carried out in any order.
+/// <para>
+/// Ephemeral znodes and watches end with their session: set them up for each of <see cref="GetSessionsAsync"/>. For a write that needs a
+/// lock, use <see cref="Lease.Transaction"/>.
+/// </para>
 /// </remarks>
 public sealed partial class QuorateConnection : IAsyncDisposable
 {
@@ -19,6 +22,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
 
     private readonly Lock _gate = new();
     private readonly ZooClientOptions _options;
+    private readonly string _chroot;
     private readonly Func<ZooClient, CancellationToken, ValueTask>? _prepare;
     private readonly CancellationTokenSource _disposing = new();
     private readonly SeededRandom _random;
@@ -44,7 +48,8 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     public QuorateConnection(ZooClientOptions options, Func<ZooClient, CancellationToken, ValueTask>? prepare = null)
     {
         ArgumentNullException.ThrowIfNull(options);
-        _options = options with { Transport = options.TransportTo(ConnectionString.Parse(options.ConnectionString)) };
+        var servers = ConnectionString.Parse(options.ConnectionString);
+        (_options, _chroot) = (options with { Transport = options.TransportTo(servers) }, servers.Chroot);
         Callbacks = new(options.CallbackFailed, _options.Transport);
         _prepare = prepare;
         _random = new(options.Seed ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
@@ -54,12 +59,6 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// <inheritdoc cref="QuorateConnection(ZooClientOptions, Func{ZooClient, CancellationToken, ValueTask})"/>
     public QuorateConnection(string connectionString)
         : this(new ZooClientOptions { ConnectionString = connectionString }) { }
-
-    /// <summary>
-    /// Raised when a new session has replaced one that ended. Handlers must return quickly; their exceptions go to
-    /// <see cref="ZooClientOptions.CallbackFailed"/>.
-    /// </summary>
-    public event Action<ZooClient>? Renewed;
 
     /// <summary>
     /// Raised when the state of the current session has changed, or a new session has begun. Handlers must return quickly; their exceptions
@@ -80,7 +79,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     public TimeProvider Time => _options.Transport!.Time;
 
     /// <summary>Why the last attempt to open a session failed; null if it succeeded.</summary>
-    public Exception? Problem { get; private set; }
+    public Exception? LastError { get; private set; }
 
     /// <summary>The application's callbacks, also for services built on this connection.</summary>
     internal Callbacks Callbacks { get; }
@@ -102,7 +101,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// <exception cref="ConnectionLossException">The attempt failed; the message says why. The connection retries.</exception>
     /// <exception cref="ArgumentException">The chroot does not exist, or an option is invalid; the message says which.</exception>
     /// <exception cref="ObjectDisposedException">The connection is disposed.</exception>
-    public async ValueTask<ZooClient> GetAsync(CancellationToken cancellationToken = default)
+    public async ValueTask<ZooClient> GetSessionAsync(CancellationToken cancellationToken = default)
     {
         Task<ZooClient> attempt;
         lock (_gate)
@@ -149,8 +148,8 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         if (life is not null)
             await life.ConfigureAwait(IsSimulated);
         var disposed = new ObjectDisposedException(nameof(QuorateConnection));
-        Fail(_attempt, disposed);
-        Fail(_session.Next, disposed);
+        _attempt.FailObserved(disposed);
+        _session.Next.FailObserved(disposed);
         _disposing.Dispose();
     }
 
@@ -187,20 +186,9 @@ public sealed partial class QuorateConnection : IAsyncDisposable
             {
                 Report(problem);
             }
-            await Delay(NewRandom().Between(pause / 2, pause), stopping).ConfigureAwait(IsSimulated);
+            await Task.Delay(NewRandom().Between(pause / 2, pause), Time, stopping)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | continued);
             pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
-        }
-    }
-
-    private async Task Delay(TimeSpan pause, CancellationToken stopping)
-    {
-        try
-        {
-            await Task.Delay(pause, Time, stopping).ConfigureAwait(IsSimulated);
-        }
-        catch (OperationCanceledException)
-        {
-            // Disposed. Waiting callers check that themselves.
         }
     }
 
@@ -230,7 +218,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         var session = new SessionNode(client);
         lock (_gate)
         {
-            (former, attempt, Problem) = (_session, _attempt, null);
+            (former, attempt, LastError) = (_session, _attempt, null);
             _attempt = NewAttempt();
             Volatile.Write(ref _session, session);
         }
@@ -238,8 +226,6 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         former.Next.TrySetResult(session);
         client.StateChanged += ReportState;
         ReportState(client.State);
-        if (former.Client is not null)
-            Callbacks.Call(Renewed, client);
     }
 
     private void ReportState(SessionState state) => Callbacks.Call(StateChanged, state);
@@ -249,18 +235,12 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         TaskCompletionSource<ZooClient> attempt;
         lock (_gate)
         {
-            (attempt, Problem) = (_attempt, problem);
+            (attempt, LastError) = (_attempt, problem);
             _attempt = NewAttempt();
         }
-        Fail(attempt, problem);
+        attempt.FailObserved(problem);
         Callbacks.Call(AttemptFailed, problem);
     }
 
     private static TaskCompletionSource<ZooClient> NewAttempt() => new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    private static void Fail<T>(TaskCompletionSource<T> waiting, Exception problem)
-    {
-        waiting.TrySetException(problem);
-        _ = waiting.Task.Exception;   // mark the exception as observed
-    }
 }

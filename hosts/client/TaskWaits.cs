@@ -36,6 +36,13 @@ internal static class TaskWaits
         }
     }
 
+    /// <summary>Fails a task for which nobody may be waiting, and marks its exception as observed.</summary>
+    public static void FailObserved<T>(this TaskCompletionSource<T> waiting, Exception problem)
+    {
+        waiting.TrySetException(problem);
+        _ = waiting.Task.Exception;
+    }
+
     /// <summary>Completes when a task has ended in any way. An exception after the caller has cancelled counts as observed.</summary>
     private static async Task Completion(Task task)
     {

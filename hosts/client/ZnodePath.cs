@@ -5,6 +5,18 @@ namespace Quorate;
 /// <summary>Checks paths before they are sent, and adds and removes the chroot.</summary>
 internal static class ZnodePath
 {
+    /// <summary>Returns a path that is valid.</summary>
+    /// <exception cref="ArgumentException">It is not.</exception>
+    public static string Checked(string path, bool isSequential = false)
+    {
+        ArgumentNullException.ThrowIfNull(path);
+        if (Fault(path, isSequential) is not { } fault)
+            return path;
+        var repaired = "/" + string.Join('/', path.Split('/', StringSplitOptions.RemoveEmptyEntries));
+        var advice = repaired != "/" && Fault(repaired) is null ? $"Write '{repaired}'." : "Write a path such as '/jobs/nightly'.";
+        throw new ArgumentException($"'{path}' is not a valid path: it {fault}. {advice}", nameof(path));
+    }
+
     /// <summary>Returns what is wrong with a path, as the end of a sentence; null if the path is valid.</summary>
     public static string? Fault(ReadOnlySpan<char> path, bool isSequential = false)
     {

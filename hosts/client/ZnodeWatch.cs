@@ -9,8 +9,8 @@ namespace Quorate;
 /// <remarks>
 /// Read it with <c>await foreach</c>, by one reader at a time. It ends when it is disposed. It ends with
 /// <see cref="SessionExpiredException"/> when the session ends, and with <see cref="TooManyRequestsException"/> when more than
-/// <see cref="ZooClientOptions.EventsMax"/> events are queued; then read the znodes again. After <see cref="ZooClient.RemoveWatchesAsync"/>
-/// it reports no more events.
+/// <see cref="ZooClientOptions.MaxQueuedEvents"/> events are queued; then read the znodes again. After
+/// <see cref="ZooClient.RemoveWatchesAsync"/> it reports no more events.
 /// </remarks>
 public sealed class ZnodeWatch : IAsyncEnumerable<ZnodeEvent>, IAsyncDisposable
 {
@@ -72,7 +72,7 @@ public sealed class ZnodeWatch : IAsyncEnumerable<ZnodeEvent>, IAsyncDisposable
     {
         if (_events.Reader.Count >= _eventsMax)
             _events.Writer.TryComplete(new TooManyRequestsException(
-                OpCode.AddWatch, Path, $"the reader of the watch is {_eventsMax} events behind (ZooClientOptions.EventsMax)"));
+                OpCode.AddWatch, Path, $"the reader of the watch is {_eventsMax} events behind (ZooClientOptions.MaxQueuedEvents)"));
         else
             _events.Writer.TryWrite(what);
     }

@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>The end of a session from outside, by another process than its owner.</summary>
+// The end of a session from outside, by another process than its owner.
 public sealed partial class ZooClient
 {
     /// <summary>The session's password: 16 bytes. A client with it and the id can take the session over, or close it.</summary>

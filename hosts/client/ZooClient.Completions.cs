@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Quorate;
 
-/// <summary>Completions for callers: delivered by the completion pump, on the transport's threads, outside the client's lock.</summary>
+// Completions for callers: delivered by the completion pump, on the transport's threads, outside the client's lock.
 public sealed partial class ZooClient : ICompletionOwner
 {
     private const int CompletionsPerRun = 1000;

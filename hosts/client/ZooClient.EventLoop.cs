@@ -1,8 +1,6 @@
 namespace Quorate;
 
-/// <summary>
-/// The event loop: passes events to the kernel's client session and carries out its effects, one event at a time, under one lock.
-/// </summary>
+// The event loop: passes events to the kernel's ClientSession, which decides, and carries out its effects, one at a time, under one lock.
 public sealed partial class ZooClient
 {
     private static readonly TimeSpan LateTimerMin = TimeSpan.FromMilliseconds(100);
@@ -168,7 +166,7 @@ public sealed partial class ZooClient
         if (!link.Inbox.IsTooLong)
             return;
         Close(link);
-        var most = $"{_options.AnswerBytesMax} bytes (ZooClientOptions.AnswerBytesMax)";
+        var most = $"{_options.MaxReplyBytes} bytes (ZooClientOptions.MaxReplyBytes)";
         Lose(link, $"the server sent a frame longer than {most}, or of negative length");
     }
 
@@ -207,7 +205,7 @@ public sealed partial class ZooClient
 
     private void Connect(ulong number, ServerAddress server)
     {
-        _link = new(this, number, server, _options.AnswerBytesMax);
+        _link = new(this, number, server, _options.MaxReplyBytes);
         try
         {
             _link.Transport = _transport.Connect(server, _link);

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Quorate;
 
-/// <summary>The operations. Paths are absolute and relative to the chroot.</summary>
+// The operations. Paths are absolute and relative to the chroot.
 public sealed partial class ZooClient
 {
     /// <summary>Matches any version, in setData, delete and the like.</summary>
@@ -61,7 +61,7 @@ public sealed partial class ZooClient
     public ValueTask EnsureExistsAsync(string path, CancellationToken cancellationToken = default)
     {
         Check(path);
-        return CreateAncestors(_servers.Chroot, path, cancellationToken);
+        return CreateAncestors(_servers.Chroot, path, ZnodeKind.Persistent, cancellationToken);
     }
 
     /// <summary>Deletes a znode that has no children.</summary>
@@ -205,10 +205,10 @@ public sealed partial class ZooClient
     }
 
     /// <summary>Creates a transaction: several writes that succeed or fail together.</summary>
-    public ZooTransaction Transaction() => new(this, _servers.Chroot);
+    public ZooTransaction Transaction() => new(new(this), _servers.Chroot);
 
     /// <summary>Creates a batch of reads, sent as one request.</summary>
-    public ZooReading Reading() => new(this, _servers.Chroot);
+    public ZooReadBatch ReadBatch() => new(this, _servers.Chroot);
 
     /// <summary>Returns the members of the ensemble.</summary>
     public ValueTask<EnsembleConfig> GetConfigAsync(CancellationToken cancellationToken = default)
@@ -245,7 +245,7 @@ public sealed partial class ZooClient
     internal ValueTask<IReadOnlyList<ReadResult>> ReadAsync(ReadOnlySpan<byte> record, CancellationToken cancellationToken)
     {
         Check("/");
-        var operation = _readings.Rent(OpCode.MultiRead, null, ZooReading.Read);
+        var operation = _readings.Rent(OpCode.MultiRead, null, ZooReadBatch.Read);
         operation.Record.Append(record);
         return Begin(operation, cancellationToken);
     }
@@ -290,16 +290,26 @@ public sealed partial class ZooClient
         return operation;
     }
 
-    /// <summary>Creates a znode and all ancestors that do not exist.</summary>
-    private async ValueTask CreateAncestors(string chroot, string path, CancellationToken cancellationToken)
+    /// <summary>
+    /// Creates a container and its ancestors, unless they exist. The service may delete them again soon, so call this before each use.
+    /// </summary>
+    internal Task EnsureContainers(string path, CancellationToken cancellationToken) => RecipeRetries.Retry(async () =>
     {
+        Check(path);
+        await CreateAncestors(_servers.Chroot, path, ZnodeKind.Container, cancellationToken).ConfigureAwait(IsSimulated);
+        return true;
+    });
+
+    /// <summary>Creates a znode and all ancestors that do not exist.</summary>
+    private async ValueTask CreateAncestors(string chroot, string path, ZnodeKind kind, CancellationToken cancellationToken)
+    {
+        var op = kind == ZnodeKind.Container ? OpCode.CreateContainer : OpCode.Create;
         NoAuthException? refusal = null;
         for (var end = path.IndexOf('/', 1); ; end = path.IndexOf('/', end + 1))
         {
             var ancestor = end < 0 ? path : path[..end];
-            var operation =
-                _plainOperations.Rent(OpCode.Create, ancestor, static (in _, ref _) => default, acceptedError: ErrorCode.NodeExists);
-            CreateRecords.Write(new(operation.Record), chroot, ancestor, default, ZnodeKind.Persistent, null, null);
+            var operation = _plainOperations.Rent(op, ancestor, static (in _, ref _) => default, acceptedError: ErrorCode.NodeExists);
+            CreateRecords.Write(new(operation.Record), chroot, ancestor, default, kind, null, null);
             try
             {
                 await Begin(operation, cancellationToken).ConfigureAwait(IsSimulated);
@@ -336,11 +346,9 @@ public sealed partial class ZooClient
 
     private void Check(string path, bool isSequential = false)
     {
-        ArgumentNullException.ThrowIfNull(path);
         if (Volatile.Read(ref _isDisposed) != 0)
             throw AfterDispose();
-        if (ZnodePath.Fault(path, isSequential) is { } fault)
-            throw new ArgumentException($"'{path}' is not a path of a znode: it {fault}.", nameof(path));
+        ZnodePath.Checked(path, isSequential);
     }
 
     /// <summary>
@@ -392,7 +400,7 @@ public sealed partial class ZooClient
     /// <summary>Whether an operation may be sent. If not, it returns to its pool.</summary>
     private bool MayBegin<T>(ClientOperation<T> operation, CancellationToken cancellationToken, out ZooException? problem)
     {
-        var most = _options.FrameBytes - RequestHeader.Length;
+        var most = _options.MaxRequestBytes - RequestHeader.Length;
         problem = operation.Record.Length <= most
             ? null
             : new RequestTooLongException(operation.Op, operation.Path, operation.Record.Length, most);

@@ -2,9 +2,7 @@ using System.Text;
 
 namespace Quorate;
 
-/// <summary>
-/// Watches. The kernel's client session keeps the set of watches; this part maps the servers' paths to the callers that wait.
-/// </summary>
+// Watches. The kernel's client session keeps the set of watches; this part maps the servers' paths to the callers that wait.
 public sealed partial class ZooClient
 {
     private readonly Dictionary<(string Path, ClientWatchKinds Kind), TaskCompletionSource<ZnodeEvent>> _once = [];
@@ -49,7 +47,7 @@ public sealed partial class ZooClient
     public async ValueTask<ZnodeWatch> WatchAsync(string path, bool isRecursive = false, CancellationToken cancellationToken = default)
     {
         Check(path);
-        var watch = new ZnodeWatch(this, path, Absolute(path), isRecursive, _options.EventsMax);
+        var watch = new ZnodeWatch(this, path, Absolute(path), isRecursive, _options.MaxQueuedEvents);
         try
         {
             await BeginWatch(watch, cancellationToken).ConfigureAwait(IsSimulated);
@@ -80,20 +78,6 @@ public sealed partial class ZooClient
             watches.Add(watch);
             return Begin(operation, cancellationToken);
         }
-    }
-
-    /// <summary>
-    /// Watches a znode with a callback instead of <c>await foreach</c>. The callback gets each event in order, one at a time. Its
-    /// exceptions go to <see cref="ZooClientOptions.CallbackFailed"/>, and the next event follows. If the watch ends before it is disposed,
-    /// the reason goes there too.
-    /// </summary>
-    public async ValueTask<ZnodeWatch> WatchAsync(
-        string path, Action<ZnodeEvent> changed, bool isRecursive = false, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(changed);
-        var watch = await WatchAsync(path, isRecursive, cancellationToken).ConfigureAwait(IsSimulated);
-        _ = CallBack(watch, changed);
-        return watch;
     }
 
     /// <summary>
@@ -223,30 +207,6 @@ public sealed partial class ZooClient
         };
         var value = await Begin(operation, cancellationToken).ConfigureAwait(IsSimulated);
         return new(value, changed!);
-    }
-
-    private async Task CallBack(ZnodeWatch watch, Action<ZnodeEvent> changed)
-    {
-        try
-        {
-            await foreach (var what in watch.WithCancellation(CancellationToken.None).ConfigureAwait(IsSimulated))
-                try
-                {
-                    changed(what);
-                }
-                catch (Exception problem)
-                {
-                    Report(problem);
-                }
-        }
-        catch (ZooException) when (Volatile.Read(ref _isDisposed) != 0)
-        {
-            // The session is closed.
-        }
-        catch (ZooException problem)
-        {
-            Report(problem);
-        }
     }
 
     private string Absolute(string path) => _servers.Chroot.Length == 0 ? path : path == "/" ? _servers.Chroot : _servers.Chroot + path;

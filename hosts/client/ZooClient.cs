@@ -6,20 +6,16 @@ using System.Text;
 namespace Quorate;
 
 /// <summary>
-/// A session with a service that speaks the ZooKeeper protocol, such as Quorate or ZooKeeper. The client reconnects to any of the servers
-/// while the session lives, pipelines requests, and sets watches again. It is safe for use by many threads.
+/// A single session with Quorate or ZooKeeper, for code that depends on its session. Other code uses <see cref="QuorateConnection"/>. The
+/// client reconnects to any of the servers while the session lives, pipelines requests, and sets watches again. It is thread-safe.
 /// </summary>
 /// <remarks>
-/// A client lives as long as its session. After the session has expired, every call fails with <see cref="SessionExpiredException"/>. Open
-/// a new client then, and do not carry out decisions made under the old session.
+/// After the session has expired, every call fails with <see cref="SessionExpiredException"/>. Continue in a new session then, and do not
+/// carry out decisions made under the old one. Paths begin with a slash, and are below the chroot.
 /// <para>
 /// Requests are carried out in the order of the calls. Without a connection they wait for the next one. Requests that were outstanding when
 /// a connection was lost fail with <see cref="ConnectionLossException"/>, or with <see cref="UnknownOutcomeException"/> if they may have
 /// been carried out.
-/// </para>
-/// <para>
-/// All decisions are made by <see cref="Quorate.Kernel.Clients.ClientSession"/>, which the simulator runs as well. This class passes events
-/// to it, one at a time, and carries out its effects.
 /// </para>
 /// </remarks>
 public sealed partial class ZooClient : IAsyncDisposable
@@ -68,9 +64,9 @@ public sealed partial class ZooClient : IAsyncDisposable
             SessionTimeout = options.SessionTimeout,
             AcceptsReadOnly = options.AcceptsReadOnly,
             ClockDrift = options.ClockDrift,
-            OutstandingMax = options.OutstandingMax,
-            FrameBytes = options.FrameBytes,
-            SetWatchesBytes = Math.Min(RearmingBytes, options.FrameBytes),
+            MaxOutstandingRequests = options.MaxOutstandingRequests,
+            FrameBytes = options.MaxRequestBytes,
+            SetWatchesBytes = Math.Min(RearmingBytes, options.MaxRequestBytes),
         };
         _client = new(settings, options.Seed ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
         _timer = _transport.Time.CreateTimer(
@@ -140,15 +136,12 @@ public sealed partial class ZooClient : IAsyncDisposable
     /// <summary>The session timeout that the server granted.</summary>
     public TimeSpan SessionTimeout => Ask(static client => client.Timeout);
 
-    /// <summary>The highest zxid seen in a reply or an event.</summary>
-    public Zxid Seen => Ask(static client => client.LastZxidSeen);
-
     /// <summary>
     /// The fence: before this instant of <see cref="Now"/>, the session cannot have ended unless this client has closed it. From then on,
     /// it may have expired. The fence advances with each request that a leader confirms. If <see cref="ArePongsConfirmed"/> is false, only
     /// writes advance it; once there has been an election or a lock, the client sends such writes itself.
     /// </summary>
-    public Instant FenceAt => _failure is null ? Ask(static client => client.FenceAt) : Instant.Origin;
+    internal Instant FenceAt => _failure is null ? Ask(static client => client.FenceAt) : Instant.Origin;
 
     /// <summary>
     /// Whether a pong proves that the current leader has renewed the session. Quorate servers announce that in the handshake. ZooKeeper
@@ -157,7 +150,7 @@ public sealed partial class ZooClient : IAsyncDisposable
     public bool ArePongsConfirmed => Ask(static client => client.ArePongsConfirmed);
 
     /// <summary>The current time of the client's clock, which continues while the computer is suspended.</summary>
-    public Instant Now => NowOf(_transport.Time);
+    internal Instant Now => NowOf(_transport.Time);
 
     /// <summary>The clock and timers of the client's transport.</summary>
     public TimeProvider Time => _transport.Time;
@@ -260,7 +253,7 @@ public sealed partial class ZooClient : IAsyncDisposable
         if (!_options.CreateChroot)
             throw new ArgumentException(
                 $"The chroot {_servers.Chroot} of '{_servers}' does not exist. Create it, or let the client do it: CreateChroot = true.");
-        await CreateAncestors("", _servers.Chroot, cancellationToken).ConfigureAwait(IsSimulated);
+        await CreateAncestors("", _servers.Chroot, ZnodeKind.Persistent, cancellationToken).ConfigureAwait(IsSimulated);
     }
 
     internal static Instant NowOf(TimeProvider time) =>

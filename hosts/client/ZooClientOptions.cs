@@ -28,21 +28,21 @@ public sealed record ZooClientOptions
     /// <summary>
     /// The largest number of outstanding requests. Further requests fail at once with <see cref="TooManyRequestsException"/>.
     /// </summary>
-    public int OutstandingMax { get; init; } = 10_000;
+    public int MaxOutstandingRequests { get; init; } = 10_000;
 
     /// <summary>
     /// The largest request in bytes; the servers' jute.maxbuffer. A longer request fails without being sent, and the connection is kept.
     /// </summary>
-    public int FrameBytes { get; init; } = 1_048_575;
+    public int MaxRequestBytes { get; init; } = 1_048_575;
 
     /// <summary>The largest reply in bytes. If a server sends a longer one, the client disconnects from it.</summary>
-    public int AnswerBytesMax { get; init; } = 64 << 20;
+    public int MaxReplyBytes { get; init; } = 64 << 20;
 
     /// <summary>
     /// The largest number of queued events of a watch. If there are more, the watch ends with an error, and the reader must read the znodes
     /// again.
     /// </summary>
-    public int EventsMax { get; init; } = 100_000;
+    public int MaxQueuedEvents { get; init; } = 100_000;
 
     /// <summary>Whether to create the chroot if it does not exist. If false, a missing chroot is an error.</summary>
     public bool CreateChroot { get; init; }
@@ -61,8 +61,8 @@ public sealed record ZooClientOptions
     public TimeSpan LockDelay { get; init; }
 
     /// <summary>
-    /// Receives the exceptions that your event handlers and watch callbacks throw. If null, they are thrown again on a thread of the pool,
-    /// where, as from a timer's callback, they end the process.
+    /// Receives the exceptions that your event handlers throw. If null, they are thrown again on a thread of the pool, where, as
+    /// from a timer's callback, they end the process.
     /// </summary>
     public Action<Exception>? CallbackFailed { get; init; }
 
@@ -97,10 +97,10 @@ public sealed record ZooClientOptions
             ConnectTimeout > TimeSpan.Zero || ConnectTimeout == Timeout.InfiniteTimeSpan, nameof(ConnectTimeout),
             "must be positive, or infinite");
         Demand(CloseTimeout >= TimeSpan.Zero || CloseTimeout == Timeout.InfiniteTimeSpan, nameof(CloseTimeout), "must not be negative");
-        Demand(AnswerBytesMax >= 1024, nameof(AnswerBytesMax), "must be at least 1024");
+        Demand(MaxReplyBytes >= 1024, nameof(MaxReplyBytes), "must be at least 1024");
         Demand(SessionFolder is not "", nameof(SessionFolder), "must name a folder, or be null");
         Demand(LockDelay >= TimeSpan.Zero && LockDelay <= SessionFile.LockDelayMax, nameof(LockDelay), "must be from zero to a minute");
-        Demand(EventsMax >= 1, nameof(EventsMax), "must be at least 1");
+        Demand(MaxQueuedEvents >= 1, nameof(MaxQueuedEvents), "must be at least 1");
         return this with { ConnectTimeout = Counted(ConnectTimeout), CloseTimeout = Counted(CloseTimeout) };
     }
 

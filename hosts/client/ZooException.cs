@@ -78,14 +78,14 @@ public sealed class QuotaExceededException(OpCode operation, string? path)
 
 /// <summary>The watch does not exist.</summary>
 public sealed class NoWatcherException(OpCode operation, string? path)
-    : ZooException(ErrorCode.NoWatcher, operation, path, $"this session has no such watch on {path}.");
+    : ZooException(ErrorCode.NoWatcher, operation, path, $"This session has no such watch on {path}.");
 
 /// <summary>The server rejected a credential. The session has ended.</summary>
 public sealed class AuthFailedException(OpCode operation, string? path) : ZooException(ErrorCode.AuthFailed, operation, path,
     "The server rejected a credential (AddAuthAsync): it does not know the scheme, or does not accept the credential. " +
     "The session is closed. Check the scheme, the user and the password.");
 
-/// <summary>The session has ended. Its ephemeral znodes are deleted. Open a new client for a new session.</summary>
+/// <summary>The session has ended. Its ephemeral znodes are deleted. A <see cref="QuorateConnection"/> opens the next one.</summary>
 public sealed class SessionExpiredException(OpCode operation, string? path, string reason)
     : ZooException(ErrorCode.SessionExpired, operation, path, reason);
 
@@ -101,7 +101,7 @@ public sealed class TooManyRequestsException(OpCode operation, string? path, str
 public sealed class RequestTooLongException(OpCode operation, string? path, int length, int most) : ZooException(
     ErrorCode.BadArguments, operation, path,
     $"{ClientErrors.Describe(operation, path)} was not sent: it has {length} bytes, and {most} are allowed " +
-    "(ZooClientOptions.FrameBytes, which must equal jute.maxbuffer of the servers).");
+    "(ZooClientOptions.MaxRequestBytes, which must equal jute.maxbuffer of the servers).");
 
 /// <summary>
 /// The members of the ensemble were not changed: reconfig is disabled, another reconfig is in progress, or a new member is not connected or

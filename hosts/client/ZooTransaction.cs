@@ -4,14 +4,14 @@ namespace Quorate;
 /// <remarks>Chain the operations, then call <see cref="CommitAsync"/> once. Not thread-safe.</remarks>
 public sealed class ZooTransaction
 {
-    private readonly ZooClient _client;
+    private readonly SessionSource _sessions;
     private readonly Arena _record = new(256, 64 << 10);
     private readonly List<(OpCode Op, string Path, bool IsSequential)> _operations = [];
     private readonly string _chroot;
     private ContenderHandle? _requiredLock;
     private bool _isSent;
 
-    internal ZooTransaction(ZooClient client, string chroot) => (_client, _chroot) = (client, chroot);
+    internal ZooTransaction(SessionSource sessions, string chroot) => (_sessions, _chroot) = (sessions, chroot);
 
     /// <summary>Adds the creation of a znode. Its result has the path, with the sequence number of a sequential znode.</summary>
     public ZooTransaction Create(
@@ -56,7 +56,9 @@ public sealed class ZooTransaction
             return [];
         MultiHeader.WriteEnd(new(_record));
         var paths = string.Join(", ", _operations.Select(static operation => operation.Path));
-        var results = await _client.CommitAsync(_record.Written, paths, _requiredLock, cancellationToken).ConfigureAwait(IsSimulated);
+        var results = await _sessions
+            .Request(client => client.CommitAsync(_record.Written, paths, _requiredLock, cancellationToken), cancellationToken)
+            .ConfigureAwait(IsSimulated);
         for (var i = 0; i < results.Count; i++)
             if (results[i].Error is not (ErrorCode.Ok or ErrorCode.RuntimeInconsistency))
                 throw new TransactionFailedException(
@@ -98,10 +100,7 @@ public sealed class ZooTransaction
 
     private JuteWriter Add(OpCode op, string path, bool isSequential = false)
     {
-        ArgumentNullException.ThrowIfNull(path);
-        if (ZnodePath.Fault(path, isSequential) is { } fault)
-            throw new ArgumentException($"'{path}' is not a path of a znode: it {fault}.", nameof(path));
-        _operations.Add((op, path, isSequential));
+        _operations.Add((op, ZnodePath.Checked(path, isSequential), isSequential));
         var writer = new JuteWriter(_record);
         RequestRecord.Operation(writer, op);
         return writer;
@@ -126,13 +125,13 @@ public sealed class TransactionFailedException : ZooException
         : base(problem.Code, OpCode.Multi, problem.Path, isGuard
             ? $"The transaction was not carried out: {problem.Path} is no longer held."
             : $"Operation {failed} of the transaction failed, so none was carried out: {problem.Message}") =>
-        (Failed, Problem, Results) = (failed, problem, results);
+        (FailedIndex, Error, Results) = (failed, problem, results);
 
     /// <summary>The index of the failed operation, from 0.</summary>
-    public int Failed { get; }
+    public int FailedIndex { get; }
 
     /// <summary>The error of the failed operation.</summary>
-    public ZooException Problem { get; }
+    public ZooException Error { get; }
 
     /// <summary>One result for each operation; empty if the transaction was not sent.</summary>
     public IReadOnlyList<TransactionResult> Results { get; }

@@ -155,10 +155,10 @@ public sealed class MemoryEnsemble : IDisposable
     /// progress.
     /// </summary>
     /// <exception cref="InvalidOperationException">There is no leader.</exception>
-    public void ExpireSession(long session)
+    public void ExpireSession(SessionId session)
     {
         var id = new byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(id, session);
+        BinaryPrimitives.WriteInt64LittleEndian(id, session.Value);
         if (_time.RunsByItself)
             SpinWait.SpinUntil(() => Leader is not null, ElectionTimeout);
         var leader = Leader ?? throw new InvalidOperationException("There is no leader, and only a leader can close a session.");

@@ -35,7 +35,7 @@ internal sealed class ContenderClient : IActor
     private ulong _lastTicket;
     private Instant _nextStep;
     private bool _breaks, _actsNextStep, _isFinishing, _hasHadLastLock;
-    private Ending _ending;
+    private LeaseEndReason _ending;
 
     /// <param name="plan">The plan of the client.</param>
     /// <param name="workload">The lock workload.</param>
@@ -78,11 +78,11 @@ internal sealed class ContenderClient : IActor
         int? place = LockMode.TryParseNumber(name, out var number) ? number : null;
         if (_lock is not null && _contender!.MayAct(now, FenceAt))
             return new(Activity.Holding) { Place = place, Lease = FenceAt - now, Token = _lock.Token };
-        if (_lock is not null || _ending == Ending.Fenced)
+        if (_lock is not null || _ending == LeaseEndReason.Fenced)
             return new(Activity.Fenced) { Lease = TimeSpan.Zero };
         if (_driver.Client is not { State: SessionState.Connected })
             return new(Activity.Connecting);
-        return place is null || _ending != Ending.None ? new(Activity.Joining) : new(Activity.Waiting) { Place = place };
+        return place is null || _ending != LeaseEndReason.None ? new(Activity.Joining) : new(Activity.Waiting) { Place = place };
     }
 
     public void Start()
@@ -174,7 +174,7 @@ internal sealed class ContenderClient : IActor
             return;
         var (mode, sharing) = _workload.Modes[(int)_ports.Random.Below((ulong)_workload.Modes.Count)];
         var hasPatience = _isFinishing || (int)_ports.Random.Below(1000) >= _workload.TimesOut;
-        (_sharing, _places, _stepsAsHolder, _ending) = (sharing, mode.Permits, 0, Ending.None);
+        (_sharing, _places, _stepsAsHolder, _ending) = (sharing, mode.Permits, 0, LeaseEndReason.None);
         _contender = new(
             new()
             {

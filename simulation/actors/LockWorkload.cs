@@ -6,7 +6,7 @@ namespace Quorate.Simulation.Actors;
 /// <summary>A workload of a client that contends for locks. Probabilities are per thousand steps.</summary>
 internal sealed record LockWorkload
 {
-    private static readonly LockMode Reader = LockMode.Read(QueueLayout.Kazoo);
+    private static readonly LockMode Reader = LockMode.Read(LeaseLayout.Kazoo);
 
     /// <summary>The name of the workload.</summary>
     public required string Name { get; init; }
@@ -92,7 +92,7 @@ internal sealed record LockWorkload
         Modes =
         [
             (LockMode.Election(), LockSharing.Exclusive), (LockMode.Lock(), LockSharing.Exclusive),
-            (LockMode.Lock(QueueLayout.Kazoo), LockSharing.Exclusive), (LockMode.Write(), LockSharing.Exclusive),
+            (LockMode.Lock(LeaseLayout.Kazoo), LockSharing.Exclusive), (LockMode.Write(), LockSharing.Exclusive),
             (LockMode.Read(), LockSharing.Shared), (Reader, LockSharing.Shared), (LockMode.Semaphore(1), LockSharing.Exclusive),
             (LockMode.Semaphore(2), LockSharing.Counted), (LockMode.Semaphore(3), LockSharing.Counted),
         ],
@@ -121,7 +121,7 @@ internal sealed record LockWorkload
             Name = "sharer", Queue = "/queues/shared",
             Modes =
             [
-                (Reader, LockSharing.Shared), (Reader, LockSharing.Shared), (LockMode.Write(QueueLayout.Kazoo), LockSharing.Exclusive),
+                (Reader, LockSharing.Shared), (Reader, LockSharing.Shared), (LockMode.Write(LeaseLayout.Kazoo), LockSharing.Exclusive),
             ],
             Releases = 60, Cancels = 10, TimesOut = 200,
         },

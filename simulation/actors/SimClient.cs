@@ -50,7 +50,7 @@ internal sealed class SimClient : ClientActor
 
     private bool HasSteps => !IsFinishing && _progress.Step < _workload.Steps;
 
-    private bool MayStep => HasSteps && Unanswered < _workload.OutstandingMax;
+    private bool MayStep => HasSteps && Unanswered < _workload.MaxOutstandingRequests;
 
     public override void Start() => Begin();
 

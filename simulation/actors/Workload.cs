@@ -16,7 +16,7 @@ internal sealed record Workload
     public int Burst { get; init; } = 2;
 
     /// <summary>The maximum number of outstanding requests.</summary>
-    public int OutstandingMax { get; init; } = 4;
+    public int MaxOutstandingRequests { get; init; } = 4;
 
     /// <summary>The number of subtrees: /i0, /i1, …, or /isle0, /isle1, … if each client keeps to one of them.</summary>
     public int Islands { get; init; } = 3;
@@ -103,9 +103,9 @@ internal sealed record Workload
         {
             "mixed" => workload,
             "islands" => workload with { KeepsToOneIsland = true, Containers = false, Acls = false, Watches = false, Vanishings = 0 },
-            "watchers" => workload with { Islands = 1, Containers = false, Acls = false, Reconnects = 30, OutstandingMax = 8 },
+            "watchers" => workload with { Islands = 1, Containers = false, Acls = false, Reconnects = 30, MaxOutstandingRequests = 8 },
             "churn" => workload with { Reconnects = 60, Closes = 30, Vanishings = 10 },
-            "pipeline" => workload with { Burst = 32, OutstandingMax = 64, Reconnects = 10, Closes = 0, Vanishings = 0 },
+            "pipeline" => workload with { Burst = 32, MaxOutstandingRequests = 64, Reconnects = 10, Closes = 0, Vanishings = 0 },
             "readers" => workload with { OnlyReads = true, Reconnects = 0, Closes = 0, Vanishings = 0 },
             "syncers" => workload with { OnlyReads = true, Syncs = true, Watches = false, Reconnects = 0, Closes = 0, Vanishings = 0 },
             "sleepers" => workload with
@@ -138,7 +138,7 @@ internal sealed record Workload
                 Islands = 2,
                 Ephemerals = false,
                 Misuses = false,
-                OutstandingMax = 1,
+                MaxOutstandingRequests = 1,
                 ThinkTime = plan.ThinkTime + TimeSpan.FromMilliseconds(30),
             },
             _ => throw new ArgumentException($"Unknown workload {plan.Workload}."),

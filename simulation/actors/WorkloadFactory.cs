@@ -58,7 +58,7 @@ internal static class WorkloadFactory
         ClockDrift = world.Scenario.AssumedDrift,
         FrameBytes = world.Scenario.Limits.FrameBytes,
         SetWatchesBytes = 1024,
-        OutstandingMax = plan.OutstandingMax,
+        MaxOutstandingRequests = plan.MaxOutstandingRequests,
     };
 
     private static bool Answers(World world, int caller, int callee) =>

@@ -156,7 +156,7 @@ internal static class Knobs
         Knob<ClientPlan>.Of("spread", c => c.Spread, (c, v) => c with { Spread = v }),
         Knob<ClientPlan>.Of("operations", c => c.Operations, (c, v) => c with { Operations = v }),
         Knob<ClientPlan>.Of("names", c => c.NameCount, (c, v) => c with { NameCount = v }),
-        Knob<ClientPlan>.Of("outstanding", c => c.OutstandingMax, (c, v) => c with { OutstandingMax = v }),
+        Knob<ClientPlan>.Of("outstanding", c => c.MaxOutstandingRequests, (c, v) => c with { MaxOutstandingRequests = v }),
         Knob<ClientPlan>.Of("think", c => c.ThinkTime, (c, v) => c with { ThinkTime = v }),
         Knob<ClientPlan>.Of("session", c => c.SessionTimeout, (c, v) => c with { SessionTimeout = v }),
         Knob<ClientPlan>.Of("guarded", c => c.WritesGuarded, (c, v) => c with { WritesGuarded = v }),

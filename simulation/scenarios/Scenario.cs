@@ -300,7 +300,7 @@ internal sealed record ClientPlan
     public int NameCount { get; init; } = 3;
 
     /// <summary>The number of unanswered requests at which the real client of a recipe refuses further ones.</summary>
-    public int OutstandingMax { get; init; } = 10_000;
+    public int MaxOutstandingRequests { get; init; } = 10_000;
 
     /// <summary>The mean time between a reply and the next request.</summary>
     public TimeSpan ThinkTime { get; init; } = TimeSpan.FromMilliseconds(10);

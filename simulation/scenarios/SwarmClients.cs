@@ -55,7 +55,7 @@ internal static class SwarmClients
         ClientPlan Obstructed(ClientPlan plan) =>
             plan.Number == 1 && IsOrdinary(plan) ? plan with { Workload = Obstructor.Name, ThinkTime = TimeSpan.FromMilliseconds(50) }
             : LockWorkload.Of(plan.Workload) is null ? plan
-            : plan with { OutstandingMax = Pick(ref chance, 1, 1, 2, plan.OutstandingMax) };
+            : plan with { MaxOutstandingRequests = Pick(ref chance, 1, 1, 2, plan.MaxOutstandingRequests) };
     }
 
     /// <summary>Draws the settings and limits under which all clients can do their work.</summary>

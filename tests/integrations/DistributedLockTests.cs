@@ -78,7 +78,7 @@ public sealed class DistributedLockTests : IAsyncDisposable
         await handle.DisposeAsync();
         handle.Dispose();
         await using var next = await _locks.AcquireLockAsync("x", TimeSpan.Zero, Cancel);
-        await Until(() => handle.Lease.Ended.IsCancellationRequested);
+        await Until(() => handle.Lease.CancellationToken.IsCancellationRequested);
         Assert.False(lost.IsCancellationRequested);
         Assert.Throws<ObjectDisposedException>(() => handle.HandleLostToken);
     }

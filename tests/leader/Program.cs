@@ -21,7 +21,7 @@ async Task<long> Lead()
     while (true)
         try
         {
-            var client = await connection.GetAsync();
+            var client = await connection.GetSessionAsync();
             return (await client.Election("/billing").AcquireLeadershipAsync()).FencingToken;
         }
         catch (ZooException error)

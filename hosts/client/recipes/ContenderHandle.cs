@@ -14,7 +14,7 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
     private CancellationToken _cancellation;
     private bool _isAcquired;   // set under the lock of ZooClient
     private bool _isClosedByOwner;
-    private Ending _ending;
+    private LeaseEndReason _ending;
     private int _isReleased, _isEndReported;
 
     private ContenderHandle(ZooClient client, string queue, Contender contender)
@@ -30,7 +30,7 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
     /// <param name="mode">The lock mode.</param>
     /// <param name="options">The options of the queue.</param>
     /// <param name="timeout">How long to wait; null for no limit.</param>
-    public static ContenderHandle Begin(ZooClient client, string queue, LockMode mode, QueueOptions options, TimeSpan? timeout) =>
+    public static ContenderHandle Begin(ZooClient client, string queue, LockMode mode, LeaseOptions options, TimeSpan? timeout) =>
         new(client, queue, new(options.Settings(client, queue, mode, timeout), client.NewSeed()));
 
     public ZooClient Client => _client;
@@ -46,24 +46,24 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
     /// <summary>
     /// Why the lock has ended. A caller that sees the fence reached before the client has processed it gets that reason as well.
     /// </summary>
-    public Ending Ending
+    public LeaseEndReason EndReason
     {
         get
         {
             var mayAct = MayAct;   // read first: if the lock ends now for another reason, the reason is known below
-            if (_ending != Ending.None)
+            if (_ending != LeaseEndReason.None)
                 return _ending;
-            return Volatile.Read(ref _isReleased) != 0 ? Ending.Released : !_isAcquired || mayAct ? Ending.None : Ending.Fenced;
+            return Volatile.Read(ref _isReleased) != 0 ? LeaseEndReason.Released : !_isAcquired || mayAct ? LeaseEndReason.None : LeaseEndReason.Fenced;
         }
     }
 
     /// <summary>Whether the holder was told to stop because the deadline is near.</summary>
     public bool IsNearDeadline { get; set; }
 
-    /// <summary>Why the holder lost the lock; <see cref="Ending.None"/> if it chose to release it or to close the session.</summary>
-    public Ending Loss => _isClosedByOwner ? Ending.None : Ending switch
+    /// <summary>Why the holder lost the lock; <see cref="LeaseEndReason.None"/> if it chose to release it or to close the session.</summary>
+    public LeaseEndReason Loss => _isClosedByOwner ? LeaseEndReason.None : EndReason switch
     {
-        Ending.Released => IsNearDeadline ? Ending.Fenced : Ending.None,
+        LeaseEndReason.Released => IsNearDeadline ? LeaseEndReason.Fenced : LeaseEndReason.None,
         var other => other,
     };
 
@@ -75,7 +75,7 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
 
     public override bool IgnoresLeave => _isAcquired && Volatile.Read(ref _isReleased) == 0;
 
-    public override bool IsHeld => _isAcquired && _ending == Ending.None;
+    public override bool IsHeld => _isAcquired && _ending == LeaseEndReason.None;
 
     /// <summary>When the lock has ended, or will end unless the session is confirmed.</summary>
     public Instant Deadline => EndedAt == Instant.Never ? _client.FenceAt : EndedAt;
@@ -138,14 +138,14 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
 
     public override void Fail(Exception problem)
     {
-        End(Ending.SessionOver, ClientErrors.ClientFailed(OpCode.Create, _queue, problem));
+        End(LeaseEndReason.SessionOver, ClientErrors.ClientFailed(OpCode.Create, _queue, problem));
         _client.Deliver(new TaskResult<ContenderHandle>(_left, this));
     }
 
-    private void End(Ending reason, Exception? why)
+    private void End(LeaseEndReason reason, Exception? why)
     {
-        EndedAt = reason == Ending.Fenced ? Instant.Earlier(_client.Now, _client.FenceAt) : _client.Now;
-        _isClosedByOwner = reason == Ending.SessionOver && _client.IsClosing;
+        EndedAt = reason == LeaseEndReason.Fenced ? Instant.Earlier(_client.Now, _client.FenceAt) : _client.Now;
+        _isClosedByOwner = reason == LeaseEndReason.SessionOver && _client.IsClosing;
         _ending = reason;
         if (!_isAcquired)
             _client.Deliver(
@@ -156,11 +156,11 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
     /// <summary>Returns the exception for a caller that waits; null if others held the lock until its timeout.</summary>
     private Exception? ReasonOf(in RecipeEffect effect) => effect.Reason switch
     {
-        Ending.TimedOut => _contender.HasSeenQueue ? null : ClientErrors.NotAnswered(_queue),
-        Ending.Released =>
+        LeaseEndReason.TimedOut => _contender.HasSeenQueue ? null : ClientErrors.NotAnswered(_queue),
+        LeaseEndReason.Released =>
             new OperationCanceledException($"The wait for {_queue} ended: it was canceled, or its election was disposed.", _cancellation),
-        Ending.Refused when IsRefusedHere => ClientErrors.OfThisClient(effect.Error, OpCode.Create, _queue),
-        Ending.Refused => ClientErrors.Of(effect.Error, OpCode.Create, _queue),
+        LeaseEndReason.Refused when IsRefusedHere => ClientErrors.OfThisClient(effect.Error, OpCode.Create, _queue),
+        LeaseEndReason.Refused => ClientErrors.Of(effect.Error, OpCode.Create, _queue),
         _ => _client.ContenderGone(_queue),
     };
 

@@ -1,15 +1,16 @@
 namespace Quorate;
 
 /// <summary>The queue of a lock or an election. A wait in it can span sessions; a lease never does.</summary>
-internal sealed class ContenderQueue(SessionSource sessions, string path, QueueOptions? options)
+internal sealed class ContenderQueue(SessionSource sessions, string path, LeaseOptions? options)
 {
-    private readonly QueueOptions _options = options ?? new();
+    private readonly LeaseOptions _options = options ?? new();
 
-    public string Path { get; } = Checked(path);
+    public string Path { get; } = ZnodePath.Checked(path) != "/" ? path : throw new ArgumentException(
+        "'/' cannot be the path of a lock or election: the root holds other znodes. Write a path such as '/printer'.", nameof(path));
 
     public SessionSource Sessions => sessions;
 
-    public QueueLayout Layout => _options.Layout;
+    public LeaseLayout Layout => _options.Layout;
 
     /// <summary>Joins the queue and waits for the lease. Returns null if others held it until the timeout.</summary>
     /// <param name="kind">What to ask for.</param>
@@ -65,11 +66,4 @@ internal sealed class ContenderQueue(SessionSource sessions, string path, QueueO
     private TimeSpan SessionWait(TimeSpan? timeout) => timeout is { } waitMax && sessions.Connection is { } connection
         ? ZooClientOptions.Counted(new(Math.Max(waitMax.Ticks, connection.Options.SessionTimeout.Ticks / 3)))
         : Timeout.InfiniteTimeSpan;
-
-    private static string Checked(string path)
-    {
-        ArgumentNullException.ThrowIfNull(path);
-        var fault = path == "/" ? "is the root, which holds other znodes" : ZnodePath.Fault(path);
-        return fault is null ? path : throw new ArgumentException($"'{path}' is not a path for a queue: it {fault}.", nameof(path));
-    }
 }

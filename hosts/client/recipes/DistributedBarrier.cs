@@ -9,16 +9,12 @@ public sealed class DistributedBarrier
     /// <summary>Creates a barrier that you can use until the session ends.</summary>
     /// <param name="client">The session to use.</param>
     /// <param name="path">The znode of the barrier. It is persistent, so the barrier outlives the session.</param>
-    public DistributedBarrier(ZooClient client, string path)
-        : this(new SessionSource(client), path) { }
+    public DistributedBarrier(ZooClient client, string path) => (_sessions, _path) = (new(client), ZnodePath.Checked(path));
 
     /// <summary>Creates a barrier whose calls wait for a session, and continue in the next session if theirs ends.</summary>
     /// <param name="connection">The connection to use.</param>
     /// <param name="path">The znode of the barrier. It is persistent, so the barrier outlives the session.</param>
-    public DistributedBarrier(QuorateConnection connection, string path)
-        : this(new SessionSource(connection), path) { }
-
-    private DistributedBarrier(SessionSource sessions, string path) => (_sessions, _path) = (sessions, path);
+    public DistributedBarrier(QuorateConnection connection, string path) => (_sessions, _path) = (new(connection), ZnodePath.Checked(path));
 
     /// <summary>Raises the barrier. Returns false if it was raised already.</summary>
     /// <exception cref="UnknownOutcomeException">

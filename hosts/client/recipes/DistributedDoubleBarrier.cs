@@ -18,7 +18,7 @@ public sealed class DistributedDoubleBarrier(ZooClient client, string path, int 
     private const string Ready = "ready";
 
     private readonly string _own = ZnodePath.Child(path, Checked(name) ?? $"party-{client.NewSeed():x16}");
-    private readonly string _ready = ZnodePath.Child(path, Ready);
+    private readonly string _ready = ZnodePath.Child(ZnodePath.Checked(path), Ready);
     private readonly int _participants = participants > 0
         ? participants
         : throw new ArgumentOutOfRangeException(nameof(participants), participants, "A barrier needs at least one party.");

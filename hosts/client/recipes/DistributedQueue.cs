@@ -32,7 +32,7 @@ public sealed class DistributedQueue
         : this(new SessionSource(connection), path) { }
 
     private DistributedQueue(SessionSource sessions, string path) =>
-        (_sessions, _items, _line) = (sessions, ZnodePath.Child(path, "items"), ZnodePath.Child(path, "line"));
+        (_sessions, _items, _line) = (sessions, ZnodePath.Child(ZnodePath.Checked(path), "items"), ZnodePath.Child(path, "line"));
 
     /// <summary>Adds an item, and returns the path of its znode.</summary>
     /// <exception cref="UnknownOutcomeException">The connection was lost. The item may have been added.</exception>

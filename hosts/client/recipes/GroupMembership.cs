@@ -25,7 +25,6 @@ public sealed class GroupMembership : IAsyncDisposable
         QuorateConnection connection, string path, string name, ReadOnlyMemory<byte> data = default,
         CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(path);
         ArgumentNullException.ThrowIfNull(name);
         if (ZnodePath.NameFault(name) is { } fault)
             throw new ArgumentException($"'{name}' cannot be a member's name: it {fault}.", nameof(name));

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Quorate;
 
-/// <summary>Who leads. These methods do not make the caller a candidate.</summary>
+// Who leads. These methods do not make the caller a candidate.
 public sealed partial class LeaderElection
 {
     private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(1);

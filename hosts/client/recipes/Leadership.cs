@@ -25,12 +25,12 @@ public sealed class Leadership : Lease
     {
         lock (_gate)
         {
-            if (Ended.IsCancellationRequested)
+            if (CancellationToken.IsCancellationRequested)
                 return;
             if (_progress is null)
             {
                 _progress = Handle.Client.Time.CreateTimer(_ => Overdue(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-                Ended.UnsafeRegister(static timer => ((ITimer)timer!).Dispose(), _progress);
+                CancellationToken.UnsafeRegister(static timer => ((ITimer)timer!).Dispose(), _progress);
             }
             _progressTimeout = timeout;
             _progress.Change(timeout, Timeout.InfiniteTimeSpan);
@@ -44,7 +44,7 @@ public sealed class Leadership : Lease
     public void Resign(Exception reason)
     {
         ArgumentNullException.ThrowIfNull(reason);
-        if (Ended.IsCancellationRequested || Interlocked.CompareExchange(ref _resignation, reason, null) is not null)
+        if (CancellationToken.IsCancellationRequested || Interlocked.CompareExchange(ref _resignation, reason, null) is not null)
             return;
         _ = ReleaseSoon();
         Resigned?.Invoke();
@@ -57,7 +57,7 @@ public sealed class Leadership : Lease
     private async Task ReleaseSoon()
     {
         await Task.Delay(Handle.Client.SessionTimeout / 10, Handle.Client.Time).ConfigureAwait(IsSimulated);
-        if (!Ended.IsCancellationRequested)
+        if (!CancellationToken.IsCancellationRequested)
             await Handle.Release().ConfigureAwait(IsSimulated);
     }
 }

@@ -27,24 +27,27 @@ public abstract class Lease : IAsyncDisposable
     /// <summary>The znode of this lease.</summary>
     public string Path => _handle.Path;
 
+    /// <summary>How long the lease lasts unless the service confirms the session again; zero once it has ended.</summary>
+    public TimeSpan TimeLeft => MayAct && _handle.Deadline - _handle.Client.Now is { Ticks: > 0 } left ? left : TimeSpan.Zero;
+
     /// <summary>
-    /// When the lease ends unless the service confirms the session before, as an instant of <see cref="ZooClient.Now"/>. It advances while
-    /// the client is connected. After the lease has ended: when it ended.
+    /// When the lease ends unless the service confirms the session before, or when it has ended. It advances while the client is connected.
+    /// It follows the wall clock, which can jump: use it for logs, and <see cref="TimeLeft"/> for decisions.
     /// </summary>
-    public Instant Deadline => _handle.Deadline;
+    public DateTimeOffset Deadline => _handle.Client.Time.GetUtcNow() + (_handle.Deadline - _handle.Client.Now);
 
     /// <summary>Whether the lease is valid now.</summary>
     public bool MayAct => _handle.MayAct;
 
-    /// <summary>Why the lease has ended; <see cref="Ending.None"/> while it is valid.</summary>
-    public Ending Ending => _handle.Ending;
+    /// <summary>Why the lease has ended; <see cref="LeaseEndReason.None"/> while it is valid.</summary>
+    public LeaseEndReason EndReason => _handle.EndReason;
 
     /// <summary>
     /// Fires when the lease ends: at <see cref="Deadline"/> at the latest, earlier if the lease is released, its znode is deleted, or the
     /// session ends. If the computer is suspended at the deadline, the token fires within a second after it resumes; <see cref="MayAct"/>
     /// is false immediately.
     /// </summary>
-    public CancellationToken Ended => _handle.Ended;
+    public CancellationToken CancellationToken => _handle.Ended;
 
     /// <summary>
     /// Creates a transaction that fails, and changes nothing, if the lease has ended when the service carries it out. It waits for a reply

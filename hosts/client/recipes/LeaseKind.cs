@@ -9,13 +9,13 @@ internal sealed record LeaseKind(string Name, LockMode Mode)
 
     public bool IsLeadership => Name == LeadershipName;
 
-    public static LeaseKind Leadership(QueueLayout layout) => new(LeadershipName, LockMode.Election(layout));
+    public static LeaseKind Leadership(LeaseLayout layout) => new(LeadershipName, LockMode.Election(layout));
 
-    public static LeaseKind Lock(QueueLayout layout) => new("lock", LockMode.Lock(layout));
+    public static LeaseKind Lock(LeaseLayout layout) => new("lock", LockMode.Lock(layout));
 
-    public static LeaseKind Read(QueueLayout layout) => new("read lock", LockMode.Read(layout));
+    public static LeaseKind Read(LeaseLayout layout) => new("read lock", LockMode.Read(layout));
 
-    public static LeaseKind Write(QueueLayout layout) => new("write lock", LockMode.Write(layout));
+    public static LeaseKind Write(LeaseLayout layout) => new("write lock", LockMode.Write(layout));
 
     public static LeaseKind Permit(int permits) => new("permit", LockMode.Semaphore(permits));
 }

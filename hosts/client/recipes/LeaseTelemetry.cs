@@ -67,7 +67,7 @@ internal static class LeaseTelemetry
             Held.Add(-count, tags);
             tags.Add(EndingTag, ending);
             Holds.Record((lease.Client.Now - begun).TotalSeconds, tags);
-            if (lease.Loss != Ending.None)
+            if (lease.Loss != LeaseEndReason.None)
             {
                 Losses.Add(1, tags);
                 activity?.SetStatus(ActivityStatusCode.Error, $"The {kind.Name} was lost.").SetTag("error.type", ending);
@@ -79,12 +79,12 @@ internal static class LeaseTelemetry
         }
     }
 
-    private static string NameOf(Ending loss) => loss switch
+    private static string NameOf(LeaseEndReason loss) => loss switch
     {
-        Ending.None => "released",
-        Ending.Fenced => "fenced",
-        Ending.Deleted => "deleted",
-        Ending.SessionOver => "session_over",
+        LeaseEndReason.None => "released",
+        LeaseEndReason.Fenced => "fenced",
+        LeaseEndReason.Deleted => "deleted",
+        LeaseEndReason.SessionOver => "session_over",
         _ => "refused",
     };
 

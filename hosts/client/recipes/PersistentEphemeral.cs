@@ -26,9 +26,7 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
 
     public PersistentEphemeral(QuorateConnection connection, string path, byte[] data)
     {
-        if (ZnodePath.Fault(path) is { } fault)
-            throw new ArgumentException($"'{path}' is not a path of a znode: it {fault}.", nameof(path));
-        (_connection, Path, _newest) = (connection, path, new(data, _created));
+        (_connection, Path, _newest) = (connection, ZnodePath.Checked(path), new(data, _created));
         _loop = RunLoop();
     }
 

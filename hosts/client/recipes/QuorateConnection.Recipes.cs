@@ -7,19 +7,19 @@ public sealed partial class QuorateConnection
     /// A wait continues while no server can be reached. If its session ends, it joins the end of the queue in the next session. A lease
     /// ends with the session in which it was acquired.
     /// </remarks>
-    public LeaderElection Election(string path, QueueOptions? options = null) => new(Queue(path, options));
+    public LeaderElection Election(string path, LeaseOptions? options = null) => new(Queue(path, options));
 
     /// <inheritdoc cref="ZooClient.Lock"/>
     /// <inheritdoc cref="Election" path="/remarks"/>
-    public DistributedLock Lock(string path, QueueOptions? options = null) => new(Queue(path, options));
+    public DistributedLock Lock(string path, LeaseOptions? options = null) => new(Queue(path, options));
 
     /// <inheritdoc cref="ZooClient.ReadWriteLock"/>
     /// <inheritdoc cref="Election" path="/remarks"/>
-    public DistributedReadWriteLock ReadWriteLock(string path, QueueOptions? options = null) => new(Queue(path, options));
+    public DistributedReadWriteLock ReadWriteLock(string path, LeaseOptions? options = null) => new(Queue(path, options));
 
     /// <inheritdoc cref="ZooClient.Semaphore"/>
     /// <inheritdoc cref="Election" path="/remarks"/>
-    public DistributedSemaphore Semaphore(string path, int permits, QueueOptions? options = null) => new(Queue(path, options), permits);
+    public DistributedSemaphore Semaphore(string path, int permits, LeaseOptions? options = null) => new(Queue(path, options), permits);
 
-    private ContenderQueue Queue(string path, QueueOptions? options) => new(new(this), path, options);
+    private ContenderQueue Queue(string path, LeaseOptions? options) => new(new(this), path, options);
 }

@@ -51,7 +51,7 @@ internal sealed class ReadOnlyMembers(QuorateConnection main)
         var list = new Dictionary<string, byte[]>();
         foreach (var chunk in names.Chunk(ReadsAtOnce))
         {
-            var reading = chunk.Aggregate(client.Reading(), (reads, name) => reads.GetData(ZnodePath.Child(path, name)));
+            var reading = chunk.Aggregate(client.ReadBatch(), (reads, name) => reads.GetData(ZnodePath.Child(path, name)));
             foreach (var result in await reading.ReadAsync(cancel).ConfigureAwait(IsSimulated))
                 if (result.Error == ErrorCode.Ok)
                     list[ZnodePath.Name(result.Path)] = result.Data;

@@ -102,6 +102,21 @@ internal static class RecipeRetries
             }
     }
 
+    /// <summary>Creates a znode. Missing ancestors become containers, which the servers delete some time after their last child.</summary>
+    public static async Task<CreatedZnode> CreateBelowContainers(
+        this ZooClient client, string path, ReadOnlyMemory<byte> data, ZnodeKind kind, CancellationToken cancellationToken)
+    {
+        while (true)
+            try
+            {
+                return await client.CreateAsync(path, data, kind, cancellationToken: cancellationToken).ConfigureAwait(IsSimulated);
+            }
+            catch (NoNodeException)
+            {
+                await client.EnsureContainers(ZnodePath.Parent(path), cancellationToken).ConfigureAwait(IsSimulated);
+            }
+    }
+
     /// <summary>Returns the names of the children; an empty list if the znode does not exist.</summary>
     public static async Task<IReadOnlyList<string>> ListOrNone(this ZooClient client, string path, CancellationToken cancellationToken)
     {

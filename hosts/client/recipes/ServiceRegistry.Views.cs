@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Quorate;
 
-/// <summary>The caller's side: the shared views, and the names of the services.</summary>
+// The caller's side: the shared views, and the names of the services.
 public sealed partial class ServiceRegistry
 {
     private static readonly TimeSpan OverloadPause = TimeSpan.FromMilliseconds(100);
@@ -70,8 +70,6 @@ public sealed partial class ServiceRegistry
     public ServiceView GetView(string service)
     {
         var path = Layout == ServiceLayout.Dubbo ? ZnodePath.Child(PathOf(service), "providers") : PathOf(service);
-        if (ZnodePath.Fault(path) is { } fault)
-            throw new ArgumentException($"'{path}' is not a path of a znode: it {fault}.", nameof(service));
         lock (_gate)
         {
             var isNew = !_views.TryGetValue(service, out var view);
@@ -97,19 +95,6 @@ public sealed partial class ServiceRegistry
             var names = _names = new(null);
             _ = FollowNames();
             return (names.Value, names.Changed);
-        }
-    }
-
-    /// <summary>Like <see cref="WatchServices"/>, but waits until the names are known.</summary>
-    /// <exception cref="ZooException">A server refused a request; the message says why.</exception>
-    public async ValueTask<(IReadOnlyList<string> Names, Task Changed)> WatchServicesAsync(CancellationToken cancellationToken = default)
-    {
-        while (true)
-        {
-            var (names, changed) = WatchServices();
-            if (names is not null)
-                return (names, changed);
-            await changed.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
         }
     }
 
@@ -144,7 +129,7 @@ public sealed partial class ServiceRegistry
         Activity.Current = null;   // the list outlives the operation that first asked for it
         ZooClient? followed = null;
         using var fallback = new ListFallback(
-            this, root, hasData: false, list => UseNames(list.Keys), () => followed is { State: SessionState.Connected });
+            this, _root, hasData: false, list => UseNames(list.Keys), () => followed is { State: SessionState.Connected });
         try
         {
             await foreach (var client in connection.GetSessionsAsync().ConfigureAwait(IsSimulated))
@@ -152,7 +137,7 @@ public sealed partial class ServiceRegistry
                     try
                     {
                         followed = null;
-                        var (names, changed) = await WatchNames(client).ConfigureAwait(IsSimulated);
+                        var (names, changed) = await client.WatchChildrenOrCreation(_root, default).ConfigureAwait(IsSimulated);
                         followed = client;
                         fallback.Confirmed(names.ToDictionary(static name => name, static _ => Array.Empty<byte>()));
                         UseNames(names);
@@ -180,22 +165,6 @@ public sealed partial class ServiceRegistry
                 (_names, _listedNames) = (null, null);
             }
         }
-    }
-
-    private async Task<Watched<IReadOnlyList<string>>> WatchNames(ZooClient client)
-    {
-        while (true)
-            try
-            {
-                var (children, changed) = await client.WatchChildrenAsync(root).ConfigureAwait(IsSimulated);
-                return new(children.Names, changed);
-            }
-            catch (NoNodeException)
-            {
-                var (stat, created) = await client.WatchExistsAsync(root).ConfigureAwait(IsSimulated);
-                if (stat is null)
-                    return new([], created);
-            }
     }
 
     private void UseNames(IEnumerable<string> names)

@@ -15,6 +15,8 @@ public sealed partial class ServiceRegistry(QuorateConnection connection, string
     /// <summary>The default znode below which services are registered.</summary>
     public const string DefaultRoot = "/services";
 
+    private readonly string _root = ZnodePath.Checked(root);
+
     /// <summary>The paths and data of the instances. Choose the layout of the programs that must find your instances.</summary>
     public ServiceLayout Layout { get; init; }
 
@@ -42,7 +44,7 @@ public sealed partial class ServiceRegistry(QuorateConnection connection, string
         ArgumentNullException.ThrowIfNull(instance);
         if (Layout == ServiceLayout.Dubbo)
             throw new NotSupportedException(
-                $"Cannot register {instance.Service} below {root}: the layout Dubbo is only for discovery. Use another layout.");
+                $"Cannot register {instance.Service} below {_root}: the layout Dubbo is only for discovery. Use another layout.");
         if (instance.AllEndpoints.Any(static endpoint => endpoint.Uri is { IsAbsoluteUri: true, IsLoopback: true }))
             await foreach (var _ in connection.GetSessionsAsync(cancellationToken).ConfigureAwait(IsSimulated))
                 break;   // only a session shows whether the servers run on this computer
@@ -100,7 +102,7 @@ public sealed partial class ServiceRegistry(QuorateConnection connection, string
         address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)
             || (address.IsIPv4MappedToIPv6 && address.MapToIPv4().Equals(IPAddress.Any));
 
-    private string PathOf(string service) => ZnodePath.Child(root, Named(service));
+    private string PathOf(string service) => ZnodePath.Child(_root, Named(service));
 
     private static string Named(string name)
     {

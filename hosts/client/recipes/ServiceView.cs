@@ -43,9 +43,6 @@ public sealed class ServiceView : IAsyncDisposable
     public ServiceInstance? Pick() =>
         Lists.Usable is [_, ..] usable ? usable[(int)(Interlocked.Increment(ref _nextIndex) % (ulong)usable.Length)] : null;
 
-    /// <summary>Like <see cref="Pick"/>, but returns a random instance.</summary>
-    public ServiceInstance? PickRandom() => Lists.Usable is [_, ..] usable ? usable[_shared.Draw(usable.Length)] : null;
-
     /// <summary>
     /// Chooses the instance for a call: by ejection, status and zone, then the less loaded of two that are drawn by weight. Returns null
     /// only if no instance passes the filters. Report the outcome to the call, and dispose it. The filters run under a lock.

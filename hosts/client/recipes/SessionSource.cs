@@ -22,6 +22,10 @@ internal sealed class SessionSource
     public Task<T> Run<T>(Func<ZooClient, Task<T>> operation, CancellationToken cancellationToken) =>
         _client is null ? RunAcrossSessions(operation, cancellationToken) : operation(_client);
 
+    /// <summary>Sends a request of the application. Unlike <see cref="Run"/>, it fails if an attempt to open a session does.</summary>
+    public ValueTask<T> Request<T>(Func<ZooClient, ValueTask<T>> send, CancellationToken cancellationToken) =>
+        _client is null ? Connection!.Request(send, cancellationToken) : send(_client);
+
     private async Task<T> RunAcrossSessions<T>(Func<ZooClient, Task<T>> operation, CancellationToken cancellationToken)
     {
         await foreach (var client in Connection!.GetSessionsAsync(cancellationToken).ConfigureAwait(IsSimulated))

@@ -20,16 +20,12 @@ public sealed class SharedCounter
     /// <summary>Creates a counter that you can use until the session ends.</summary>
     /// <param name="client">The session to use.</param>
     /// <param name="path">The znode of the counter. It is persistent.</param>
-    public SharedCounter(ZooClient client, string path)
-        : this(new SessionSource(client), path) { }
+    public SharedCounter(ZooClient client, string path) => (_sessions, _path) = (new(client), ZnodePath.Checked(path));
 
     /// <summary>Creates a counter whose calls wait for a session, and continue in the next session if theirs ends.</summary>
     /// <param name="connection">The connection to use.</param>
     /// <param name="path">The znode of the counter. It is persistent.</param>
-    public SharedCounter(QuorateConnection connection, string path)
-        : this(new SessionSource(connection), path) { }
-
-    private SharedCounter(SessionSource sessions, string path) => (_sessions, _path) = (sessions, path);
+    public SharedCounter(QuorateConnection connection, string path) => (_sessions, _path) = (new(connection), ZnodePath.Checked(path));
 
     /// <summary>Returns the current value.</summary>
     /// <exception cref="InvalidDataException">The znode does not contain a number.</exception>

@@ -84,11 +84,8 @@ public sealed class TreeCache : IAsyncDisposable
         QuorateConnection connection, string path, int depth = int.MaxValue, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(connection);
-        ArgumentNullException.ThrowIfNull(path);
         ArgumentOutOfRangeException.ThrowIfNegative(depth);
-        if (ZnodePath.Fault(path) is { } fault)
-            throw new ArgumentException($"'{path}' is not a path of a znode: it {fault}.", nameof(path));
-        var cache = new TreeCache(connection, path, depth, observer: null);
+        var cache = new TreeCache(connection, ZnodePath.Checked(path), depth, observer: null);
         try
         {
             await cache._first.Task.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
@@ -173,8 +170,8 @@ public sealed class TreeCache : IAsyncDisposable
         }
         catch (Exception problem)
         {
-            Fail(_first, problem);
-            Fail(_latest.Next, problem);
+            _first.FailObserved(problem);
+            _latest.Next.FailObserved(problem);
             _observer?.Failed(problem);
         }
         _followed = null;
@@ -229,12 +226,9 @@ public sealed class TreeCache : IAsyncDisposable
         finally
         {
             if (watch is not null)
-                _ = Remove(watch);
+                _ = watch.DisposeAsync().AsTask();   // without waiting for the server
         }
     }
-
-    /// <summary>Removes a watch without waiting for the server.</summary>
-    private static async Task Remove(ZnodeWatch watch) => await watch.DisposeAsync().ConfigureAwait(IsSimulated);
 
     private async Task Follow(ZooClient client, ZnodeWatch watch)
     {
@@ -416,11 +410,5 @@ public sealed class TreeCache : IAsyncDisposable
         _observer?.Published(snapshot);
         page.Next.TrySetResult(_latest);
         _first.TrySetResult(_latest);
-    }
-
-    private static void Fail<T>(TaskCompletionSource<T> waiting, Exception problem)
-    {
-        waiting.TrySetException(problem);
-        _ = waiting.Task.Exception;   // mark the exception as observed
     }
 }

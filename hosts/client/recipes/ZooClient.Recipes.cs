@@ -3,9 +3,7 @@ using System.Text;
 
 namespace Quorate;
 
-/// <summary>
-/// Recipes. They run inside the client's lock, one step at a time, so that they see the same session state and fence as the client.
-/// </summary>
+// Recipes. They run inside the client's lock, one step at a time, so that they see the same session state and fence as the client.
 public sealed partial class ZooClient
 {
     private readonly List<RecipeRun> _runs = [];
@@ -15,16 +13,16 @@ public sealed partial class ZooClient
 
     /// <summary>Creates a leader election: one candidate leads at a time, in request order.</summary>
     /// <param name="path">The znode below which the candidates queue; not the root. It is created if necessary.</param>
-    /// <param name="options">The options of the queue, for example to share it with programs that use other libraries.</param>
-    public LeaderElection Election(string path, QueueOptions? options = null) => new(Queue(path, options));
+    /// <param name="options">The options, for example to share it with programs that use other libraries.</param>
+    public LeaderElection Election(string path, LeaseOptions? options = null) => new(Queue(path, options));
 
     /// <summary>Creates a lock that one client holds at a time, granted in request order. Not reentrant.</summary>
     /// <inheritdoc cref="Election"/>
-    public DistributedLock Lock(string path, QueueOptions? options = null) => new(Queue(path, options));
+    public DistributedLock Lock(string path, LeaseOptions? options = null) => new(Queue(path, options));
 
     /// <summary>Creates a lock that either one writer or any number of readers hold, granted in request order. Not reentrant.</summary>
     /// <inheritdoc cref="Election"/>
-    public DistributedReadWriteLock ReadWriteLock(string path, QueueOptions? options = null) => new(Queue(path, options));
+    public DistributedReadWriteLock ReadWriteLock(string path, LeaseOptions? options = null) => new(Queue(path, options));
 
     /// <summary>
     /// Creates a semaphore with a fixed number of permits, granted in request order. Semaphores with different numbers on one path exclude
@@ -33,7 +31,7 @@ public sealed partial class ZooClient
     /// <param name="path">The znode below which the holders queue; not the root. It is created if necessary.</param>
     /// <param name="permits">The number of permits.</param>
     /// <param name="options">The data and the access control list of the znodes. The layout cannot be changed.</param>
-    public DistributedSemaphore Semaphore(string path, int permits, QueueOptions? options = null) => new(Queue(path, options), permits);
+    public DistributedSemaphore Semaphore(string path, int permits, LeaseOptions? options = null) => new(Queue(path, options), permits);
 
     /// <summary>Starts a recipe. Its first step runs before the call returns.</summary>
     internal void Start(RecipeRun run)
@@ -72,7 +70,7 @@ public sealed partial class ZooClient
         }
     }
 
-    private ContenderQueue Queue(string path, QueueOptions? options) => new(new(this), path, options);
+    private ContenderQueue Queue(string path, LeaseOptions? options) => new(new(this), path, options);
 
     /// <summary>When the next timer of a recipe is due.</summary>
     private Instant RecipesDue

@@ -7,7 +7,7 @@ namespace Quorate;
 /// <c>quorate witness</c>. Without proof that a process has ended it does nothing, and the session timeout applies.
 /// </summary>
 [SupportedOSPlatform("linux")]
-public sealed class SessionWitness
+internal sealed class SessionWitness
 {
     /// <summary>Each process and each close takes a descriptor, and one user must not be able to use them all up.</summary>
     internal const int SessionsPerUserMax = 1000;

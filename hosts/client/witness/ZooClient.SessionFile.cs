@@ -3,7 +3,7 @@ using System.Runtime.Versioning;
 
 namespace Quorate;
 
-/// <summary>The client's part in <see cref="ZooClientOptions.SessionFolder"/>: its own file, and those of its predecessors.</summary>
+// The client's part in ZooClientOptions.SessionFolder: its own file, and those of its predecessors.
 public sealed partial class ZooClient
 {
     private readonly ConcurrentQueue<(string Scheme, byte[] Credential)> _presented = new();

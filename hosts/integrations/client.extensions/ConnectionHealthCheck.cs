@@ -14,7 +14,7 @@ internal sealed class ConnectionHealthCheck(QuorateConnection connection) : IHea
             { State: SessionState.Suspended } client => HealthCheckResult.Degraded(
                 $"The connection is lost. Session {client.Session} may still be alive; the client is reconnecting."),
             _ => new(context.Registration.FailureStatus,
-                $"There is no session. {connection.Problem?.Message ?? "The client is opening one."}", connection.Problem),
+                $"There is no session. {connection.LastError?.Message ?? "The client is opening one."}", connection.LastError),
         });
     }
 }

@@ -83,7 +83,7 @@ internal sealed partial class HostedLeader(
             if (stopping.IsCancellationRequested)
                 Stops(service.Name, election.Path);
             else if (leadership.Resignation is null && (ending.IsCancellationRequested || !leadership.MayAct))
-                Lost(service.Name, election.Path, Describe(leadership.Ending));
+                Lost(service.Name, election.Path, Describe(leadership.EndReason));
         }
     }
 
@@ -99,11 +99,11 @@ internal sealed partial class HostedLeader(
     private async Task RunService(Leadership leadership, CancellationToken ending)
     {
         _running = leadership;
-        using var overrun = leadership.Ended.Register(() =>
+        using var overrun = leadership.CancellationToken.Register(() =>
         {
             if (leadership.Resignation is { } reason)
                 Hangs(service.Name, election.Path, reason.Message);
-            else if (leadership.Ending == Ending.Fenced)
+            else if (leadership.EndReason == LeaseEndReason.Fenced)
                 Overran(service.Name, election.Path);
         });
         var scope = services.CreateAsyncScope();
@@ -111,12 +111,12 @@ internal sealed partial class HostedLeader(
         await ((ILeaderService)scope.ServiceProvider.GetRequiredService(service)).LeadAsync(leadership, ending).ConfigureAwait(false);
     }
 
-    private static string Describe(Ending ending) => ending switch
+    private static string Describe(LeaseEndReason ending) => ending switch
     {
-        Ending.None or Ending.Fenced => "no server confirmed the session in time",
-        Ending.Released => "it released the leadership",
-        Ending.Deleted => "its znode was deleted",
-        Ending.SessionOver => "the session has ended",
+        LeaseEndReason.None or LeaseEndReason.Fenced => "no server confirmed the session in time",
+        LeaseEndReason.Released => "it released the leadership",
+        LeaseEndReason.Deleted => "its znode was deleted",
+        LeaseEndReason.SessionOver => "the session has ended",
         _ => "a server refused a request",
     };
 

@@ -40,7 +40,7 @@ public static class QuorateClientServices
     /// </param>
     public static IServiceCollection AddLeaderService<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TService>(
-        this IServiceCollection services, string path, string? connectionKey = null, QueueOptions? options = null,
+        this IServiceCollection services, string path, string? connectionKey = null, LeaseOptions? options = null,
         string? healthCheck = null)
         where TService : class, ILeaderService
     {

@@ -12,9 +12,9 @@ public sealed class QuorateSynchronizationHandle : IDistributedSynchronizationHa
     internal QuorateSynchronizationHandle(LockLease lease)
     {
         Lease = lease;
-        lease.Ended.Register(() =>
+        lease.CancellationToken.Register(() =>
         {
-            if (lease.Ending != Ending.Released)
+            if (lease.EndReason != LeaseEndReason.Released)
                 _lost.Cancel();
         });
     }

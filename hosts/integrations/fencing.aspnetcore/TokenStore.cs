@@ -17,6 +17,9 @@ internal sealed class TokenStore(SqlFence fence, Func<DbConnection> createConnec
     private readonly PartitionedRateLimiter<string> _waiting = PartitionedRateLimiter.Create<string, string>(
         static key => RateLimitPartition.GetConcurrencyLimiter(key, static _ => new() { PermitLimit = 1, QueueLimit = int.MaxValue }));
 
+    // The transaction that holds the row is idle for as long as the request runs.
+    private readonly SqlFence _holdingFence = fence.WithIdleTimeout(Timeout.InfiniteTimeSpan);
+
     private volatile bool _hasTable;
 
     /// <exception cref="StaleFencingTokenException">The resource has seen a higher token.</exception>
@@ -36,7 +39,7 @@ internal sealed class TokenStore(SqlFence fence, Func<DbConnection> createConnec
 
         // A higher token may have come since the commit. This transaction changes nothing: it holds the row while the request runs.
         await using var holding = await connection.BeginTransactionAsync(IsolationLevel.ReadCommitted, cancellationToken);
-        await fence.GuardAsync(holding, RowPrefix + resource, token, cancellationToken);
+        await _holdingFence.GuardAsync(holding, RowPrefix + resource, token, cancellationToken);
         await request();
     }
 

@@ -9,11 +9,13 @@ namespace Quorate;
 /// </remarks>
 public sealed class SqlFence
 {
+    private readonly bool _isPostgreSql;
+
     private SqlFence(string createTable, string guard) => (CreateTableSql, GuardSql) = (createTable, guard);
 
-    /// <summary>The guard for PostgreSQL 9.6 or newer.</summary>
     // IF NOT EXISTS alone fails if two sessions run it at once, or if the user may not create tables.
-    public static SqlFence PostgreSql { get; } = new(
+    private SqlFence(int idleMilliseconds) => (_isPostgreSql, CreateTableSql, GuardSql) = (
+        true,
         """
         DO $$ BEGIN
             IF to_regclass('quorate_fences') IS NULL THEN
@@ -22,11 +24,19 @@ public sealed class SqlFence
             END IF;
         END $$;
         """,
-        """
+        $"""
         INSERT INTO quorate_fences (resource, token) VALUES (@resource, @token)
         ON CONFLICT (resource) DO UPDATE SET token = GREATEST(quorate_fences.token, excluded.token)
-        RETURNING token;
+        RETURNING token, CASE WHEN {idleMilliseconds} > 0
+            AND current_setting('idle_in_transaction_session_timeout')::interval NOT BETWEEN '1 ms' AND '{idleMilliseconds} ms'
+            THEN set_config('idle_in_transaction_session_timeout', '{idleMilliseconds}', true) END;
         """);
+
+    /// <summary>
+    /// The guard for PostgreSQL 9.6 or newer. The database ends a guarded transaction that is idle for 10 s, so that a paused leader does
+    /// not block its successor. <see cref="WithIdleTimeout"/> changes that time.
+    /// </summary>
+    public static SqlFence PostgreSql { get; } = new(idleMilliseconds: 10_000);
 
     /// <summary>The guard for SQL Server 2012 or newer. Its syntax is tested, but it has not run on a SQL Server.</summary>
     // Error 2714: another session has just created the table. Without HOLDLOCK, two sessions can both decide to insert the row.
@@ -62,6 +72,15 @@ public sealed class SqlFence
 
     /// <summary>The statement of the guard, with the parameters <c>@resource</c> and <c>@token</c>. It returns the highest token.</summary>
     public string GuardSql { get; }
+
+    /// <summary>
+    /// Returns a guard with another limit on the time between the statements of a guarded transaction. A shorter limit of the connection
+    /// stays. SQL Server and SQLite have no such limit, so their guards return themselves.
+    /// </summary>
+    /// <param name="timeout">From 1 ms to 24 days; <see cref="Timeout.InfiniteTimeSpan"/> leaves the connection's setting alone.</param>
+    public SqlFence WithIdleTimeout(TimeSpan timeout) => timeout.TotalMilliseconds is not (-1 or (>= 1 and <= int.MaxValue))
+        ? throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "Use 1 ms to 24 days, or Timeout.InfiniteTimeSpan.")
+        : _isPostgreSql ? new(Math.Max(0, (int)timeout.TotalMilliseconds)) : this;
 
     /// <summary>Creates the table if it does not exist. Several programs can call this at the same time.</summary>
     /// <param name="connection">An open connection without a transaction.</param>

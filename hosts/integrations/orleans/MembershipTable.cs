@@ -122,7 +122,7 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
             await transaction.CommitAsync(cancel);
             return true;
         }
-        catch (TransactionFailedException failed) when (failed.Problem is BadVersionException or NodeExistsException or NoNodeException)
+        catch (TransactionFailedException failed) when (failed.Error is BadVersionException or NodeExistsException or NoNodeException)
         {
             return false;
         }
@@ -150,7 +150,7 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
             while (true)
                 try
                 {
-                    return await operation(await connection.GetAsync(ended.Token), ended.Token);
+                    return await operation(await connection.GetSessionAsync(ended.Token), ended.Token);
                 }
                 catch (ZooException error) when (
                     error.IsTransient || error is SessionExpiredException || (isIdempotent && error is UnknownOutcomeException))
@@ -163,7 +163,7 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
             throw new TimeoutException(
                 $"Timed out after {OperationTimeout.TotalSeconds} s waiting for the membership table {Table}. "
                 + "Check that a majority of the Quorate servers can be reached.",
-                connection.Problem);
+                connection.LastError);
         }
     }
 

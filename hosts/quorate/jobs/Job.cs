@@ -86,7 +86,7 @@ internal sealed class Job : IAsyncDisposable
         {
             if (held is not var (lease, client))
                 return;
-            var end = lease.MayAct ? lease.Deadline : Instant.Origin;
+            var end = lease.MayAct ? lease.Handle.Deadline : Instant.Origin;
             // The clocks are read in this order, so that a pause between them shortens the lease.
             if (end != deadline)
                 _link.Send("lease", leaseEnd = JobLink.Now + (end - client.Now));

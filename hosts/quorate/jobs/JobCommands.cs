@@ -43,7 +43,7 @@ internal static class JobCommands
     }
 
     /// <summary>The data tell operators where the program runs: the page and quorate history show them.</summary>
-    private static QueueOptions Contender(string? url) =>
+    private static LeaseOptions Contender(string? url) =>
         new() { Data = Encoding.UTF8.GetBytes(url ?? $"{Environment.MachineName}, process {Environment.ProcessId}") };
 
     private static Command Command(string name, string description, Func<ParseResult, Acquire> acquire)

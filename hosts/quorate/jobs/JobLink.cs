@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
-using Quorate.Hosts;
 
 namespace Quorate.Cli.Jobs;
 
@@ -33,7 +32,7 @@ internal sealed class JobLink : IDisposable
     }
 
     /// <summary>The time of the clock that all processes of a computer share.</summary>
-    public static TimeSpan Now => new(BootClock.Read() / TimeSpan.NanosecondsPerTick);
+    public static TimeSpan Now => BootTime.Instance.GetElapsedTime(0);
 
     /// <summary>Sends a message. Times are sent as ticks, and lists of raw strings as one word.</summary>
     public void Send(params object[] words) => _unsent.Add(string.Join(' ', words.Select(static word => word switch

@@ -37,7 +37,7 @@ public sealed class ApplicationTests : IDisposable
         using var http = application.CreateClient();
         Assert.Equal("0", await http.GetStringAsync("/invoices/count", _timeout.Token));
 
-        _ensemble.ExpireSession(other.Current!.Session.Value);
+        _ensemble.ExpireSession(other.Current!.Session);
         while (await http.GetStringAsync("/invoices/count", _timeout.Token) == "0")
             await Task.Delay(20, _timeout.Token);
         await Assert.ThrowsAsync<StaleFencingTokenException>(

@@ -24,8 +24,8 @@ app.MapPost("/export", async (QuorateConnection quorate, CancellationToken abort
     await using var lease = await quorate.Lock("/billing/export").TryAcquireAsync(cancellationToken: aborted);
     if (lease is null)
         return Results.Conflict("Another export is running.");
-    var report = $"{await invoices.CountAsync(lease.Ended)} invoices";
-    await File.WriteAllTextAsync(app.Configuration["ExportFile"] ?? "export.txt", report, lease.Ended);
+    var report = $"{await invoices.CountAsync(lease.CancellationToken)} invoices";
+    await File.WriteAllTextAsync(app.Configuration["ExportFile"] ?? "export.txt", report, lease.CancellationToken);
     return Results.Text(report);
 });
 app.MapGet("/orders", (IHttpClientFactory clients) => clients.CreateClient("orders").GetStringAsync("/"));

@@ -60,5 +60,5 @@ async Task Work(Leadership master, Action<string> say)
             await Task.Delay(200);
         }
     // Fires at the deadline at the latest, by the local clock, even without a connection.
-    say($"no longer MASTER: {master.Ending}");
+    say($"no longer MASTER: {master.EndReason}");
 }

@@ -68,7 +68,7 @@ async Task PrintChanges()
 /// <summary>A copy of the service. In production it would be a separate process, so it has its own connection.</summary>
 internal sealed class Copy(QuorateConnection connection, ServiceRegistration registration)
 {
-    public long Session => connection.Current!.Session.Value;
+    public SessionId Session => connection.Current!.Session;
 
     public static async Task<Copy> Start(int number, ZooClientOptions options)
     {

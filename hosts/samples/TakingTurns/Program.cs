@@ -15,9 +15,9 @@ var options = new ZooClientOptions
 };
 
 // In production these would be separate processes, so each has its own session.
-await using var ada = await ZooClient.ConnectAsync(options);
-await using var ben = await ZooClient.ConnectAsync(options);
-await using var eve = await ZooClient.ConnectAsync(options);
+await using var ada = new QuorateConnection(options);
+await using var ben = new QuorateConnection(options);
+await using var eve = new QuorateConnection(options);
 
 Console.WriteLine("Ada, Ben and Eve want to print two pages each.");
 await Task.WhenAll(Print(ada, "Ada", 2), Print(ben, "Ben", 2), Print(eve, "Eve", 2));
@@ -37,9 +37,9 @@ if (ensemble is not null)
 {
     Console.WriteLine("Ada's session expires, as after a long pause. Eve gets the printer before the book is finished.");
     var waiting = Print(eve, "Eve", 1);
-    ensemble.ExpireSession(ada.Session.Value);
+    ensemble.ExpireSession(ada.Current!.Session);
     await waiting;
-    Console.WriteLine($"  may Ada continue printing? {book.MayAct}: {book.Ending}");
+    Console.WriteLine($"  may Ada continue printing? {book.MayAct}: {book.EndReason}");
     try
     {
         await book.Transaction().Create("/printed").CommitAsync();
@@ -51,12 +51,12 @@ if (ensemble is not null)
 }
 await book.DisposeAsync();
 
-async Task Print(ZooClient client, string who, int pages)
+async Task Print(QuorateConnection client, string who, int pages)
 {
     for (var page = 1; page <= pages; page++)
     {
         await using var turn = await client.Lock("/printer").AcquireAsync();
         Console.WriteLine($"  {who} prints page {page} with the token {turn.FencingToken}");
-        await Task.Delay(200, turn.Ended);
+        await Task.Delay(200, turn.CancellationToken);
     }
 }

@@ -24,7 +24,7 @@ internal sealed record ClientSettings
     public TimeSpan BackoffMax { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The number of outstanding requests. Further ones are refused.</summary>
-    public int OutstandingMax { get; init; } = 10_000;
+    public int MaxOutstandingRequests { get; init; } = 10_000;
 
     /// <summary>Bytes of requests that wait for a connection. Further ones are refused.</summary>
     public int WaitingBytesMax { get; init; } = 8 << 20;
@@ -55,7 +55,7 @@ internal sealed record ClientSettings
             "SessionTimeout must fit into 31 bits of milliseconds");
         Demand(ClockDrift is >= 0 and < 1_000_000, "ClockDrift must be below a million");
         Demand(Backoff > TimeSpan.Zero && Backoff <= BackoffMax, "Backoff must be positive and at most BackoffMax");
-        Demand(OutstandingMax is >= 1 and <= 1 << 30, "OutstandingMax must be 1 to 1,073,741,824");
+        Demand(MaxOutstandingRequests is >= 1 and <= 1 << 30, "MaxOutstandingRequests must be 1 to 1,073,741,824");
         Demand(WaitingBytesMax >= 0 && WatchesMax >= 0 && CredentialsMax >= 0, "bounds must not be negative");
         Demand(FrameBytes >= 1024 && SetWatchesBytes >= 64 && SetWatchesBytes <= FrameBytes,
             "SetWatchesBytes must be 64 to FrameBytes, FrameBytes at least 1024");

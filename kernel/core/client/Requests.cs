@@ -36,7 +36,7 @@ internal sealed class Requests(ClientSettings settings)
     /// </summary>
     private const int OwnRequestsMax = 4;
 
-    private readonly Ring<Request> _queue = new(settings.OutstandingMax + OwnRequestsMax);
+    private readonly Ring<Request> _queue = new(settings.MaxOutstandingRequests + OwnRequestsMax);
     private readonly ByteQueue _records = new();
     private int _lastXid;
     private int _watches;
@@ -64,10 +64,10 @@ internal sealed class Requests(ClientSettings settings)
     public int Watches => _watches;
 
     /// <summary>Whether callers can send no further requests for now.</summary>
-    public bool IsFull => Count >= settings.OutstandingMax;
+    public bool IsFull => Count >= settings.MaxOutstandingRequests;
 
     /// <summary>Whether another write for the fence leaves room for the request that ends the session.</summary>
-    public bool HasRoomForFenceWrite => Count < settings.OutstandingMax + OwnRequestsMax - 1;
+    public bool HasRoomForFenceWrite => Count < settings.MaxOutstandingRequests + OwnRequestsMax - 1;
 
     /// <summary>Whether a record may wait for a connection.</summary>
     public bool MayWait(int length) => length <= settings.WaitingBytesMax - _waitingBytes;

@@ -66,7 +66,7 @@ internal sealed partial class Contender
         if (name.StartsWith(_prefix))
             SetOwnName(name);
         else if (_phase == Phase.Joining)
-            End(Ending.Refused, effects, ErrorCode.MarshallingError);
+            End(LeaseEndReason.Refused, effects, ErrorCode.MarshallingError);
     }
 
     private void SetOwnName(ReadOnlySpan<byte> name)
@@ -82,7 +82,7 @@ internal sealed partial class Contender
         if (isParentMissing && (_parentError == ErrorCode.Ok || _retriedParent is not null))
             CreateParents(effects);
         else
-            End(Ending.Refused, effects, isParentMissing ? _parentError : input.Error);
+            End(LeaseEndReason.Refused, effects, isParentMissing ? _parentError : input.Error);
     }
 
     private void ParentCreated(in RecipeInput input)
@@ -128,7 +128,7 @@ internal sealed partial class Contender
             return;
         if (input.Error is not (ErrorCode.Ok or ErrorCode.NoNode))
         {
-            End(Ending.Refused, effects, input.Error);
+            End(LeaseEndReason.Refused, effects, input.Error);
             return;
         }
         var reader = new JuteReader(input.Bytes);
@@ -153,7 +153,7 @@ internal sealed partial class Contender
         }
         if (input.Error is not (ErrorCode.Ok or ErrorCode.NoNode))
         {
-            End(Ending.Refused, effects, input.Error);
+            End(LeaseEndReason.Refused, effects, input.Error);
             return;
         }
         var reader = new JuteReader(input.Bytes);
@@ -172,7 +172,7 @@ internal sealed partial class Contender
         else if (input.Error == ErrorCode.Ok)
             PredecessorFound(ref predecessor, input.Bytes);
         else if (!IsRetriable(input))
-            End(Ending.Refused, effects, input.Error);
+            End(LeaseEndReason.Refused, effects, input.Error);
     }
 
     private void PredecessorFound(ref Predecessors.Predecessor predecessor, ReadOnlySpan<byte> body)
@@ -198,7 +198,7 @@ internal sealed partial class Contender
     private void SearchRefused(in RecipeInput input, RecipeEffects effects)
     {
         if (_phase == Phase.Joining)
-            End(Ending.Refused, effects, input.Error);
+            End(LeaseEndReason.Refused, effects, input.Error);
         Finish(input.Error, effects);
     }
 

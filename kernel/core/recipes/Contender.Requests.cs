@@ -14,7 +14,7 @@ internal sealed partial class Contender
     {
         Span<byte> identity = stackalloc byte[IdentityBytes];
         _random.Fill(identity);
-        var isCurator = _settings.LockMode.Layout == QueueLayout.Curator;
+        var isCurator = _settings.LockMode.Layout == LeaseLayout.Curator;
         var text = Convert.ToHexStringLower(identity);
         if (isCurator)
             text = $"_c_{text[..8]}-{text[8..12]}-{text[12..16]}-{text[16..20]}-{text[20..]}-";

@@ -99,7 +99,7 @@ internal sealed partial class Contender : Recipe
         if (_phase == Phase.Finished)
             return;
         if (_phase == Phase.Holding && Fence.IsReached(input.Now, input.FenceAt))
-            End(Ending.Fenced, effects);
+            End(LeaseEndReason.Fenced, effects);
         if (input.State is SessionState.Expired or SessionState.Closed or SessionState.AuthFailed)
         {
             EndWithSession(effects);
@@ -108,7 +108,7 @@ internal sealed partial class Contender : Recipe
         _isOverloaded &= input.Now < _pausesUntil;
         HandleInput(input, effects);
         if (_phase is Phase.Joining or Phase.Waiting && IsTimeOver(input))
-            End(Ending.TimedOut, effects);
+            End(LeaseEndReason.TimedOut, effects);
         Advance(input, effects);
     }
 
@@ -135,7 +135,7 @@ internal sealed partial class Contender : Recipe
                 HandleEvent(input, effects);
                 break;
             case RecipeInputKind.Release when _phase != Phase.Releasing:
-                End(Ending.Released, effects);
+                End(LeaseEndReason.Released, effects);
                 break;
         }
     }
@@ -241,7 +241,7 @@ internal sealed partial class Contender : Recipe
     /// Ends the wait or the ownership. The owner is notified before the release is sent, because the next contender may acquire the lock
     /// then.
     /// </summary>
-    private void End(Ending reason, RecipeEffects effects, ErrorCode error = ErrorCode.Ok)
+    private void End(LeaseEndReason reason, RecipeEffects effects, ErrorCode error = ErrorCode.Ok)
     {
         _phase = Phase.Releasing;
         _isOverloaded = false;
@@ -253,7 +253,7 @@ internal sealed partial class Contender : Recipe
     private void EndWithSession(RecipeEffects effects)
     {
         if (_phase != Phase.Releasing)
-            End(Ending.SessionOver, effects);
+            End(LeaseEndReason.SessionOver, effects);
         Finish(ErrorCode.Ok, effects);
     }
 
@@ -275,7 +275,7 @@ internal sealed partial class Contender : Recipe
         _verifying = _listing = 0;
         _predecessors.Clear();
         if (_phase == Phase.Holding)
-            End(Ending.Deleted, effects);
+            End(LeaseEndReason.Deleted, effects);
         else
             (_phase, _prefix) = (Phase.Joining, NewPrefix());
     }

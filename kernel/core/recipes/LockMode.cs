@@ -24,32 +24,32 @@ internal sealed class LockMode
 
     private readonly byte[] _marker;
 
-    private LockMode(QueueLayout layout, byte[] marker, int permits = 1) => (Layout, _marker, Permits) = (layout, marker, permits);
+    private LockMode(LeaseLayout layout, byte[] marker, int permits = 1) => (Layout, _marker, Permits) = (layout, marker, permits);
 
     /// <summary>The naming scheme of the znodes.</summary>
-    public QueueLayout Layout { get; }
+    public LeaseLayout Layout { get; }
 
     /// <summary>The number of permits of a semaphore; 1 for all other modes.</summary>
     public int Permits { get; }
 
     /// <summary>Creates the mode of a leader election: a single leader, with the others waiting in order.</summary>
-    public static LockMode Election(QueueLayout layout = QueueLayout.Curator) => Of(layout, CuratorLatch, KazooLock);
+    public static LockMode Election(LeaseLayout layout = LeaseLayout.Curator) => Of(layout, CuratorLatch, KazooLock);
 
     /// <summary>Creates the mode of an exclusive lock: a single owner, with the others waiting in order.</summary>
-    public static LockMode Lock(QueueLayout layout = QueueLayout.Curator) => Of(layout, CuratorLock, KazooLock);
+    public static LockMode Lock(LeaseLayout layout = LeaseLayout.Curator) => Of(layout, CuratorLock, KazooLock);
 
     /// <summary>Creates the mode of a read lock, which waits for all earlier contenders except readers.</summary>
-    public static LockMode Read(QueueLayout layout = QueueLayout.Curator) => Of(layout, CuratorRead, KazooRead);
+    public static LockMode Read(LeaseLayout layout = LeaseLayout.Curator) => Of(layout, CuratorRead, KazooRead);
 
     /// <summary>Creates the mode of a write lock, which waits for all earlier contenders.</summary>
-    public static LockMode Write(QueueLayout layout = QueueLayout.Curator) => Of(layout, CuratorWrite, KazooLock);
+    public static LockMode Write(LeaseLayout layout = LeaseLayout.Curator) => Of(layout, CuratorWrite, KazooLock);
 
     /// <summary>Creates the mode of a semaphore with a fixed number of permits, granted in order. Its marker contains the number.</summary>
     public static LockMode Semaphore(int permits)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(permits, 1);
         var count = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"of{permits}-"));
-        return new(QueueLayout.Curator, [.. count, .. CuratorLease], permits);
+        return new(LeaseLayout.Curator, [.. count, .. CuratorLease], permits);
     }
 
     internal ReadOnlySpan<byte> Marker => _marker;
@@ -75,8 +75,8 @@ internal sealed class LockMode
     /// <summary>Whether the znode of another contender takes one of this mode's permits, and leaves the others free.</summary>
     internal bool SharesPermitsWith(ReadOnlySpan<byte> name) => Permits > 1 && Has(name, _marker);
 
-    private static LockMode Of(QueueLayout layout, byte[] curator, byte[] kazoo) =>
-        new(layout, layout == QueueLayout.Curator ? curator : kazoo);
+    private static LockMode Of(LeaseLayout layout, byte[] curator, byte[] kazoo) =>
+        new(layout, layout == LeaseLayout.Curator ? curator : kazoo);
 
     private static bool Has(ReadOnlySpan<byte> name, ReadOnlySpan<byte> marker) => TryParseNumber(name, marker, out _);
 

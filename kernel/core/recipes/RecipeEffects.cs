@@ -34,7 +34,7 @@ internal readonly record struct RecipeEffect
     /// <summary>The fencing token: the czxid of the contender's znode. It is higher than that of every earlier owner.</summary>
     public Zxid Token { get; init; }
     /// <summary>The reason for the end.</summary>
-    public Ending Reason { get; init; }
+    public LeaseEndReason Reason { get; init; }
     /// <summary>The error code of the service, if it refused a request.</summary>
     public ErrorCode Error { get; init; }
 }
@@ -70,7 +70,7 @@ internal sealed class RecipeEffects
 
     internal void Acquire(Zxid token) => Add(new() { Kind = RecipeEffectKind.Acquired, Token = token });
 
-    internal void End(Ending reason, ErrorCode error) => Add(new() { Kind = RecipeEffectKind.Ended, Reason = reason, Error = error });
+    internal void End(LeaseEndReason reason, ErrorCode error) => Add(new() { Kind = RecipeEffectKind.Ended, Reason = reason, Error = error });
 
     internal void Finish(ErrorCode error) => Add(new() { Kind = RecipeEffectKind.Finished, Error = error });
 

@@ -139,7 +139,7 @@ internal sealed class ProgramComputer : ClientComputer
     protected override void Unload()
     {
         foreach (var lease in Leases)
-            lease.Close(Ending.None);
+            lease.Close(LeaseEndReason.None);
         if (Running is { } life)
         {
             life.End();

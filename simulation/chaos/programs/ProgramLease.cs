@@ -7,12 +7,12 @@ internal sealed class ProgramLease
 {
     private readonly ProgramComputer _computer;
     private readonly ContenderHandle _handle;
-    private (TrueTime At, Ending Reason)? _end;
+    private (TrueTime At, LeaseEndReason Reason)? _end;
 
     public ProgramLease(ProgramComputer computer, LeaseKind kind, string path, ContenderHandle handle)
     {
         (_computer, _handle, Kind, Path, Begun) = (computer, handle, kind.Name, path, computer.World.Now);
-        handle.Ended.UnsafeRegister(_ => Close(handle.Ending), null);
+        handle.Ended.UnsafeRegister(_ => Close(handle.EndReason), null);
     }
 
     public string Who => _computer.Name;
@@ -30,15 +30,15 @@ internal sealed class ProgramLease
     public TrueTime Begun { get; }
 
     /// <summary>
-    /// When and why the lease ended. The reason is <see cref="Ending.None"/> if it was valid when the computer or the run stopped.
+    /// When and why the lease ended. The reason is <see cref="LeaseEndReason.None"/> if it was valid when the computer or the run stopped.
     /// </summary>
-    public (TrueTime At, Ending Reason) End => _end ?? EndNow(Ending.None);
+    public (TrueTime At, LeaseEndReason Reason) End => _end ?? EndNow(LeaseEndReason.None);
 
     /// <summary>Records the end, unless the lease has ended before.</summary>
-    public void Close(Ending reason) => _end ??= EndNow(reason);
+    public void Close(LeaseEndReason reason) => _end ??= EndNow(reason);
 
     /// <summary>Returns the end for an event that happens now. A paused program notices its deadline long after it has passed.</summary>
-    private (TrueTime, Ending) EndNow(Ending reason) => _handle.Ending == Ending.Fenced
-        ? (TrueTime.Later(Begun, TrueTime.Earlier(_computer.Clock.When(_handle.Deadline), _computer.World.Now)), Ending.Fenced)
+    private (TrueTime, LeaseEndReason) EndNow(LeaseEndReason reason) => _handle.EndReason == LeaseEndReason.Fenced
+        ? (TrueTime.Later(Begun, TrueTime.Earlier(_computer.Clock.When(_handle.Deadline), _computer.World.Now)), LeaseEndReason.Fenced)
         : (_computer.World.Now, reason);
 }

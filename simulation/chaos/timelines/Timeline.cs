@@ -55,14 +55,14 @@ internal sealed class Timeline
     {
         var (who, what) = (lease.Who, $"the {lease.Kind} {lease.Path}");
         yield return new(lease.Begun, who, $"{who} took {what} with {NameOf(lease.Token)}");
-        if (lease.End is (var at, var reason and not Ending.None))
+        if (lease.End is (var at, var reason and not LeaseEndReason.None))
             yield return new(at, who, reason switch
             {
-                Ending.Released when lease.IsNearDeadline => $"{who} gave up {what}, because its lease was about to end",
-                Ending.Released => $"{who} released {what}",
-                Ending.Fenced => $"the lease of {who} ended at its deadline",
-                Ending.Deleted => $"the lease of {who} ended, because its znode was deleted",
-                Ending.SessionOver => $"the lease of {who} ended with its session",
+                LeaseEndReason.Released when lease.IsNearDeadline => $"{who} gave up {what}, because its lease was about to end",
+                LeaseEndReason.Released => $"{who} released {what}",
+                LeaseEndReason.Fenced => $"the lease of {who} ended at its deadline",
+                LeaseEndReason.Deleted => $"the lease of {who} ended, because its znode was deleted",
+                LeaseEndReason.SessionOver => $"the lease of {who} ended with its session",
                 _ => $"the lease of {who} ended, because a server refused a request",
             });
     }

@@ -109,9 +109,9 @@ internal sealed class LockHistory : IEventTarget
     }
 
     /// <summary>Records that a client has lost or released a lock or leadership.</summary>
-    public void Ended(HeldLock held, Ending reason)
+    public void Ended(HeldLock held, LeaseEndReason reason)
     {
-        Fenced += reason == Ending.Fenced ? 1 : 0;
+        Fenced += reason == LeaseEndReason.Fenced ? 1 : 0;
         Log(held.Owner, $"{held}: ended, {reason}");
         _world.DiagramData?.Ended(held);
         Exclusion.Ended(held);

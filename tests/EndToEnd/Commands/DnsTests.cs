@@ -187,7 +187,7 @@ public sealed partial class DnsTests : IAsyncLifetime
         var cancel = TestContext.Current.CancellationToken;
         var curator = new ServiceRegistry(_connection, "/dubbo") { Layout = ServiceLayout.Curator };
         await curator.RegisterAsync(At("a", "http://10.0.0.7:80"), cancel);
-        var client = await _connection.GetAsync(cancel);
+        var client = await _connection.GetSessionAsync(cancel);
         var provider = WebUtility.UrlEncode("dubbo://10.0.0.8:20880/s?weight=7");
         await client.EnsureExistsAsync($"/dubbo/com.example.Stock/providers/{provider}", cancel);
         using (Start("--layout", "curator", "--root", "/dubbo"))

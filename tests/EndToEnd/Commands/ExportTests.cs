@@ -61,7 +61,7 @@ public sealed class ExportTests
         var endpoints = string.Join(',', quorate.Members.Concat(zooKeeper.Members).Select(static member => member.Endpoint));
         var client = Script.RunToVerdict(new(Tools.PythonWithKazoo!, ["-B", Script.PathOf("moved.py"), endpoints]), Cancel);
         await using var connection = new QuorateConnection(endpoints);
-        var before = await connection.GetAsync(Cancel);
+        var before = await connection.GetSessionAsync(Cancel);
         var old = await before.CreateAsync("/net-", kind: ZnodeKind.PersistentSequential, cancellationToken: Cancel);
         using (var observer = await RawClient.Connect(quorate.Members[0].Port, 60_000, Cancel))
             await quorate.Until(

@@ -29,17 +29,17 @@ public sealed class ZooKeeperFenceTests
         Assert.False(client.ArePongsConfirmed);
         await using var election = client.Election("/master");
         var master = await election.AcquireLeadershipAsync(Cancel);
-        var atFirst = master.Deadline;
-        await trio.Until(() => master.Deadline > atFirst, "the fence moves on while all is well", Cancel);
+        var atFirst = master.Handle.Deadline;
+        await trio.Until(() => master.Handle.Deadline > atFirst, "the fence moves on while all is well", Cancel);
 
         // The third member is suspended, too, so that no new leader is elected. If the lease is extended now, only the follower can have
         // done that.
         leader.Signal(Signals.Stop);
         third.Signal(Signals.Stop);
         var stopped = client.Now;
-        await master.Ended.WhenFired();
-        Assert.Equal((Ending.Fenced, false), (master.Ending, master.MayAct));
-        Assert.True(master.Deadline <= stopped + client.SessionTimeout, "What a follower alone has answered moved the fence on.");
+        await master.CancellationToken.WhenFired();
+        Assert.Equal((LeaseEndReason.Fenced, false), (master.EndReason, master.MayAct));
+        Assert.True(master.Handle.Deadline <= stopped + client.SessionTimeout, "What a follower alone has answered moved the fence on.");
         Assert.True(client.FenceAt <= stopped + client.SessionTimeout, "What a follower alone has answered moved the fence on.");
         leader.Signal(Signals.Continue);
         third.Signal(Signals.Continue);

@@ -37,7 +37,7 @@ public class ClientExtensionsTests
         await using (var host = (IAsyncDisposable)Application(ensemble, ("QuorateClient:Credential", "me:secret")).Build())
         {
             await ((IHost)host).StartAsync(Cancel);
-            client = await ((IHost)host).Services.GetRequiredService<QuorateConnection>().GetAsync(Cancel);
+            client = await ((IHost)host).Services.GetRequiredService<QuorateConnection>().GetSessionAsync(Cancel);
             Assert.Contains(new ZooIdentity("digest", "me"), await client.WhoAmIAsync(Cancel));
             await ((IHost)host).StopAsync(Cancel);
         }
@@ -70,7 +70,7 @@ public class ClientExtensionsTests
         var connection = host.Services.GetRequiredService<QuorateConnection>();
         foreach (var member in ensemble.Members)
             member.Kill();
-        await Assert.ThrowsAsync<ConnectionLossException>(async () => await connection.GetAsync(Cancel));
+        await Assert.ThrowsAsync<ConnectionLossException>(async () => await connection.GetSessionAsync(Cancel));
         var report = await health.CheckHealthAsync(Cancel);
         Assert.Equal(HealthStatus.Unhealthy, report.Status);
         Assert.Contains("member-1", report.Entries["quorate"].Description, StringComparison.Ordinal);
@@ -236,7 +236,7 @@ public class ClientExtensionsTests
         using var host = builder.Build();
         var connection = host.Services.GetRequiredService<QuorateConnection>();
         connection.StateChanged += static _ => throw new InvalidDataException("mine");
-        var client = await connection.GetAsync(Cancel);
+        var client = await connection.GetSessionAsync(Cancel);
         while (!log.Lines.Any(static line => line.Contains("mine", StringComparison.Ordinal)))
             await Task.Delay(5, Cancel);
         Assert.NotNull(await client.ExistsAsync("/", Cancel));

@@ -293,7 +293,7 @@ public sealed class InstanceTests : IDisposable
     {
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
-            var client = await connection.GetAsync(stoppingToken);
+            var client = await connection.GetSessionAsync(stoppingToken);
             await using var election = client.Election("/leader");
             await using var leadership = await election.AcquireLeadershipAsync(stoppingToken);
             await using var held = await client.Lock("/lock").AcquireAsync(cancellationToken: stoppingToken);

@@ -46,7 +46,7 @@ public sealed class LeaderServiceTests : IDisposable
         var call = await _calls.Reader.ReadAsync(Cancel);
         var client = host.Services.GetRequiredService<QuorateConnection>().Current!;
         var left = new TaskCompletionSource<TimeSpan>();
-        call.Token.Register(() => left.SetResult(call.Leadership.Deadline - client.Now));
+        call.Token.Register(() => left.SetResult(call.Leadership.Handle.Deadline - client.Now));
         network.CutOff();
         _ensemble.Advance(TimeSpan.FromSeconds(30));
         Assert.Equal(1, (await left.Task.WaitAsync(Cancel)).TotalSeconds, tolerance: 0.002);

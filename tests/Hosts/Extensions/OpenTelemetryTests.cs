@@ -64,7 +64,7 @@ public sealed class OpenTelemetryTests
         {
             await Task.Yield();
             network.CutOff();
-            ensemble.Advance(leadership.Deadline - connection.Current!.Now - TimeSpan.FromSeconds(0.5));
+            ensemble.Advance(leadership.Handle.Deadline - connection.Current!.Now - TimeSpan.FromSeconds(0.5));
             var releasing = leadership.DisposeAsync();
             await stop.CancelAsync();
             await connection.DisposeAsync();

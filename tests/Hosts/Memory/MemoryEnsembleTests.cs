@@ -56,7 +56,7 @@ public class MemoryEnsembleTests
         using var ensemble = MemoryEnsemble.Start();
         var member = ensemble.Members[0];
         await using (var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble), OutstandingMax = 1 }, Cancel))
+            new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble), MaxOutstandingRequests = 1 }, Cancel))
         {
             await client.CreateAsync("/acknowledged", cancellationToken: Cancel);
             member.HangDisk();
@@ -101,13 +101,13 @@ public class MemoryEnsembleTests
         await using var candidacy = other.Election("/master");
         var next = candidacy.AcquireLeadershipAsync(Cancel);
         transport.CutOff();
-        var deadline = master.Deadline;
+        var deadline = master.Handle.Deadline;
         ensemble.Advance(deadline - client.Now - new TimeSpan(1));
         Assert.True(master.MayAct);
         Assert.False(next.IsCompleted);
         ensemble.Advance(new TimeSpan(1));
         Assert.False(master.MayAct);
-        await master.Ended.WhenFired();
+        await master.CancellationToken.WhenFired();
         ensemble.Advance(TimeSpan.FromSeconds(15));
         Assert.True((await next).FencingToken > master.FencingToken);
         transport.Heal();

@@ -145,7 +145,7 @@ public class CollectionsUnderFaults
         while ((await client.ExistsAsync("/q/line", Cancel))?.NumChildren is not 1)
             await Task.Delay(5, Cancel);
         var waiting = new DistributedQueue(behind, "/q").DequeueAsync(Cancel);
-        ensemble.ExpireSession(front.Session.Value);
+        ensemble.ExpireSession(front.Session);
         await Assert.ThrowsAsync<SessionExpiredException>(() => lost.AsTask());
         await new DistributedQueue(client, "/q").EnqueueAsync(Bytes(7), Cancel);
         Assert.Equal(Bytes(7), await waiting);
@@ -229,7 +229,7 @@ public class CollectionsUnderFaults
         await using var first = await GroupMembership.JoinAsync(one, "/g", "first", cancellationToken: Cancel);
         await using var second = await GroupMembership.JoinAsync(other, "/g", "second", cancellationToken: Cancel);
         wire.Cut();   // so that the client does not reconnect before the assertion
-        ensemble.ExpireSession(one.Current!.Session.Value);
+        ensemble.ExpireSession(one.Current!.Session);
         await Until(second, "second");
         wire.Heal();
         await Until(second, "first", "second");
@@ -256,7 +256,7 @@ public class CollectionsUnderFaults
             if (round % 2 == 0)
                 ensemble.Partition(round / 2 + 1);
             else
-                ensemble.ExpireSession((await connection.GetAsync(Cancel)).Session.Value);
+                ensemble.ExpireSession((await connection.GetSessionAsync(Cancel)).Session);
             var value = Bytes(round);
             await RecipeRetries.Retry(() => client.SetDataAsync("/t", value, cancellationToken: Cancel));
             ensemble.Heal();
@@ -273,7 +273,7 @@ public class CollectionsUnderFaults
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await Connect(ensemble);
         await client.CreateAsync("/t", cancellationToken: Cancel);
-        await using var connection = new QuorateConnection(At(ensemble) with { EventsMax = 2 });
+        await using var connection = new QuorateConnection(At(ensemble) with { MaxQueuedEvents = 2 });
         await using var cache = await TreeCache.OpenAsync(connection, "/t", cancellationToken: Cancel);
         await Task.WhenAll(
             Enumerable.Range(0, Last + 1).Select(i => client.SetDataAsync("/t", Bytes(i), cancellationToken: Cancel).AsTask()));

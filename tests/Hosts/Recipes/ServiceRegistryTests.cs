@@ -39,7 +39,6 @@ public abstract class ServiceRegistryTests : TwoServers
         await using var second = await registry.RegisterAsync(Order(2), Cancel);
         await Until(view, instances => instances.Count == 2);
         Assert.Equal(2, Enumerable.Range(0, 4).Select(_ => view.Pick()!.Endpoint).Distinct().Count());
-        Assert.NotNull(view.PickRandom());
         await first.DisposeAsync();
         Assert.Equal(2, Assert.Single(await Until(view, instances => instances.Count == 1)).Endpoint.Port);
     }

@@ -36,13 +36,13 @@ public class ServiceRegistryUnderFaults
         await using var view = await new ServiceRegistry(callers).DiscoverAsync("orderService", Cancel);
         for (var round = 0; round < 3; round++)
         {
-            var former = await connection.GetAsync(Cancel);
+            var former = await connection.GetSessionAsync(Cancel);
             wire.Cut();   // so that the client does not reconnect before the assertion
-            ensemble.ExpireSession(former.Session.Value);
+            ensemble.ExpireSession(former.Session);
             await Until(view);
             wire.Heal();
             await Until(view, 1);
-            var owner = (await (await callers.GetAsync(Cancel)).ExistsAsync(registration.Path, Cancel))!.Value.EphemeralOwner;
+            var owner = (await (await callers.GetSessionAsync(Cancel)).ExistsAsync(registration.Path, Cancel))!.Value.EphemeralOwner;
             Assert.NotEqual(former.Session, owner);
         }
     }
@@ -60,7 +60,7 @@ public class ServiceRegistryUnderFaults
         await using var view = await new ServiceRegistry(callers).DiscoverAsync("orderService", Cancel);
         registration.StateChanged += state => throw new InvalidDataException(state.ToString());
         wire.Cut();   // so that the client does not reconnect before the assertion
-        ensemble.ExpireSession(connection.Current!.Session.Value);
+        ensemble.ExpireSession(connection.Current!.Session);
         await Until(view);
         wire.Heal();
         await Until(view, 1);
@@ -73,8 +73,8 @@ public class ServiceRegistryUnderFaults
     public async Task A_registration_refused_for_too_many_requests_is_repeated()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var connection = new QuorateConnection(At(ensemble) with { OutstandingMax = 1 });
-        var client = await connection.GetAsync(Cancel);
+        await using var connection = new QuorateConnection(At(ensemble) with { MaxOutstandingRequests = 1 });
+        var client = await connection.GetSessionAsync(Cancel);
         ensemble.Members[0].Pause();
         var other = client.ExistsAsync("/", Cancel).AsTask();
         await Assert.ThrowsAsync<TooManyRequestsException>(async () => await client.ExistsAsync("/", Cancel));
@@ -95,7 +95,7 @@ public class ServiceRegistryUnderFaults
         var registry = new ServiceRegistry(connection);
         var first = await registry.RegisterAsync(Order(1), Cancel);
         await using var view = await new ServiceRegistry(callers).DiscoverAsync("orderService", Cancel);
-        ensemble.ExpireSession((await callers.GetAsync(Cancel)).Session.Value);
+        ensemble.ExpireSession((await callers.GetSessionAsync(Cancel)).Session);
         await first.DisposeAsync();
         await using var second = await registry.RegisterAsync(Order(2), Cancel);
         await Until(view, 2);
@@ -140,7 +140,7 @@ public class ServiceRegistryUnderFaults
         await using var second = await new ServiceRegistry(callers).RegisterAsync(Order(2), Cancel);
         await Until(view, 1, 2);
         ensemble.Heal();
-        Assert.Equal(session, (await connection.GetAsync(Cancel)).Session);
+        Assert.Equal(session, (await connection.GetSessionAsync(Cancel)).Session);
     }
 
     [Fact]

@@ -14,7 +14,7 @@ public sealed class ServiceViewTests
         await using var connection = Connect(ensemble);
         var registry = new ServiceRegistry(connection);
         await Register(registry, 1, 2);
-        await registry.WatchServicesAsync(Cancel);
+        await registry.KnownNames(Cancel);
         await using (var first = await registry.DiscoverAsync("orders", Cancel))
         using (var call = first.BeginCall(static instance => instance.Id == "1")!)
             call.Report(CallOutcome.Unreachable);
@@ -36,7 +36,7 @@ public sealed class ServiceViewTests
         using var refusals = new SemaphoreSlim(0);
         var registry = new ServiceRegistry(callers) { CacheFailed = _ => refusals.Release() };
         await registry.DiscoverAsync("orders", Cancel);
-        await registry.WatchServicesAsync(Cancel);
+        await registry.KnownNames(Cancel);
         await Allow(Permissions.All & ~Permissions.Read);
         await callers.Current!.DisposeAsync();
         await Task.WhenAll(refusals.WaitAsync(Cancel), refusals.WaitAsync(Cancel));
@@ -66,16 +66,16 @@ public sealed class ServiceViewTests
         await using var view = await registry.DiscoverAsync("orders", Cancel);
         await using var stock = await registry.DiscoverAsync("stock", Cancel);
         await using var other = Connect(ensemble);
-        var (_, expired) = await (await other.GetAsync(Cancel)).WatchExistsAsync("/services/orders/1", Cancel);
+        var (_, expired) = await (await other.GetSessionAsync(Cancel)).WatchExistsAsync("/services/orders/1", Cancel);
         toInstances.Cut();
         toCaller.Cut();
-        ensemble.ExpireSession(instances.Current!.Session.Value);
-        ensemble.ExpireSession(callers.Current!.Session.Value);
+        ensemble.ExpireSession(instances.Current!.Session);
+        ensemble.ExpireSession(callers.Current!.Session);
         await expired.WaitAsync(Cancel);
         await other.Current!.DeleteAsync("/services/orders", cancellationToken: Cancel);   // as the servers do with an empty container
         toCaller.Heal();
         await Until(view, "", "1 2 3");
-        Assert.Equal(["orders"], (await registry.WatchServicesAsync(Cancel)).Names);
+        Assert.Equal(["orders"], await registry.KnownNames(Cancel));
         Assert.Equal((0, 3), (view.GetUsable().Count, view.GetUsable(includeSuspects: true).Count));
         Assert.Null(view.BeginCall());
         Assert.True(view.BeginCall(suspectFilter: static _ => true)!.IsSuspect);
@@ -113,7 +113,7 @@ public sealed class ServiceViewTests
         {
             var saving = new ServiceRegistry(earlier) { CacheDirectory = folder.Path };
             await saving.DiscoverAsync("orders", Cancel);
-            await saving.WatchServicesAsync(Cancel);
+            await saving.KnownNames(Cancel);
         }
         while (Directory.GetFiles(folder.Path, "*.json").Length < 2)
             await Task.Delay(5, Cancel);
@@ -125,7 +125,7 @@ public sealed class ServiceViewTests
         await using var unknown = tooOld.GetView("orders");
         var registry = new ServiceRegistry(callers) { CacheDirectory = folder.Path };
         await using var view = await registry.DiscoverAsync("orders", Cancel);
-        Assert.Equal(["orders"], (await registry.WatchServicesAsync(Cancel)).Names);
+        Assert.Equal(["orders"], await registry.KnownNames(Cancel));
         Assert.Equal(("1 2", false, false), (Ids(view.Instances), view.IsCurrent, unknown.IsKnown));
 
         foreach (var file in Directory.GetFiles(folder.Path))
@@ -147,9 +147,9 @@ public sealed class ServiceViewTests
         ensemble.Members[1].Kill();
         await using var callers = Connect(ensemble);
         var registry = new ServiceRegistry(callers);
-        var names = registry.WatchServicesAsync(Cancel);
+        var names = registry.KnownNames(Cancel);
         await using var view = await registry.DiscoverAsync("orders", Cancel);
-        Assert.Equal(["orders"], (await names).Names);
+        Assert.Equal(["orders"], await names);
         Assert.Equal(("1 2", false), (Ids(view.Instances), view.IsCurrent));
         ensemble.Members[0].Restart();
         await Register(new(instances), 3);

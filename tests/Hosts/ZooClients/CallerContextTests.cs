@@ -72,9 +72,9 @@ public sealed class CallerContextTests : IDisposable
         thread.End();
 
         var former = connection.Current!;
-        _ensemble.ExpireSession(former.Session.Value);
+        _ensemble.ExpireSession(former.Session);
         await former.Ended.WaitAsync(TestTimeout, Cancel);
-        var client = await connection.GetAsync(Cancel).AsTask().WaitAsync(TestTimeout, Cancel);
+        var client = await connection.GetSessionAsync(Cancel).AsTask().WaitAsync(TestTimeout, Cancel);
         while (await client.WatchExistsAsync(registration.Path, Cancel) is { Value: null } missing)
             await missing.Changed.WaitAsync(TestTimeout, Cancel);
         while (registration.State != RegistrationState.Registered)
@@ -141,10 +141,9 @@ public sealed class CallerContextTests : IDisposable
             Keep(() => ZooClient.ConnectAsync(Options, Cancel), opened => client = opened),
             () => client.EnsureExistsAsync("/a/b/c", Cancel).AsTask(),
             () => client.Transaction().SetData("/a", "1"u8.ToArray()).CommitAsync(Cancel).AsTask(),
-            () => client.Reading().GetData("/a").ReadAsync(Cancel).AsTask(),
+            () => client.ReadBatch().GetData("/a").ReadAsync(Cancel).AsTask(),
             () => client.WatchDataAsync("/a", Cancel).AsTask(),
             Keep(() => client.WatchAsync("/a", cancellationToken: Cancel)),
-            Keep(() => client.WatchAsync("/a", static _ => { }, cancellationToken: Cancel)),
             Keep(() => client.Lock("/lock").AcquireAsync(cancellationToken: Cancel)),
             Keep(() => client.ReadWriteLock("/table").AcquireReadLockAsync(cancellationToken: Cancel)),
             Keep(() => client.Semaphore("/lanes", permits: 2).AcquireAsync(cancellationToken: Cancel)),
@@ -158,11 +157,12 @@ public sealed class CallerContextTests : IDisposable
             () => new DistributedBarrier(client, "/barrier").WaitAsync(Cancel).AsTask(),
             () => new DistributedDoubleBarrier(client, "/together", participants: 1).EnterAsync(Cancel).AsTask(),
             Keep(() => ValueTask.FromResult(connection = new(Options))),
-            () => connection.GetAsync(Cancel).AsTask(),
+            () => connection.GetSessionAsync(Cancel).AsTask(),
+            () => connection.EnsureExistsAsync("/a/d", Cancel).AsTask(),
+            () => connection.Transaction().Delete("/a/d").CommitAsync(Cancel).AsTask(),
             () => ReadFirst(connection.GetSessionsAsync(Cancel)),
             Keep(() => new ServiceRegistry(connection).RegisterAsync(Order, Cancel)),
             Keep(() => new ServiceRegistry(connection).DiscoverAsync("orderService", Cancel)),
-            () => new ServiceRegistry(connection).WatchServicesAsync(Cancel).AsTask(),
             Keep(() => GroupMembership.JoinAsync(connection, "/group", "me", cancellationToken: Cancel)),
             Keep(() => TreeCache.OpenAsync(connection, "/a", cancellationToken: Cancel)),
             DisposeAll,

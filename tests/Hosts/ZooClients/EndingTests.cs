@@ -46,13 +46,12 @@ public class EndingTests
         yield return cancel => client.GetConfigAsync(cancel).AsTask();
         yield return cancel => client.ReconfigAsync(new() { Leaving = [1] }, cancel).AsTask();
         yield return cancel => client.Transaction().Delete("/a").CommitAsync(cancel).AsTask();
-        yield return cancel => client.Reading().GetData("/a").ReadAsync(cancel).AsTask();
+        yield return cancel => client.ReadBatch().GetData("/a").ReadAsync(cancel).AsTask();
         yield return cancel => client.WatchDataAsync("/a", cancel).AsTask();
         yield return cancel => client.WatchChildrenAsync("/a", cancel).AsTask();
         yield return cancel => client.WatchExistsAsync("/a", cancel).AsTask();
         yield return cancel => client.WatchConfigAsync(cancel).AsTask();
         yield return cancel => client.WatchAsync("/a", cancellationToken: cancel).AsTask();
-        yield return cancel => client.WatchAsync("/a", static _ => { }, cancellationToken: cancel).AsTask();
         yield return cancel => client.HasWatchAsync("/a", WatcherType.Any, cancel).AsTask();
         yield return cancel => client.RemoveWatchesAsync("/a", WatcherType.Any, cancel).AsTask();
     }
@@ -90,7 +89,7 @@ public class EndingTests
     {
         using var ensemble = MemoryEnsemble.Start();
         await using var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
-        ensemble.ExpireSession(client.Session.Value);
+        ensemble.ExpireSession(client.Session);
         await client.Ended.WaitAsync(TestTimeout, Cancel);
         foreach (var ask in Everything(client))
         {
@@ -208,10 +207,10 @@ public class EndingTests
         var noChroot = At(ensemble) with { ConnectionString = "member-1/none" };
         await Assert.ThrowsAsync<ArgumentException>(() => ZooClient.ConnectAsync(noChroot, Cancel).AsTask());
         foreach (var ending in (Action<ZooClient>[])[_ => { }, _ => ensemble.Members[0].Pause(),
-            client => ensemble.ExpireSession(client.Session.Value), _ => ensemble.Members[0].Kill()])
+            client => ensemble.ExpireSession(client.Session), _ => ensemble.Members[0].Kill()])
         {
             var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
-            await client.WatchAsync("/w", static _ => { }, cancellationToken: Cancel);
+            await client.WatchAsync("/w", cancellationToken: Cancel);
             var watch = await client.WatchAsync("/v", cancellationToken: Cancel);
             await client.WatchExistsAsync("/x", Cancel);
             await client.WatchChildrenAsync("/", Cancel);
@@ -257,7 +256,7 @@ public class EndingTests
         await client.Lock("/mine").AcquireAsync(cancellationToken: Cancel);
         var lost = Wait(Cancel);
         await client.SyncAsync(Cancel);
-        ensemble.ExpireSession(client.Session.Value);
+        ensemble.ExpireSession(client.Session);
         foreach (var waiting in lost)
             await Assert.ThrowsAsync<SessionExpiredException>(() => waiting.WaitAsync(TestTimeout, Cancel));
         await client.DisposeAsync();
@@ -270,10 +269,10 @@ public class EndingTests
         var connection = new QuorateConnection(At(ensemble) with { ConnectTimeout = TimeSpan.FromSeconds(2) });
         Task[] Begin(string name, CancellationToken cancel) =>
         [
-            connection.GetAsync(cancel).AsTask(), First(connection, cancel),
+            connection.GetSessionAsync(cancel).AsTask(), First(connection, cancel),
             TreeCache.OpenAsync(connection, "/t", cancellationToken: cancel).AsTask(),
             new ServiceRegistry(connection).DiscoverAsync("s", cancel).AsTask(),
-            new ServiceRegistry(connection).WatchServicesAsync(cancel).AsTask(),
+            new ServiceRegistry(connection).KnownNames(cancel).AsTask(),
             new ServiceRegistry(connection)
                 .RegisterAsync(new() { Service = "s", Id = name, Endpoint = new("http://a:1") }, cancel).AsTask(),
             GroupMembership.JoinAsync(connection, "/g", name, cancellationToken: cancel).AsTask(),
@@ -285,7 +284,7 @@ public class EndingTests
             await given.CancelAsync();
             foreach (var begun in givenUp)
                 await Assert.ThrowsAnyAsync<OperationCanceledException>(() => begun.WaitAsync(TestTimeout, Cancel));
-            await Assert.ThrowsAsync<ConnectionLossException>(async () => await connection.GetAsync(Cancel));
+            await Assert.ThrowsAsync<ConnectionLossException>(async () => await connection.GetSessionAsync(Cancel));
         }
         ensemble.Members[0].Restart();
         await First(connection, Cancel).WaitAsync(TestTimeout, Cancel);
@@ -299,11 +298,11 @@ public class EndingTests
             await given.CancelAsync();
             await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await next);
         }
-        ensemble.ExpireSession(connection.Current!.Session.Value);
+        ensemble.ExpireSession(connection.Current!.Session);
         await connection.DisposeAsync();
         await Assert.ThrowsAsync<ObjectDisposedException>(async () => await First(connection, Cancel));
         var unprepared = new QuorateConnection(At(ensemble), (_, _) => throw new InvalidDataException("unprepared"));
-        await Assert.ThrowsAsync<InvalidDataException>(async () => await unprepared.GetAsync(Cancel));
+        await Assert.ThrowsAsync<InvalidDataException>(async () => await unprepared.GetSessionAsync(Cancel));
         await unprepared.DisposeAsync();
         using (var settings = new ConfigurationManager())
             settings.AddQuorate("/t", false, static options => options.ConnectionString = "member-1", new MemoryTransport(ensemble));

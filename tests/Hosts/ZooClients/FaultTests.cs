@@ -92,25 +92,14 @@ public class FaultTests
                 resumed.TrySetResult();
             throw new InvalidDataException(state.ToString());
         };
-        var seen = new ConcurrentQueue<string>();
-        var last = new TaskCompletionSource();
-        await using var watch = await client.WatchAsync("/a", change =>
-        {
-            seen.Enqueue(change.Kind.ToString());
-            if (change.Kind == WatchEvent.NodeDeleted)
-                last.TrySetResult();
-            throw new InvalidDataException(change.Path);
-        }, cancellationToken: Cancel);
         ensemble.Members[0].Kill();
         ensemble.Members[0].Restart();
         await resumed.Task.WaitAsync(TestTimeout, Cancel);
         await Persist(async () => await client.CreateAsync("/a", cancellationToken: Cancel));
         await client.DeleteAsync("/a", cancellationToken: Cancel);
-        await last.Task.WaitAsync(TestTimeout, Cancel);
-        Assert.Equal(["NodeCreated", "NodeDeleted"], seen);
-        while (reported.Count < 4)
+        while (reported.Count < 2)
             await Task.Delay(5, Cancel);
-        Assert.Equal(["/a", "/a", "Connected", "Suspended"], reported.Order(StringComparer.Ordinal));
+        Assert.Equal(["Connected", "Suspended"], reported.Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -140,7 +129,7 @@ public class FaultTests
             {
                 ConnectionString = "member-1",
                 Transport = new MemoryTransport(ensemble),
-                OutstandingMax = 5,
+                MaxOutstandingRequests = 5,
                 CloseTimeout = TimeSpan.Zero,
             }, Cancel);
         ensemble.Members[0].Pause();
@@ -159,8 +148,8 @@ public class FaultTests
         foreach (var (wrong, name) in ((ZooClientOptions, string)[])[
             (options with { ConnectTimeout = TimeSpan.Zero }, "ConnectTimeout"),
             (options with { CloseTimeout = TimeSpan.FromSeconds(-1) }, "CloseTimeout"),
-            (options with { EventsMax = 0 }, "EventsMax"), (options with { AnswerBytesMax = 1 }, "AnswerBytesMax"),
-            (options with { SessionTimeout = TimeSpan.Zero }, "SessionTimeout"), (options with { OutstandingMax = 0 }, "OutstandingMax")])
+            (options with { MaxQueuedEvents = 0 }, "MaxQueuedEvents"), (options with { MaxReplyBytes = 1 }, "MaxReplyBytes"),
+            (options with { SessionTimeout = TimeSpan.Zero }, "SessionTimeout"), (options with { MaxOutstandingRequests = 0 }, "MaxOutstandingRequests")])
         {
             var refusal = await Assert.ThrowsAsync<ArgumentException>(() => ZooClient.ConnectAsync(wrong, Cancel).AsTask());
             Assert.Contains(name, refusal.Message, StringComparison.Ordinal);

@@ -34,8 +34,8 @@ public sealed class FenceTests
         var mayActWhenOtherWon =
             next.ContinueWith(_ => master.MayAct, Cancel, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         ensemble.Partition(1);
-        await master.Ended.WhenFired();
-        Assert.Equal((Ending.Fenced, false), (master.Ending, master.MayAct));
+        await master.CancellationToken.WhenFired();
+        Assert.Equal((LeaseEndReason.Fenced, false), (master.EndReason, master.MayAct));
         Assert.True((await next).FencingToken > master.FencingToken);
         Assert.False(await mayActWhenOtherWon);
         ensemble.Heal();
@@ -77,8 +77,8 @@ public sealed class FenceTests
         await using var other = await Connect(ensemble, "member-1,member-2,member-3", 30);
         var held = await client.Lock("/report").AcquireAsync(cancellationToken: Cancel);
         var next = other.Lock("/report").AcquireAsync(cancellationToken: Cancel);
-        ensemble.ExpireSession(client.Session.Value);
-        await held.Ended.WhenFired();
+        ensemble.ExpireSession(client.Session);
+        await held.CancellationToken.WhenFired();
         Assert.False(held.MayAct);
         Assert.True((await next).FencingToken > held.FencingToken);
         await held.DisposeAsync();

@@ -41,9 +41,9 @@ public class LeaseTests
         var waiting = client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
         var before = client.Now;
         await client.DisposeAsync();
-        Assert.Equal((Ending.SessionOver, false), (held.Ending, held.MayAct));
-        Assert.InRange(held.Deadline.Ticks, before.Ticks, client.Now.Ticks);
-        await held.Ended.WhenFired();
+        Assert.Equal((LeaseEndReason.SessionOver, false), (held.EndReason, held.MayAct));
+        Assert.InRange(held.Handle.Deadline.Ticks, before.Ticks, client.Now.Ticks);
+        await held.CancellationToken.WhenFired();
         var over = await Assert.ThrowsAsync<SessionExpiredException>(() => waiting.AsTask());
         Assert.Equal("/l", over.Path);
         Assert.Contains("closed by this client", over.Message, StringComparison.Ordinal);
@@ -69,7 +69,7 @@ public class LeaseTests
         ];
         while (!await client.HasWatchAsync("/q/items", WatcherType.Children, Cancel))
             await Task.Delay(5, Cancel);
-        ensemble.ExpireSession(client.Session.Value);
+        ensemble.ExpireSession(client.Session);
         foreach (var (waiting, path) in all)
         {
             var over = await Assert.ThrowsAsync<SessionExpiredException>(() => waiting.WaitAsync(TestTimeout, Cancel));
@@ -77,22 +77,22 @@ public class LeaseTests
             Assert.Contains(path, over.Message, StringComparison.Ordinal);
             Assert.Contains("new client", over.Message, StringComparison.Ordinal);
         }
-        await held.Ended.WhenFired();
+        await held.CancellationToken.WhenFired();
         Assert.False(held.MayAct);
-        Assert.True(held.Ending is Ending.SessionOver or Ending.Deleted, held.Ending.ToString());   // whichever comes first
-        Assert.InRange(held.Deadline.Ticks, 1, client.Now.Ticks);
+        Assert.True(held.EndReason is LeaseEndReason.SessionOver or LeaseEndReason.Deleted, held.LeaseEndReason.ToString());   // whichever comes first
+        Assert.InRange(held.Handle.Deadline.Ticks, 1, client.Now.Ticks);
     }
 
     [Fact]
     public async Task A_request_that_was_not_sent_is_not_blamed_on_a_server()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(At(ensemble) with { FrameBytes = 200_000 }, Cancel);
+        await using var client = await ZooClient.ConnectAsync(At(ensemble) with { MaxRequestBytes = 200_000 }, Cancel);
         var gate = client.Lock("/l", new() { Data = new byte[200_000] });
         var refusal = await Assert.ThrowsAsync<ZooException>(() => gate.AcquireAsync(cancellationToken: Cancel).AsTask());
         Assert.Equal("/l", refusal.Path);
-        Assert.Contains("FrameBytes", refusal.Message, StringComparison.Ordinal);
-        await using var connection = new QuorateConnection(At(ensemble) with { FrameBytes = 200_000 });
+        Assert.Contains("MaxRequestBytes", refusal.Message, StringComparison.Ordinal);
+        await using var connection = new QuorateConnection(At(ensemble) with { MaxRequestBytes = 200_000 });
         var tooLong = await Assert.ThrowsAsync<RequestTooLongException>(
             () => GroupMembership.JoinAsync(connection, "/g", "me", new byte[200_000], Cancel).AsTask());
         Assert.Equal("/g/me", tooLong.Path);
@@ -106,9 +106,9 @@ public class LeaseTests
         await using var client = await ZooClient.ConnectAsync(At(ensemble, time), Cancel);
         await using var held = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
         time.Sleep(TimeSpan.FromHours(1));
-        Assert.Equal((Ending.Fenced, false), (held.Ending, held.MayAct));
+        Assert.Equal((LeaseEndReason.Fenced, false), (held.EndReason, held.MayAct));
         time.Pass(TimeSpan.FromSeconds(1));
-        await held.Ended.WhenFired().WaitAsync(TestTimeout, Cancel);
+        await held.CancellationToken.WhenFired().WaitAsync(TestTimeout, Cancel);
     }
 
     [Fact]

@@ -48,7 +48,7 @@ public sealed class LongDataTests : IDisposable
     public async Task Acquiring_a_lock_fails_once()
     {
         await using var connection = new QuorateConnection(Options);
-        var client = await connection.GetAsync(Cancel);
+        var client = await connection.GetSessionAsync(Cancel);
         await FailsOnce(connection, () => client.Lock("/lock", new() { Data = Long }).AcquireAsync(cancellationToken: Cancel).AsTask());
         await using var hold = await client.Lock("/lock", new() { Data = new byte[2000] }).AcquireAsync(cancellationToken: Cancel);
         Assert.True(hold.MayAct);
@@ -57,7 +57,7 @@ public sealed class LongDataTests : IDisposable
     [Fact]
     public async Task A_client_that_knows_the_limit_of_the_servers_sends_nothing_longer()
     {
-        await using var client = await ZooClient.ConnectAsync(Options with { FrameBytes = FrameBytes }, Cancel);
+        await using var client = await ZooClient.ConnectAsync(Options with { MaxRequestBytes = FrameBytes }, Cancel);
         var losses = 0;
         client.StateChanged += state => losses += state == SessionState.Suspended ? 1 : 0;
         await Assert.ThrowsAsync<RequestTooLongException>(() => client.CreateAsync("/long", Long, cancellationToken: Cancel).AsTask());
@@ -67,7 +67,7 @@ public sealed class LongDataTests : IDisposable
 
     private static async Task FailsOnce(QuorateConnection connection, Func<Task> act)
     {
-        var client = await connection.GetAsync(Cancel);
+        var client = await connection.GetSessionAsync(Cancel);
         var losses = 0;
         client.StateChanged += state => losses += state == SessionState.Suspended ? 1 : 0;
         var refusal = await Assert.ThrowsAnyAsync<ZooException>(() => act().WaitAsync(TimeSpan.FromSeconds(60), Cancel));

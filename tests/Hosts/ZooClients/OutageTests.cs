@@ -66,7 +66,7 @@ public abstract class OutageTests : IAsyncLifetime
             for (var i = 0; i < 100; i++)
                 await writer.CreateAsync($"/lost-{i}", cancellationToken: Cancel);
         await using var connection = new QuorateConnection(Options with { SessionTimeout = TimeSpan.FromSeconds(3) });
-        var client = await connection.GetAsync(Cancel);
+        var client = await connection.GetSessionAsync(Cancel);
         await using var election = client.Election("/master");
         var master = await election.AcquireLeadershipAsync(Cancel);
 
@@ -77,7 +77,7 @@ public abstract class OutageTests : IAsyncLifetime
         Assert.Equal(SessionState.Expired, await client.Ended.WaitAsync(TimeSpan.FromSeconds(60), Cancel));
         await Assert.ThrowsAsync<SessionExpiredException>(async () => await client.ExistsAsync("/lost-1", Cancel));
         Assert.False(master.MayAct);
-        var next = await connection.GetAsync(Cancel);
+        var next = await connection.GetSessionAsync(Cancel);
         Assert.Null(await next.ExistsAsync("/lost-1", Cancel));
         await using var again = next.Election("/master");
         Assert.True((await again.AcquireLeadershipAsync(Cancel)).MayAct);
@@ -86,7 +86,7 @@ public abstract class OutageTests : IAsyncLifetime
     [Fact]
     public async Task An_unanswered_write_has_an_unknown_outcome_and_an_unanswered_read_has_not()
     {
-        await using var client = await ZooClient.ConnectAsync(Options with { OutstandingMax = 2 }, Cancel);
+        await using var client = await ZooClient.ConnectAsync(Options with { MaxOutstandingRequests = 2 }, Cancel);
         _server.Signal(Signals.Stop);
         var write = client.CreateAsync("/maybe", cancellationToken: Cancel).AsTask();
         var read = client.ExistsAsync("/maybe", Cancel).AsTask();
@@ -118,8 +118,8 @@ public abstract class OutageTests : IAsyncLifetime
         wire.Cut();
         Assert.True((await next.WaitAsync(Cancel)).FencingToken > master.FencingToken);
         Assert.False(await mayActWhenOtherWon);
-        await master.Ended.WhenFired();
-        Assert.Equal(Ending.Fenced, master.Ending);
+        await master.CancellationToken.WhenFired();
+        Assert.Equal(LeaseEndReason.Fenced, master.EndReason);
         wire.Heal();
         Assert.Equal(SessionState.Expired, await client.Ended.WaitAsync(Cancel));
         var expired = await Assert.ThrowsAsync<SessionExpiredException>(async () => await client.ExistsAsync("/mine", Cancel));

@@ -24,21 +24,21 @@ public abstract class RecipeTests : TwoServers
         Assert.Same(master, await elections.AcquireLeadershipAsync(Cancel));
         var waiting = others.AcquireLeadershipAsync(Cancel);
         await Assert.ThrowsAsync<InvalidOperationException>(() => others.AcquireLeadershipAsync(Cancel).AsTask());
-        Assert.True(master.Deadline > first.Now);
+        Assert.True(master.Handle.Deadline > first.Now);
         await master.DisposeAsync();
         Assert.False(master.MayAct);
-        Assert.True(master.Ended.IsCancellationRequested);
+        Assert.True(master.CancellationToken.IsCancellationRequested);
         var next = await waiting;
         Assert.True(next.FencingToken > master.FencingToken);
         Assert.Equal(next.FencingToken, (await second.ExistsAsync(next.Path, Cancel))!.Value.Czxid.Value);
-        Assert.Equal(Ending.Released, master.Ending);
+        Assert.Equal(LeaseEndReason.Released, master.EndReason);
     }
 
     [Fact]
     public async Task Kinds_of_locks_on_one_path_exclude_each_other()
     {
         await using var client = await Connect();
-        var kazoo = new QueueOptions { Layout = QueueLayout.Kazoo };
+        var kazoo = new LeaseOptions { Layout = LeaseLayout.Kazoo };
         (string? Shares, Func<Task<Lease?>> Try)[] kinds =
         [
             (null, async () => await client.Election("/mixed").TryAcquireLeadershipAsync(default, Cancel)),
@@ -75,11 +75,11 @@ public abstract class RecipeTests : TwoServers
         await other.DeleteAsync(master.Path, cancellationToken: Cancel);
         var refused = await Assert.ThrowsAsync<TransactionFailedException>(
             () => master.Transaction().SetData("/result", "2"u8.ToArray()).CommitAsync(Cancel).AsTask());
-        Assert.Equal(0, refused.Failed);
+        Assert.Equal(0, refused.FailedIndex);
         Assert.Contains($"{master.Path} is no longer held", refused.Message, StringComparison.Ordinal);
         Assert.Equal("1", Encoding.UTF8.GetString((await other.GetDataAsync("/result", Cancel)).Data));
-        await master.Ended.WhenFired();
-        Assert.Equal((Ending.Deleted, false), (master.Ending, master.MayAct));
+        await master.CancellationToken.WhenFired();
+        Assert.Equal((LeaseEndReason.Deleted, false), (master.EndReason, master.MayAct));
         Assert.True((await election.AcquireLeadershipAsync(Cancel)).FencingToken > master.FencingToken);
     }
 
@@ -168,10 +168,10 @@ public abstract class RecipeTests : TwoServers
         await using var client = await Connect(TimeSpan.FromSeconds(10));
         await using var election = client.Election("/master");
         var master = await election.AcquireLeadershipAsync(Cancel);
-        var deadline = master.Deadline;
+        var deadline = master.Handle.Deadline;
         await Task.Delay(client.SessionTimeout * 1.2, Cancel);
         Assert.True(master.MayAct);
-        Assert.True(master.Deadline > deadline);
+        Assert.True(master.Handle.Deadline > deadline);
     }
 
     [Fact]
@@ -184,7 +184,7 @@ public abstract class RecipeTests : TwoServers
         var waiting = gate.AcquireAsync(cancellationToken: Cancel);
         await client.DisposeAsync();
         Assert.False(held.MayAct);
-        await held.Ended.WhenFired();
+        await held.CancellationToken.WhenFired();
         await Assert.ThrowsAsync<SessionExpiredException>(() => waiting.AsTask());
         await Assert.ThrowsAsync<ObjectDisposedException>(() => gate.AcquireAsync(cancellationToken: Cancel).AsTask());
         await held.DisposeAsync();
@@ -218,7 +218,7 @@ public abstract class RecipeTests : TwoServers
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.AsTask());
         await Assert.ThrowsAsync<ObjectDisposedException>(() => second.AcquireLeadershipAsync(Cancel).AsTask());
         await first.DisposeAsync();
-        Assert.Equal((Ending.Released, false), (master.Ending, master.MayAct));
+        Assert.Equal((LeaseEndReason.Released, false), (master.EndReason, master.MayAct));
     }
 
     private static async Task Until(Func<Task<bool>> holds)

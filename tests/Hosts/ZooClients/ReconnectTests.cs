@@ -41,7 +41,7 @@ public class ReconnectTests
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client =
-            await ZooClient.ConnectAsync(At(ensemble, "member-1,member-2,member-3") with { OutstandingMax = 2 }, Cancel);
+            await ZooClient.ConnectAsync(At(ensemble, "member-1,member-2,member-3") with { MaxOutstandingRequests = 2 }, Cancel);
         var suspended = new TaskCompletionSource();
         client.StateChanged += state =>
         {
@@ -67,7 +67,7 @@ public class ReconnectTests
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client = await ZooClient.ConnectAsync(At(ensemble, "member-1,member-2,member-3"), Cancel);
         await client.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
-        ensemble.ExpireSession(client.Session.Value);
+        ensemble.ExpireSession(client.Session);
         Assert.Equal(SessionState.Expired, await client.Ended.WaitAsync(Cancel));
         var expired = await Assert.ThrowsAsync<SessionExpiredException>(async () => await client.ExistsAsync("/mine", Cancel));
         Assert.Equal("/mine", expired.Path);

@@ -232,7 +232,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
         await host.StartAsync(cancel);
         await using (var watch = await _observer.WatchAsync($"/{predecessor.Session}", cancellationToken: cancel))
         {
-            await host.Services.GetRequiredService<QuorateConnection>().GetAsync(cancel);
+            await host.Services.GetRequiredService<QuorateConnection>().GetSessionAsync(cancel);
             if (await IsOpen(predecessor))   // on a busy machine, the application does not wait for it
                 await watch.FirstAsync(cancel);
         }

@@ -23,7 +23,7 @@ public abstract class SharedQueueTests : TwoServers
         Tools.NeedKazoo();
         // A reader of kazoo waits for the last writer, even for one behind it. So a reader with a writer ahead of it must have none behind
         // it.
-        await TakeTurns(QueueLayout.Kazoo, ours, isFollowed: other != "read", (server, path) => new(Tools.PythonWithKazoo!)
+        await TakeTurns(LeaseLayout.Kazoo, ours, isFollowed: other != "read", (server, path) => new(Tools.PythonWithKazoo!)
         {
             ArgumentList = { "-B", Script.PathOf("queue_holder.py"), server, other, path },
         });
@@ -39,14 +39,14 @@ public abstract class SharedQueueTests : TwoServers
     {
         Tools.NeedCurator();
         string[] jars = [$"{Tools.JarFolder}/curator-recipes.jar", $"{Tools.JarFolder}/zookeeper.jar", $"{Tools.JarFolder}/slf4j-nop.jar"];
-        await TakeTurns(QueueLayout.Curator, ours, isFollowed: true, (server, path) => new(Tools.Java!)
+        await TakeTurns(LeaseLayout.Curator, ours, isFollowed: true, (server, path) => new(Tools.Java!)
         {
             ArgumentList = { "-XX:TieredStopAtLevel=1", "-cp", string.Join(':', jars), Script.PathOf("QueueHolder.java"), server, other,
                 path },
         });
     }
 
-    private async Task TakeTurns(QueueLayout layout, string kind, bool isFollowed, Func<string, string, ProcessStartInfo> command)
+    private async Task TakeTurns(LeaseLayout layout, string kind, bool isFollowed, Func<string, string, ProcessStartInfo> command)
     {
         await using var client = await ZooClient.ConnectAsync(Options with { ConnectionString = Server }, Cancel);
         var path = "/queue-" + Guid.NewGuid().ToString("N");
@@ -75,9 +75,9 @@ public abstract class SharedQueueTests : TwoServers
         await script;
     }
 
-    private static async Task<Lease> Take(ZooClient client, string path, string kind, QueueLayout layout)
+    private static async Task<Lease> Take(ZooClient client, string path, string kind, LeaseLayout layout)
     {
-        var options = new QueueOptions { Layout = layout };
+        var options = new LeaseOptions { Layout = layout };
         return kind switch
         {
             "election" => await client.Election(path, options).AcquireLeadershipAsync(Cancel),

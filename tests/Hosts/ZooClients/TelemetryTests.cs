@@ -28,7 +28,7 @@ public class TelemetryTests
         var options = new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) };
         await (await ZooClient.ConnectAsync(options, Cancel)).DisposeAsync();
         await using var connection = new QuorateConnection(options);
-        var client = await connection.GetAsync(Cancel);
+        var client = await connection.GetSessionAsync(Cancel);
         var back = new TaskCompletionSource();
         connection.StateChanged += state =>
         {
@@ -38,7 +38,7 @@ public class TelemetryTests
         ensemble.Members[0].Kill();
         ensemble.Members[0].Restart();
         await back.Task.WaitAsync(Cancel);
-        ensemble.ExpireSession(client.Session.Value);
+        ensemble.ExpireSession(client.Session);
         await foreach (var next in connection.GetSessionsAsync(Cancel))
             if (next != client)
                 break;

@@ -13,9 +13,9 @@ public sealed class WhoLeadsTests : IDisposable
     public void Dispose() => _ensemble.Dispose();
 
     [Theory]
-    [InlineData(QueueLayout.Curator)]
-    [InlineData(QueueLayout.Kazoo)]
-    public async Task The_query_and_the_watch_name_each_leader_with_its_token_and_data(QueueLayout layout)
+    [InlineData(LeaseLayout.Curator)]
+    [InlineData(LeaseLayout.Kazoo)]
+    public async Task The_query_and_the_watch_name_each_leader_with_its_token_and_data(LeaseLayout layout)
     {
         await using var connection = Connect(TimeSpan.FromSeconds(40));
         await using var observer = connection.Election("/jobs/leader");
@@ -25,7 +25,7 @@ public sealed class WhoLeadsTests : IDisposable
         await using var first = connection.Election("/jobs/leader", new() { Layout = layout, Data = "first"u8.ToArray() });
         await using var second = connection.Election("/jobs/leader", new() { Layout = layout, Data = "second"u8.ToArray() });
         var leadership = await first.AcquireLeadershipAsync(Cancel);
-        await (await connection.GetAsync(Cancel)).CreateAsync("/jobs/leader/a-note", cancellationToken: Cancel);
+        await (await connection.GetSessionAsync(Cancel)).CreateAsync("/jobs/leader/a-note", cancellationToken: Cancel);
         var waiting = second.AcquireLeadershipAsync(Cancel).AsTask();
         foreach (var leader in new[] { await observer.GetLeaderAsync(Cancel), (await Next(watch)).Leader })
             Assert.Equal(

@@ -92,8 +92,8 @@ public abstract class ZooClientTests : TwoServers
         Assert.Equal(1, results[2].Stat!.Value.Version);
         var failure = await Assert.ThrowsAsync<TransactionFailedException>(() =>
             client.Transaction().SetData("/t", "z"u8.ToArray()).Delete("/none").Create("/u").CommitAsync(Cancel).AsTask());
-        Assert.Equal(1, failure.Failed);
-        Assert.IsType<NoNodeException>(failure.Problem);
+        Assert.Equal(1, failure.FailedIndex);
+        Assert.IsType<NoNodeException>(failure.Error);
         Assert.Equal("/none", failure.Path);
         Assert.Equal("y", Encoding.UTF8.GetString((await client.GetDataAsync("/t", Cancel)).Data));
         Assert.Null(await client.ExistsAsync("/u", Cancel));
@@ -208,14 +208,14 @@ public abstract class ZooClientTests : TwoServers
         await using var client = await Connect();
         await client.CreateAsync("/m", "one"u8.ToArray(), cancellationToken: Cancel);
         await client.CreateAsync("/m/c", cancellationToken: Cancel);
-        var read = await client.Reading().GetData("/m").GetChildren("/m").GetData("/none").GetChildren("/m/c").ReadAsync(Cancel);
+        var read = await client.ReadBatch().GetData("/m").GetChildren("/m").GetData("/none").GetChildren("/m/c").ReadAsync(Cancel);
         Assert.Equal("one", Encoding.UTF8.GetString(read[0].Data));
         Assert.Equal(1, read[0].Stat.NumChildren);
         Assert.Equal(["c"], read[1].Children);
         Assert.Equal((ErrorCode.NoNode, "/none", OpCode.GetData), (read[2].Error, read[2].Path, read[2].Operation));
         Assert.Equal("/none", Assert.Throws<NoNodeException>(() => read[2].Data).Path);
         Assert.Empty(read[3].Children);
-        Assert.Empty(await client.Reading().ReadAsync(Cancel));
+        Assert.Empty(await client.ReadBatch().ReadAsync(Cancel));
     }
 
     [Fact]
@@ -243,23 +243,22 @@ public abstract class ZooClientTests : TwoServers
     }
 
     [Fact]
-    public async Task Callbacks_run_in_order()
+    public async Task Events_come_in_order()
     {
         await using var client = await Connect();
         await using var other = await Connect();
         var seen = new List<string>();
-        var done = new TaskCompletionSource();
-        await using var watch = await client.WatchAsync("/c", change =>
-        {
-            seen.Add($"{change.Kind} {change.Path}");
-            if (change.Kind == WatchEvent.NodeDeleted)
-                done.TrySetResult();
-        }, cancellationToken: Cancel);
+        await using var watch = await client.WatchAsync("/c", cancellationToken: Cancel);
         await other.CreateAsync("/c", cancellationToken: Cancel);
         for (var i = 0; i < 100; i++)
             await other.SetDataAsync("/c", default, cancellationToken: Cancel);
         await other.DeleteAsync("/c", cancellationToken: Cancel);
-        await done.Task.WaitAsync(Cancel);
+        await foreach (var change in watch.WithCancellation(Cancel))
+        {
+            seen.Add($"{change.Kind} {change.Path}");
+            if (change.Kind == WatchEvent.NodeDeleted)
+                break;
+        }
         Assert.Equal(["NodeCreated /c", .. Enumerable.Repeat("NodeDataChanged /c", 100), "NodeDeleted /c"], seen);
     }
 
@@ -296,7 +295,7 @@ public abstract class ZooClientTests : TwoServers
         await using var client = await Connect();
         var refusal = await Assert.ThrowsAsync<RequestTooLongException>(
             async () => await client.CreateAsync("/big", new byte[2 << 20], cancellationToken: Cancel));
-        Assert.Contains("FrameBytes", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("MaxRequestBytes", refusal.Message, StringComparison.Ordinal);
         Assert.Null(await client.ExistsAsync("/big", Cancel));
     }
 }

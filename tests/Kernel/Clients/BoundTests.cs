@@ -9,7 +9,7 @@ public class BoundTests
     [Fact]
     public void Requests_beyond_the_limit_are_refused_until_one_completes()
     {
-        var client = new ScriptedClient(new() { OutstandingMax = 2 }).Attached();
+        var client = new ScriptedClient(new() { MaxOutstandingRequests = 2 }).Attached();
         client.Ask(1, OpCode.GetData).Ask(2, OpCode.GetData).TakeEffects();
         client.Ask(3, OpCode.GetData);
         Assert.Equal(["done 3: GetData NotExecuted ThrottledOp"], client.TakeEffects());
@@ -21,7 +21,7 @@ public class BoundTests
     [Fact]
     public void At_the_limit_a_session_can_still_be_closed_and_its_fence_moved()
     {
-        var client = new ScriptedClient(new() { OutstandingMax = 2 }, version: ProtocolVersion.ZooKeeper).CheckFence().Attached();
+        var client = new ScriptedClient(new() { MaxOutstandingRequests = 2 }, version: ProtocolVersion.ZooKeeper).CheckFence().Attached();
         client.Ask(1, OpCode.GetData).Ask(2, OpCode.GetData).Ask(3, OpCode.GetData).TakeEffects();
         client.Advance(2.25);
         Assert.Equal("send 1: 3 Delete /quorate-fence", client.TakeEffects().Single());

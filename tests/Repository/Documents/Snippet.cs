@@ -61,7 +61,7 @@ internal static class Snippet
     public static byte[] Program(string code) =>
         Emit(code, OutputKind.ConsoleApplication, out var errors) ?? throw new InvalidDataException(errors);
 
-    /// <summary>Makes a program of statements: adds the usual usings, and the client and the builder that they assume.</summary>
+    /// <summary>Makes a program of statements: adds the usual usings, and the connection and the builder that they assume.</summary>
     public static string Complete(string code)
     {
         var lines = code.Split('\n').ToLookup(IsUsing);
@@ -69,7 +69,7 @@ internal static class Snippet
         [
             Surroundings,
             .. lines[true],
-            Assumes("client") ? """await using var client = await ZooClient.ConnectAsync("127.0.0.1:2181");""" : "",
+            Assumes("connection") ? """await using var connection = new QuorateConnection("127.0.0.1:2181");""" : "",
             Assumes("builder") ? "var builder = Host.CreateApplicationBuilder();" : "",
             .. lines[false],
         ]);

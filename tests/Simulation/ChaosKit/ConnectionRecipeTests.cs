@@ -16,7 +16,7 @@ public class ConnectionRecipeTests
     }, static async waiter =>
     {
         await Task.Delay(TimeSpan.FromSeconds(3), waiter.Time);
-        var (first, begun) = (await waiter.GetAsync(), waiter.Time.GetTimestamp());
+        var (first, begun) = (await waiter.GetSessionAsync(), waiter.Time.GetTimestamp());
         var patient = waiter.Lock("/lock").AcquireAsync(TimeSpan.MaxValue).AsTask();
         var barrier = new DistributedBarrier(waiter, "/barrier").WaitAsync().AsTask();
         var item = new DistributedQueue(waiter, "/queue").DequeueAsync().AsTask();

@@ -49,7 +49,7 @@ public class CutOffLeaderTests
             {
                 // While it leads, it tries again, possibly without a connection.
             }
-        var late = client.Now - leadership.Deadline;
+        var late = client.Now - leadership.Handle.Deadline;
         if (late > 2 * Pause)
             throw new InvalidOperationException($"The leader stopped {late.TotalSeconds} s after its deadline.");
     }

@@ -56,7 +56,7 @@ public class StaleMasterTests
             ledger.Act(leadership, "a batch");
             try
             {
-                await Task.Delay(TimeSpan.FromSeconds(1), time, leadership.Ended);
+                await Task.Delay(TimeSpan.FromSeconds(1), time, leadership.CancellationToken);
             }
             catch (OperationCanceledException)
             {

@@ -27,9 +27,9 @@ public class LockSpecTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData(QueueLayout.Curator)]
-    [InlineData(QueueLayout.Kazoo)]
-    public void The_shipped_contenders_agree_with_the_model_in_every_transition(QueueLayout layout)
+    [InlineData(LeaseLayout.Curator)]
+    [InlineData(LeaseLayout.Kazoo)]
+    public void The_shipped_contenders_agree_with_the_model_in_every_transition(LeaseLayout layout)
     {
         var report = LockSpec.Make().ConformExhaustive(
             () => new Shipped(layout), static (shipped, transition) => shipped.Follow(transition), output.WriteLine);
@@ -37,7 +37,7 @@ public class LockSpecTests(ITestOutputHelper output)
     }
 
     /// <summary>Three contenders in one queue, whose sessions never end.</summary>
-    private sealed class Shipped(QueueLayout layout)
+    private sealed class Shipped(LeaseLayout layout)
     {
         private readonly SmallQueue _queue = new();
         private readonly SpecContender?[] _contenders = new SpecContender?[LockState.Clients];

@@ -52,7 +52,7 @@ public sealed class BalancingTests
         await using var world = InManualTime();
         await world.Instance("a");
         await using var connection = MemoryConnections.Over(new(world.Ensemble));
-        var (client, attempts) = (await connection.GetAsync(Cancel), 0);
+        var (client, attempts) = (await connection.GetSessionAsync(Cancel), 0);
         await client.EnsureExistsAsync("/services/orders", Cancel);
         await client.CreateAsync("/services/orders/dead", "http://127.0.0.1:1"u8.ToArray(), cancellationToken: Cancel);
         var caller = await world.Caller(static options => options.ConnectToSuspects = true, http => http

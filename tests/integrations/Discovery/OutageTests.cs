@@ -79,7 +79,7 @@ public sealed class OutageTests
         await Sees(caller, static view => view.Instances.Count == 1);
         await Get(caller, uri);
         network.CutOff();
-        world.Ensemble.ExpireSession(instance.Services.GetRequiredService<QuorateConnection>().Current!.Session.Value);
+        world.Ensemble.ExpireSession(instance.Services.GetRequiredService<QuorateConnection>().Current!.Session);
         await Sees(caller, static view => view is { Instances: [], Suspects: [_] });
         var unconnected = Get(caller, uri, client: "other");
         Assert.All(await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => Get(caller, uri))), static answer => Assert.Equal("a", answer));
@@ -108,7 +108,7 @@ public sealed class OutageTests
         await using var world = new Deployment();
         await Sees(await world.Instance("a"), static view => view.Instances.Count == 1);
         await using var owner = MemoryConnections.Over(new(world.Ensemble));
-        var client = await owner.GetAsync(Cancel);
+        var client = await owner.GetSessionAsync(Cancel);
         await client.AddAuthAsync("digest", "me:secret"u8.ToArray(), Cancel);
         await client.SetAclAsync("/services/orders", AclRule.Creator, cancellationToken: Cancel);
         var caller = await world.Caller();

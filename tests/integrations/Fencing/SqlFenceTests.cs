@@ -59,11 +59,33 @@ public sealed class SqlFenceTests(Databases databases)
         var database = await databases.Create(Databases.PostgreSql);
         await using var connection = await database.Open();
         await using var paused = await connection.BeginTransactionAsync(Cancel);
-        await database.Fence.GuardAsync(paused, "ledger", Old, Cancel);
-        await Database.Execute(paused, "INSERT INTO ledger VALUES ('stale'); SET idle_in_transaction_session_timeout = '200ms'");
+        await Database.Execute(paused, "INSERT INTO ledger VALUES ('stale')");
+        await database.Fence.WithIdleTimeout(TimeSpan.FromMilliseconds(200)).GuardAsync(paused, "ledger", Old, Cancel);
         await database.Write(New, "new");
         await Assert.ThrowsAnyAsync<NpgsqlException>(() => paused.CommitAsync(Cancel));
         Assert.Equal(["new"], await database.Entries());
+    }
+
+    [Theory]
+    [InlineData("0", null, "10s"), InlineData("1h", null, "10s"), InlineData("9s", null, "9s")]
+    [InlineData("0", 120_000, "2min"), InlineData("0", -1, "0"), InlineData("1h", -1, "1h")]
+    public async Task The_guard_limits_the_idle_time_of_its_transaction_only(string ofConnection, int? milliseconds, string expected)
+    {
+        var database = await databases.Create(Databases.PostgreSql);
+        var fence = milliseconds is { } limit ? database.Fence.WithIdleTimeout(TimeSpan.FromMilliseconds(limit)) : database.Fence;
+        await using var connection = await database.Open();
+        await using var command = connection.CreateCommand();
+        command.CommandText = $"SET idle_in_transaction_session_timeout = '{ofConnection}'";
+        await command.ExecuteNonQueryAsync(Cancel);
+        command.CommandText = "SHOW idle_in_transaction_session_timeout";
+        for (var round = 0; round < 2; round++)   // the guard inserts its row, and then updates it
+        {
+            await using var transaction = await connection.BeginTransactionAsync(Cancel);
+            await fence.GuardAsync(transaction, "ledger", New, Cancel);
+            Assert.Equal(expected, await command.ExecuteScalarAsync(Cancel));
+            await transaction.CommitAsync(Cancel);
+            Assert.Equal(ofConnection, await command.ExecuteScalarAsync(Cancel));
+        }
     }
 
     [Fact]
@@ -102,7 +124,7 @@ public sealed class SqlFenceTests(Databases databases)
         await using DbConnection first = await database.Open(), second = await database.Open();
         await using var arriving = await second.BeginTransactionAsync(level, Cancel);
         await using var running = await first.BeginTransactionAsync(level, Cancel);
-        await database.Fence.GuardAsync(running, "ledger", runningToken, Cancel);
+        await database.Fence.WithIdleTimeout(Timeout.InfiniteTimeSpan).GuardAsync(running, "ledger", runningToken, Cancel);
         var guard = database.Fence.GuardAsync(arriving, "ledger", arrivingToken, Cancel);
         await database.AssertWaits(guard);
         await running.CommitAsync(Cancel);

@@ -1,13 +1,13 @@
 namespace Quorate;
 
-/// <summary>The layout of a lock's or an election's queue, and the data of its znodes.</summary>
-public sealed record QueueOptions
+/// <summary>Options of a lock or election: the names, data and permissions of the znodes in its queue.</summary>
+public sealed record LeaseOptions
 {
     /// <summary>
     /// The names of the znodes. Select the layout of Curator or kazoo to share a queue with programs that use them. Those programs wait
     /// only for znodes of their own layout and recipe.
     /// </summary>
-    public QueueLayout Layout { get; init; } = QueueLayout.Curator;
+    public LeaseLayout Layout { get; init; } = LeaseLayout.Curator;
 
     /// <summary>The data of this contender's znode, for others to read.</summary>
     public ReadOnlyMemory<byte> Data { get; init; }

@@ -1,7 +1,7 @@
 namespace Quorate;
 
 /// <summary>The reasons for which a lock, a leadership or the wait for it has ended.</summary>
-public enum Ending : byte
+public enum LeaseEndReason : byte
 {
     /// <summary>Not ended.</summary>
     None,

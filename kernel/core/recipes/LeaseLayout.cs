@@ -1,7 +1,7 @@
 namespace Quorate;
 
 /// <summary>The naming schemes of queue znodes, for compatibility with other client libraries in the same queue.</summary>
-public enum QueueLayout : byte
+public enum LeaseLayout : byte
 {
     /// <summary>
     /// The names of Curator's LeaderLatch, InterProcessMutex and InterProcessReadWriteLock: <c>_c_UUID-latch-0000000000</c>.

@@ -4,7 +4,7 @@ namespace Quorate;
 
 /// <summary>Several reads in one request, each with its own result.</summary>
 /// <remarks>Chain the reads, then call <see cref="ReadAsync"/> once. Not thread-safe.</remarks>
-public sealed class ZooReading
+public sealed class ZooReadBatch
 {
     private readonly ZooClient _client;
     private readonly Arena _record = new();
@@ -12,13 +12,13 @@ public sealed class ZooReading
     private readonly string _chroot;
     private bool _isSent;
 
-    internal ZooReading(ZooClient client, string chroot) => (_client, _chroot) = (client, chroot);
+    internal ZooReadBatch(ZooClient client, string chroot) => (_client, _chroot) = (client, chroot);
 
     /// <summary>Adds a read of a znode's data and Stat.</summary>
-    public ZooReading GetData(string path) => Add(OpCode.GetData, path);
+    public ZooReadBatch GetData(string path) => Add(OpCode.GetData, path);
 
     /// <summary>Adds a read of the names of a znode's children.</summary>
-    public ZooReading GetChildren(string path) => Add(OpCode.GetChildren, path);
+    public ZooReadBatch GetChildren(string path) => Add(OpCode.GetChildren, path);
 
     /// <summary>
     /// Sends the reads. Returns one result for each, in order. A failed read does not affect the others; its result has the error.
@@ -26,7 +26,7 @@ public sealed class ZooReading
     public async ValueTask<IReadOnlyList<ReadResult>> ReadAsync(CancellationToken cancellationToken = default)
     {
         if (_isSent)
-            throw new InvalidOperationException("This ZooReading was sent already. Create a new one.");
+            throw new InvalidOperationException("This ZooReadBatch was sent already. Create a new one.");
         _isSent = true;
         if (_operations.Count == 0)
             return [];
@@ -48,12 +48,9 @@ public sealed class ZooReading
         return results;
     }
 
-    private ZooReading Add(OpCode op, string path)
+    private ZooReadBatch Add(OpCode op, string path)
     {
-        ArgumentNullException.ThrowIfNull(path);
-        if (ZnodePath.Fault(path) is { } fault)
-            throw new ArgumentException($"'{path}' is not a path of a znode: it {fault}.", nameof(path));
-        _operations.Add((op, path));
+        _operations.Add((op, ZnodePath.Checked(path)));
         var writer = new JuteWriter(_record);
         RequestRecord.Operation(writer, op);
         ZnodePath.Write(writer, _chroot, path);
