@@ -4,7 +4,7 @@ using Quorate.Kernel;
 namespace Quorate.Hosts.Memory;
 
 /// <summary>A client's connection to an in-memory server. It transfers frames without a socket.</summary>
-public sealed class MemoryConnection
+internal sealed class MemoryConnection
 {
     private readonly Channel<byte[]> _output = Channel.CreateUnbounded<byte[]>();
     private readonly MemoryMember _member;

@@ -6,7 +6,7 @@ namespace Quorate.Hosts.Memory;
 /// <summary>
 /// A disk in memory. Requests complete at once, and flushed data are never lost. The disk outlives the server that uses it.
 /// </summary>
-public sealed class MemoryDisk
+internal sealed class MemoryDisk
 {
     private readonly SortedDictionary<(DiskFileKind Kind, ulong Number), Content> _files = [];
 

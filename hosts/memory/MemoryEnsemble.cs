@@ -89,7 +89,7 @@ public sealed class MemoryEnsemble : IDisposable
     }
 
     /// <summary>The state of the first member.</summary>
-    public ServerState State => _members[0].State;
+    internal ServerState State => _members[0].State;
 
     /// <summary>The time of the members and their clients.</summary>
     public MemoryTime Time => _time;
@@ -97,10 +97,10 @@ public sealed class MemoryEnsemble : IDisposable
     internal ClockReading Now => _time.Now;
 
     /// <summary>Opens a client connection to the first member, as if from <paramref name="address"/>.</summary>
-    public MemoryConnection Connect(string address = "127.0.0.1") => _members[0].Connect(address);
+    internal MemoryConnection Connect(string address = "127.0.0.1") => _members[0].Connect(address);
 
     /// <summary>Asks the first member to stop or to write a snapshot.</summary>
-    public void Ask(OperatorRequest request) => _members[0].Ask(request);
+    internal void Ask(OperatorRequest request) => _members[0].Ask(request);
 
     /// <summary>
     /// Starts another server, with an empty disk unless one was given for its id. If <see cref="Settings.ReconfigEnabled"/> is set, it

@@ -82,7 +82,7 @@ public sealed class MemoryMember
 
     /// <summary>Opens a client connection to this member, as if from <paramref name="address"/>.</summary>
     /// <exception cref="InvalidOperationException">The member is down.</exception>
-    public MemoryConnection Connect(string address = "127.0.0.1") => _ensemble.Settled(() =>
+    internal MemoryConnection Connect(string address = "127.0.0.1") => _ensemble.Settled(() =>
     {
         if (IsDown)
             throw new InvalidOperationException($"Member {Id} is down. Call Restart() to start it again.");

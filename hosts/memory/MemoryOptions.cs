@@ -18,11 +18,11 @@ public sealed record MemoryOptions
     public MemoryTime Time { get; init; } = MemoryTime.Real;
 
     /// <summary>The disk. The default is empty; to restart a server, use its disk.</summary>
-    public MemoryDisk Disk { get; init; } = new();
+    internal MemoryDisk Disk { get; init; } = new();
 
     /// <summary>The disks of several members, by id. Missing ones are empty.</summary>
-    public IReadOnlyList<MemoryDisk> Disks { get; init; } = [];
+    internal IReadOnlyList<MemoryDisk> Disks { get; init; } = [];
 
     /// <summary>Receives the trace of the server.</summary>
-    public ITrace Trace { get; init; } = NullTrace.Instance;
+    internal ITrace Trace { get; init; } = NullTrace.Instance;
 }

@@ -10,7 +10,7 @@ public abstract class MemoryTime
     public static MemoryTime Real { get; } = new RealTime();
 
     /// <summary>The current reading.</summary>
-    public abstract ClockReading Now { get; }
+    internal abstract ClockReading Now { get; }
 
     /// <summary>The same clock, with timers, for clients and other programs.</summary>
     public abstract TimeProvider Provider { get; }
@@ -20,7 +20,7 @@ public abstract class MemoryTime
 
     private sealed class RealTime : MemoryTime
     {
-        public override ClockReading Now => new(
+        internal override ClockReading Now => new(
             new(Stopwatch.GetElapsedTime(0).Ticks),
             new(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
 
@@ -39,7 +39,7 @@ public sealed class ManualTime : MemoryTime
     public ManualTime(DateTimeOffset start) => (_now, Clock) = (new(Instant.Origin, new(start.ToUnixTimeMilliseconds())), new(this));
 
     /// <inheritdoc/>
-    public override ClockReading Now => _now;
+    internal override ClockReading Now => _now;
 
     /// <inheritdoc/>
     public override TimeProvider Provider => Clock;

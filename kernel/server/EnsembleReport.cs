@@ -3,7 +3,7 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel;
 
 /// <summary>What a server knows about its ensemble, for operators.</summary>
-public sealed class EnsembleReport
+internal sealed class EnsembleReport
 {
     /// <summary>The id of the server.</summary>
     public ServerId Id { get; internal init; }
@@ -43,7 +43,7 @@ public sealed class EnsembleReport
 }
 
 /// <summary>What a server knows about a member of its ensemble.</summary>
-public sealed class MemberReport
+internal sealed class MemberReport
 {
     /// <summary>The id and the addresses.</summary>
     public EnsembleMember Member { get; internal init; } = null!;
@@ -80,7 +80,7 @@ public sealed class MemberReport
 /// <param name="Applied">The index of the last entry that it has applied.</param>
 /// <param name="Connections">The number of client connections.</param>
 /// <param name="DiskBytes">The bytes of its journal and its snapshots, with the space reserved for the open segment.</param>
-public sealed record MemberState(string Mode, LogIndex Applied, int Connections, long DiskBytes)
+internal sealed record MemberState(string Mode, LogIndex Applied, int Connections, long DiskBytes)
 {
     /// <summary>The format version that its disk has recorded.</summary>
     public uint Format { get; internal init; } = FormatVersion.First;

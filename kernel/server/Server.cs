@@ -131,10 +131,10 @@ public sealed class Server : IReplica
     /// <summary>
     /// Reads all <see cref="Metrics"/>, in the order of that table; null for those that do not apply. Empty until recovery has ended.
     /// </summary>
-    public IReadOnlyList<MetricValue?> ReadMetrics() => _context.IsRecovered ? Metrics.Read(_admin) : [];
+    internal IReadOnlyList<MetricValue?> ReadMetrics() => _context.IsRecovered ? Metrics.Read(_admin) : [];
 
     /// <summary>Returns what this server knows about its ensemble. There are no members until recovery has ended.</summary>
-    public EnsembleReport ReportEnsemble() => _context.IsRecovered ? _reporter.Report() : new() { Id = _context.Settings.Id };
+    internal EnsembleReport ReportEnsemble() => _context.IsRecovered ? _reporter.Report() : new() { Id = _context.Settings.Id };
 
     /// <summary>The number of open client connections.</summary>
     public int ConnectionCount => _context.Front?.ConnectionCount ?? 0;
@@ -146,10 +146,10 @@ public sealed class Server : IReplica
     public int SessionCount => _context.Machine.Sessions.Count;
 
     /// <summary>The number of open sessions whose passwords everybody can compute: imported ones, and those of a probation.</summary>
-    public int GuessableSessionCount => _context.Machine.Sessions.Guessable;
+    internal int GuessableSessionCount => _context.Machine.Sessions.Guessable;
 
     /// <summary>Whether this member has applied <see cref="OperatorRequest.StopWrites"/>. It serves no clients any more.</summary>
-    public bool WritesAreStopped => _context.Machine.WritesAreStopped;
+    internal bool WritesAreStopped => _context.Machine.WritesAreStopped;
 
     /// <summary>The backup that an operator has requested.</summary>
     public OnlineBackup Backup { get; }

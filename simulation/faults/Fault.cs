@@ -6,7 +6,7 @@ using Quorate.Simulation.Disks;
 namespace Quorate.Simulation;
 
 /// <summary>The kinds of faults in a scenario.</summary>
-public enum FaultKind
+internal enum FaultKind
 {
     /// <summary>Pauses a process.</summary>
     Pause,
@@ -73,7 +73,7 @@ public enum FaultKind
 }
 
 /// <summary>The flush that a crash or a kill waits for after its start time.</summary>
-public enum FaultCue
+internal enum FaultCue
 {
     /// <summary>None: the fault occurs at its start time.</summary>
     None,
@@ -84,7 +84,7 @@ public enum FaultCue
 }
 
 /// <summary>The membership changes that an operator makes.</summary>
-public enum MemberChange
+internal enum MemberChange
 {
     /// <summary>Removes a server from the ensemble. The server continues to run.</summary>
     Remove,
@@ -101,7 +101,7 @@ public enum MemberChange
 }
 
 /// <summary>The kinds of targets. Roles such as leader are resolved when the fault begins.</summary>
-public enum FaultTargetKind
+internal enum FaultTargetKind
 {
     /// <summary>A member, by id.</summary>
     Member,
@@ -126,7 +126,7 @@ public enum FaultTargetKind
 /// <summary>A target of a fault.</summary>
 /// <param name="Kind">The kind of target.</param>
 /// <param name="Number">The id of the member, or the number of the client or zone.</param>
-public readonly record struct FaultTarget(FaultTargetKind Kind, int Number = 0)
+internal readonly record struct FaultTarget(FaultTargetKind Kind, int Number = 0)
 {
     /// <summary>The current leader.</summary>
     public static readonly FaultTarget Leader = new(FaultTargetKind.Leader);
@@ -168,7 +168,7 @@ public readonly record struct FaultTarget(FaultTargetKind Kind, int Number = 0)
 }
 
 /// <summary>A fault in a scenario.</summary>
-public sealed record Fault
+internal sealed record Fault
 {
     /// <summary>The start time, in true time.</summary>
     public required TimeSpan At { get; init; }

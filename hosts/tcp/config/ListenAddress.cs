@@ -13,10 +13,10 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     internal string HostKey { get; init; } = $"{Key}Address";
 
     /// <summary>The server line that sets the port, for messages; null if the key does.</summary>
-    public string? Line { get; init; }
+    internal string? Line { get; init; }
 
     /// <summary>Whether the port comes from the ensemble's member list and not from the configuration.</summary>
-    public bool IsListed { get; init; }
+    internal bool IsListed { get; init; }
 
     /// <summary>Whether a failure of <see cref="Bind(int)"/> may pass: the host is a name that does not lead to this machine yet.</summary>
     internal bool MayResolveLater(StartRefusedException failure) =>
@@ -26,7 +26,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         };
 
     /// <summary>Whether two addresses have the same host and port.</summary>
-    public bool IsSameAs(ListenAddress? other) =>
+    internal bool IsSameAs(ListenAddress? other) =>
         other is not null && Port == other.Port && string.Equals(Host, other.Host, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Returns host:port, with * for all addresses.</summary>

@@ -63,5 +63,5 @@ public sealed record ServerOptions
     internal RecordingOptions? Recording { get; init; }
 
     /// <summary>Notes about the configuration, for the log.</summary>
-    public IReadOnlyList<ConfigNote> Notes { get; init; } = [];
+    internal IReadOnlyList<ConfigNote> Notes { get; init; } = [];
 }

@@ -45,7 +45,8 @@ public sealed class ZooConfig
     private readonly List<ConfigValue> _values = [], _ignored = [];
 
     /// <summary>The supported keys with their descriptions.</summary>
-    public static IEnumerable<(string Name, string About)> Keys => ConfigKeys.Honoured.Select(static key => (key.Name, key.Description));
+    internal static IEnumerable<(string Name, string About)> Keys =>
+        ConfigKeys.Honoured.Select(static key => (key.Name, key.Description));
 
     /// <summary>Adds a zoo.cfg.</summary>
     /// <exception cref="StartRefusedException">The file cannot be read.</exception>

@@ -11,7 +11,7 @@ namespace Quorate.Hosts.Tcp;
 /// The lock is a file lock of the system on an empty file, so it ends with the process in any case. The process id is in a second file,
 /// because some systems do not allow others to read a locked file.
 /// </remarks>
-public sealed class DataFolder : IDisposable
+internal sealed class DataFolder : IDisposable
 {
     private const string LockName = "quorate.lock";
     private const string HolderName = "quorate.pid";

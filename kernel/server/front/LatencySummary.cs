@@ -1,7 +1,7 @@
 namespace Quorate.Kernel;
 
 /// <summary>A summary of a latency histogram.</summary>
-public readonly record struct LatencySummary(
+internal readonly record struct LatencySummary(
     long Count, TimeSpan Total, TimeSpan Min, TimeSpan Max, TimeSpan P50, TimeSpan P95, TimeSpan P99, TimeSpan P999)
 {
     /// <summary>The time that nine of ten values do not exceed.</summary>

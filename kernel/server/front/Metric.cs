@@ -3,7 +3,7 @@ using Quorate.Kernel.Fronts;
 namespace Quorate.Kernel;
 
 /// <summary>The form of a metric's value.</summary>
-public enum MetricKind
+internal enum MetricKind
 {
     /// <summary>A number that only grows, until srst, a restart or a snapshot received from the leader.</summary>
     Counter,
@@ -20,7 +20,7 @@ public enum MetricKind
 }
 
 /// <summary>A row of the table <see cref="Metrics"/>.</summary>
-public sealed class Metric
+internal sealed class Metric
 {
     private readonly Func<IAdminView, MetricValue?> _read;
     private readonly Action<ServerStatistics>? _reset;
@@ -67,4 +67,4 @@ public sealed class Metric
 /// <param name="Number">The value of a counter, gauge or ratio.</param>
 /// <param name="Sizes">The value of <see cref="MetricKind.Sizes"/>.</param>
 /// <param name="Latency">The value of <see cref="MetricKind.Latency"/> and <see cref="MetricKind.Summary"/>.</param>
-public sealed record MetricValue(long Number = 0, SizeStatistics Sizes = default, LatencySummary Latency = default);
+internal sealed record MetricValue(long Number = 0, SizeStatistics Sizes = default, LatencySummary Latency = default);

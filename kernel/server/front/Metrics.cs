@@ -6,7 +6,7 @@ namespace Quorate.Kernel;
 /// The table of metrics. The four-letter words mntr and srst read it, and the meters of hosts. A new counter needs a row here, a field in
 /// <see cref="ServerStatistics"/> below, and the code that increases it.
 /// </summary>
-public static class Metrics
+internal static class Metrics
 {
     private delegate ref T Field<T>(ServerStatistics statistics);
 

@@ -1,7 +1,7 @@
 namespace Quorate.Kernel;
 
 /// <summary>The last, smallest and largest of a series of sizes; −1 before the first.</summary>
-public struct SizeStatistics
+internal struct SizeStatistics
 {
     private bool _any;
     private int _last, _min, _max;

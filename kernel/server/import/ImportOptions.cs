@@ -1,7 +1,7 @@
 namespace Quorate.Kernel;
 
 /// <summary>The options of an import.</summary>
-public sealed record ImportOptions
+internal sealed record ImportOptions
 {
     /// <summary>
     /// Whether to accept logs without a snapshot, and replay them on an empty tree. ZooKeeper's <c>snapshot.trust.empty</c>.

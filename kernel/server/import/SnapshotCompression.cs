@@ -1,7 +1,7 @@
 namespace Quorate.Kernel;
 
 /// <summary>The compression of a snapshot file, from its suffix.</summary>
-public enum SnapshotCompression
+internal enum SnapshotCompression
 {
     /// <summary>Not compressed.</summary>
     None,

@@ -4,4 +4,4 @@ namespace Quorate.Kernel;
 /// <param name="Identity">The scheme and id, as in sasl:kafka.</param>
 /// <param name="Znodes">The number of znodes with the identity in their ACL.</param>
 /// <param name="Example">The path of the first of these znodes.</param>
-public sealed record UnusableIdentity(string Identity, int Znodes, string Example);
+internal sealed record UnusableIdentity(string Identity, int Znodes, string Example);

@@ -5,4 +5,4 @@ namespace Quorate.Kernel;
 /// <param name="IsLog">Whether the file is a transaction log; otherwise it is a snapshot. Logs may be in a separate folder.</param>
 /// <param name="Zxid">The last transaction that a snapshot certainly contains, or the first transaction of a log.</param>
 /// <param name="Compression">The compression.</param>
-public readonly record struct ZooKeeperFile(string Name, bool IsLog, Zxid Zxid, SnapshotCompression Compression);
+internal readonly record struct ZooKeeperFile(string Name, bool IsLog, Zxid Zxid, SnapshotCompression Compression);

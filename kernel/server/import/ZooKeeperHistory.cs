@@ -11,7 +11,7 @@ namespace Quorate.Kernel;
 /// An ensemble uses a zxid only once. Members may have different last transactions, because a leader can fail before the others have
 /// received its last proposals. But two different transactions with the same zxid come from different ensembles.
 /// </remarks>
-public sealed class ZooKeeperHistory
+internal sealed class ZooKeeperHistory
 {
     private readonly List<TxnHeader> _headers = [];
 

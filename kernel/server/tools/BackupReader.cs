@@ -10,7 +10,7 @@ namespace Quorate.Kernel;
 /// Does no I/O: <see cref="Wanted"/> is the number of bytes needed next, and <see cref="Give"/> takes them. Fewer bytes mean the end of the
 /// file. Lengths are verified by a checksum before memory is reserved for them.
 /// </remarks>
-public sealed class BackupReader
+internal sealed class BackupReader
 {
     private enum Part : byte
     {

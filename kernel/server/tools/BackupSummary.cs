@@ -17,6 +17,6 @@ namespace Quorate.Kernel;
 /// <param name="Ephemerals">The number of ephemerals.</param>
 /// <param name="Sessions">The number of open sessions.</param>
 /// <param name="Bytes">The length of the file in bytes.</param>
-public sealed record BackupSummary(
+internal sealed record BackupSummary(
     ulong Ensemble, string Members, ServerId Member, WallTime Taken, bool IsConfirmed, bool LacksAcknowledged, Term NewestTerm,
     LogIndex Index, Term Term, Zxid Zxid, Digest Digest, int Znodes, int Ephemerals, int Sessions, long Bytes);

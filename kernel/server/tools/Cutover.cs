@@ -6,7 +6,7 @@ namespace Quorate.Kernel;
 /// The change from a former service to a new one that starts with a copy of its state, by a restore, an import or an export. Clients must
 /// not see zxids go back, and must have given up the locks that the copy lacks (docs/design.md#cutover).
 /// </summary>
-public sealed class Cutover
+internal sealed class Cutover
 {
     /// <summary>
     /// The number of terms skipped if the clock is of no use, for the elections after the copy was made. The term number has room for about

@@ -7,7 +7,7 @@ namespace Quorate.Kernel;
 /// The backup holds the state of this member alone. It may contain entries that were never committed, and may lack entries that only other
 /// members had.
 /// </remarks>
-public sealed class FolderBackup
+internal sealed class FolderBackup
 {
     private const ulong Number = 1;
 

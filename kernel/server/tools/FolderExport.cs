@@ -14,7 +14,7 @@ namespace Quorate.Kernel;
 /// <param name="Ephemerals">The number of their ephemerals.</param>
 /// <param name="IsComplete">Whether every acknowledged write is included. This is unknown for a stopped member of a larger
 /// ensemble.</param>
-public sealed record ExportSummary(
+internal sealed record ExportSummary(
     Zxid LastZxid, int Znodes, int TtlZnodes, int LargestData, int Sessions, int Ephemerals, bool IsComplete);
 
 /// <summary>Converts a backup, or the state of a stopped member, into a ZooKeeper snapshot.</summary>
@@ -23,7 +23,7 @@ public sealed record ExportSummary(
 /// ZooKeeper derives passwords from session ids, so only imported sessions and those of a probation can continue. The others are left out
 /// with their ephemerals: a client that hears "expired" relies on their deletion.
 /// </remarks>
-public sealed class FolderExport
+internal sealed class FolderExport
 {
     private readonly ZooKeeperSnapshotWriter _writer;
 

@@ -14,7 +14,7 @@ namespace Quorate.Kernel;
 /// <param name="UnusableIdentities">The number of identities in ACLs that no client can authenticate with Quorate, such as those of the
 /// scheme sasl.</param>
 /// <param name="Notes">Findings that are not errors but that an operator should know.</param>
-public sealed record ImportSummary(
+internal sealed record ImportSummary(
     string Snapshot, int Transactions, int Znodes, int Sessions, int Ephemerals, Zxid LastZxid,
     IReadOnlyList<UnusableIdentity> UnusableIdentities, IReadOnlyList<string> Notes);
 
@@ -23,7 +23,7 @@ public sealed record ImportSummary(
 /// Does no I/O: <see cref="Wanted"/> names the file needed next, and writes are returned as effects. Nothing is written unless all files
 /// could be read.
 /// </remarks>
-public sealed class FolderImport
+internal sealed class FolderImport
 {
     /// <summary>The index of an imported state.</summary>
     internal static readonly LogIndex Index = new(1);

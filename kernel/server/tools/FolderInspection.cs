@@ -16,7 +16,7 @@ namespace Quorate.Kernel;
 /// <param name="Ephemerals">The number of ephemerals.</param>
 /// <param name="Sessions">The number of open sessions.</param>
 /// <param name="Bytes">The bytes of all paths and data.</param>
-public sealed record StateReport(
+internal sealed record StateReport(
     LogIndex Index, Term Term, Zxid Zxid, Digest Digest, int Znodes, int Ephemerals, int Sessions, long Bytes);
 
 /// <summary>An open session, without its password.</summary>
@@ -24,14 +24,14 @@ public sealed record StateReport(
 /// <param name="TimeoutMilliseconds">The negotiated timeout.</param>
 /// <param name="Attachment">How often the session was attached to a connection.</param>
 /// <param name="Ephemerals">The number of its ephemerals.</param>
-public readonly record struct SessionReport(SessionId Id, int TimeoutMilliseconds, uint Attachment, int Ephemerals);
+internal readonly record struct SessionReport(SessionId Id, int TimeoutMilliseconds, uint Attachment, int Ephemerals);
 
 /// <summary>A znode.</summary>
 /// <param name="Path">The path.</param>
 /// <param name="Stat">The stat, as clients see it.</param>
 /// <param name="IsContainer">Whether the znode is a container, which is deleted after its last child.</param>
 /// <param name="TimeToLive">The time to live of a TTL znode; null for other znodes.</param>
-public readonly record struct ZnodeReport(string Path, Stat Stat, bool IsContainer, TimeSpan? TimeToLive);
+internal readonly record struct ZnodeReport(string Path, Stat Stat, bool IsContainer, TimeSpan? TimeToLive);
 
 /// <summary>
 /// Recovers the state of a data folder as a server would, without changing the folder. Reads are passed on to the host; writes and
@@ -40,7 +40,7 @@ public readonly record struct ZnodeReport(string Path, Stat Stat, bool IsContain
 /// <remarks>
 /// The state is also available for a damaged folder if it can be rebuilt up to the damage. The operator can then see what would remain.
 /// </remarks>
-public sealed class FolderInspection : IRecoverySink
+internal sealed class FolderInspection : IRecoverySink
 {
     private readonly Recovery _recovery;
     private readonly ZnodeHistory? _history;

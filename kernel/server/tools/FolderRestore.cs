@@ -7,7 +7,7 @@ namespace Quorate.Kernel;
 /// Restores a backup into an empty data folder. Its member then bootstraps a new ensemble from the state, alone or with members whose
 /// folders are empty.
 /// </summary>
-public sealed class FolderRestore
+internal sealed class FolderRestore
 {
     private readonly BootstrapImage? _image;
 

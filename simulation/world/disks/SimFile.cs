@@ -267,7 +267,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
 }
 
 /// <summary>What happens to unflushed sectors at a loss of power.</summary>
-public enum CrashMode
+internal enum CrashMode
 {
     /// <summary>Each sector is lost or kept at random.</summary>
     Tear,
