@@ -79,7 +79,7 @@ public class LeaseTests
         }
         await held.CancellationToken.WhenFired();
         Assert.False(held.MayAct);
-        Assert.True(held.EndReason is LeaseEndReason.SessionOver or LeaseEndReason.Deleted, held.LeaseEndReason.ToString());   // whichever comes first
+        Assert.True(held.EndReason is LeaseEndReason.SessionOver or LeaseEndReason.Deleted, held.EndReason.ToString());   // whichever comes first
         Assert.InRange(held.Handle.Deadline.Ticks, 1, client.Now.Ticks);
     }
 
