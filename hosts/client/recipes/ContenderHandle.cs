@@ -53,14 +53,15 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
             var mayAct = MayAct;   // read first: if the lock ends now for another reason, the reason is known below
             if (_ending != LeaseEndReason.None)
                 return _ending;
-            return Volatile.Read(ref _isReleased) != 0 ? LeaseEndReason.Released : !_isAcquired || mayAct ? LeaseEndReason.None : LeaseEndReason.Fenced;
+            return Volatile.Read(ref _isReleased) != 0 ? LeaseEndReason.Released
+                : !_isAcquired || mayAct ? LeaseEndReason.None : LeaseEndReason.Fenced;
         }
     }
 
     /// <summary>Whether the holder was told to stop because the deadline is near.</summary>
     public bool IsNearDeadline { get; set; }
 
-    /// <summary>Why the holder lost the lock; <see cref="LeaseEndReason.None"/> if it chose to release it or to close the session.</summary>
+    /// <summary>Why the holder lost the lock; <see cref="LeaseEndReason.None"/> if it released it or closed the session.</summary>
     public LeaseEndReason Loss => _isClosedByOwner ? LeaseEndReason.None : EndReason switch
     {
         LeaseEndReason.Released => IsNearDeadline ? LeaseEndReason.Fenced : LeaseEndReason.None,

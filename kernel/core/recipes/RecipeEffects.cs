@@ -70,7 +70,8 @@ internal sealed class RecipeEffects
 
     internal void Acquire(Zxid token) => Add(new() { Kind = RecipeEffectKind.Acquired, Token = token });
 
-    internal void End(LeaseEndReason reason, ErrorCode error) => Add(new() { Kind = RecipeEffectKind.Ended, Reason = reason, Error = error });
+    internal void End(LeaseEndReason reason, ErrorCode error) =>
+        Add(new() { Kind = RecipeEffectKind.Ended, Reason = reason, Error = error });
 
     internal void Finish(ErrorCode error) => Add(new() { Kind = RecipeEffectKind.Finished, Error = error });
 

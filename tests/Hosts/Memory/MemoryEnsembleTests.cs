@@ -56,7 +56,8 @@ public class MemoryEnsembleTests
         using var ensemble = MemoryEnsemble.Start();
         var member = ensemble.Members[0];
         await using (var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble), MaxOutstandingRequests = 1 }, Cancel))
+            new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble), MaxOutstandingRequests = 1 },
+            Cancel))
         {
             await client.CreateAsync("/acknowledged", cancellationToken: Cancel);
             member.HangDisk();

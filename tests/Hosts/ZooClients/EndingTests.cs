@@ -94,7 +94,7 @@ public class EndingTests
         foreach (var ask in Everything(client))
         {
             var expired = await Assert.ThrowsAsync<SessionExpiredException>(() => ask(Cancel));
-            Assert.Contains("new client", expired.Message, StringComparison.Ordinal);
+            Assert.Contains("new session", expired.Message, StringComparison.Ordinal);
         }
         Assert.Equal(0, client.FenceAt.Ticks);
         // The result is the same if another object disposes of the client, as a QuorateConnection does.

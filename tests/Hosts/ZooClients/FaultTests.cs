@@ -149,7 +149,8 @@ public class FaultTests
             (options with { ConnectTimeout = TimeSpan.Zero }, "ConnectTimeout"),
             (options with { CloseTimeout = TimeSpan.FromSeconds(-1) }, "CloseTimeout"),
             (options with { MaxQueuedEvents = 0 }, "MaxQueuedEvents"), (options with { MaxReplyBytes = 1 }, "MaxReplyBytes"),
-            (options with { SessionTimeout = TimeSpan.Zero }, "SessionTimeout"), (options with { MaxOutstandingRequests = 0 }, "MaxOutstandingRequests")])
+            (options with { SessionTimeout = TimeSpan.Zero }, "SessionTimeout"),
+            (options with { MaxOutstandingRequests = 0 }, "MaxOutstandingRequests")])
         {
             var refusal = await Assert.ThrowsAsync<ArgumentException>(() => ZooClient.ConnectAsync(wrong, Cancel).AsTask());
             Assert.Contains(name, refusal.Message, StringComparison.Ordinal);

@@ -75,11 +75,12 @@ public class LeaseTests
             var over = await Assert.ThrowsAsync<SessionExpiredException>(() => waiting.WaitAsync(TestTimeout, Cancel));
             Assert.Equal(path, over.Path);
             Assert.Contains(path, over.Message, StringComparison.Ordinal);
-            Assert.Contains("new client", over.Message, StringComparison.Ordinal);
+            Assert.Contains("new session", over.Message, StringComparison.Ordinal);
         }
         await held.CancellationToken.WhenFired();
         Assert.False(held.MayAct);
-        Assert.True(held.EndReason is LeaseEndReason.SessionOver or LeaseEndReason.Deleted, held.EndReason.ToString());   // whichever comes first
+        // Whichever comes first.
+        Assert.True(held.EndReason is LeaseEndReason.SessionOver or LeaseEndReason.Deleted, held.EndReason.ToString());
         Assert.InRange(held.Handle.Deadline.Ticks, 1, client.Now.Ticks);
     }
 
