@@ -59,7 +59,6 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
     /// <summary>Handles an established connection.</summary>
     public void Connected() => Step(new() { Now = Now, Kind = ClientInputKind.Opened, Subject = _link });
 
-    /// <summary>Handles received bytes.</summary>
     public void Received(ReadOnlySpan<byte> bytes)
     {
         _frames.Append(bytes);
@@ -93,8 +92,8 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
     /// <summary>Drops the connection. The client then connects to the next server.</summary>
     public void Disconnect()
     {
-        HangUp();
-        Step(new() { Now = Now, Kind = ClientInputKind.Closed, Subject = _link });
+        ports.Close();
+        Closed();
     }
 
     private void HangUp()

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Quorate.Kernel;
 using Quorate.Kernel.Clients;
@@ -52,7 +51,7 @@ internal sealed class ContenderClient : IActor
         _settings = settings;
         _driver = new(ports, Process);
         _guardedWriter = plan.WritesGuarded ? new(workload.GuardedPath, plan.ThinkTime, ports, Ask) : null;
-        Name = string.Create(CultureInfo.InvariantCulture, $"client {plan.Number}");
+        Name = $"client {plan.Number}";
         locks.ProgramStarted(Name);
     }
 
@@ -244,32 +243,10 @@ internal sealed class ContenderClient : IActor
             case ClientEffectKind.Completed when _guardedWriter?.TryComplete(notification) == true:
                 break;
             case ClientEffectKind.Completed when _outstanding.Remove(notification.Ticket, out var asked) && asked.Contest == _contender:
-                var done = Input(RecipeInputKind.Done);
-                Feed(_contender, new()
-                {
-                    Now = done.Now,
-                    FenceAt = done.FenceAt,
-                    Session = done.Session,
-                    State = done.State,
-                    Kind = done.Kind,
-                    Ticket = asked.Ticket,
-                    Outcome = notification.Outcome,
-                    Error = notification.Error,
-                    Bytes = notification.Bytes,
-                });
+                Feed(_contender, Input(RecipeInputKind.Done, notification, asked.Ticket));
                 break;
             case ClientEffectKind.Event when _contender is not null:
-                var seen = Input(RecipeInputKind.Event);
-                Feed(_contender, new()
-                {
-                    Now = seen.Now,
-                    FenceAt = seen.FenceAt,
-                    Session = seen.Session,
-                    State = seen.State,
-                    Kind = seen.Kind,
-                    Event = notification.Event,
-                    Bytes = notification.Bytes,
-                });
+                Feed(_contender, Input(RecipeInputKind.Event, notification));
                 break;
             case ClientEffectKind.State when _contender is not null:
                 Feed(_contender, Input(RecipeInputKind.State));
@@ -277,13 +254,18 @@ internal sealed class ContenderClient : IActor
         }
     }
 
-    private RecipeInput Input(RecipeInputKind kind) => new()
+    private RecipeInput Input(RecipeInputKind kind, ClientNotification cause = default, ulong ticket = 0) => new()
     {
         Now = Now,
         FenceAt = FenceAt,
         Session = _driver.Client!.Session,
         State = _driver.Client.State,
         Kind = kind,
+        Ticket = ticket,
+        Outcome = cause.Outcome,
+        Error = cause.Error,
+        Event = cause.Event,
+        Bytes = cause.Bytes,
     };
 
     private void Feed(Contender contender, in RecipeInput input)

@@ -10,20 +10,14 @@ namespace Quorate.Simulation.Actors;
 /// Deletes znodes of other clients without notice: sometimes the first in a queue, which mostly holds the lock, or an instance of a
 /// service.
 /// </summary>
-internal sealed class Evictor : ClientActor
+internal sealed class Evictor(ClientPlan plan, IActorPorts ports, LockHistory locks, ClientSettings settings) : ClientActor(ports)
 {
     /// <summary>The name of the workload.</summary>
     public const string Name = "evictor";
 
     private static readonly string[] Queues = [.. LockWorkload.All.Select(static workload => workload.Queue), Registrant.Service];
 
-    private readonly ClientPlan _plan;
-    private readonly LockHistory _lockHistory;
-    private readonly ClientSettings _settings;
     private Instant _nextStep;
-
-    public Evictor(ClientPlan plan, IActorPorts ports, LockHistory locks, ClientSettings settings)
-        : base(ports) => (_plan, _lockHistory, _settings) = (plan, locks, settings);
 
     public override Instant NextDeadline => Instant.Earlier(Driver.NextDeadline, IsFinishing ? Instant.Never : _nextStep);
 
@@ -31,7 +25,7 @@ internal sealed class Evictor : ClientActor
 
     public override void Start()
     {
-        Driver.Begin(_settings);
+        Driver.Begin(settings);
         Wait();
     }
 
@@ -49,7 +43,7 @@ internal sealed class Evictor : ClientActor
     protected override void Continue()
     {
         if (Driver.IsOver)
-            Driver.Begin(_settings);
+            Driver.Begin(settings);
     }
 
     protected override void Answered(Request request, ClientNotification notification)
@@ -57,15 +51,15 @@ internal sealed class Evictor : ClientActor
         if (notification.Outcome != Fate.Answered || notification.Error != ErrorCode.Ok)
             return;
         if (request is Request.Delete delete)
-            _lockHistory.Revocation.Evicted(delete.Path, notification.Zxid);
+            locks.Revocation.Evicted(delete.Path, notification.Zxid);
         else if (request is Request.Read read && FirstOf(notification.Bytes) is { } first)
         {
-            _lockHistory.Evicting($"{read.Path}/{first}");
+            locks.Evicting($"{read.Path}/{first}");
             Ask(new Request.Delete($"{read.Path}/{first}", -1));
         }
     }
 
-    private void Wait() => _nextStep = Now + Ports.Random.Between(TimeSpan.Zero, 2 * _plan.ThinkTime);
+    private void Wait() => _nextStep = Now + Ports.Random.Between(TimeSpan.Zero, 2 * plan.ThinkTime);
 
     /// <summary>Returns the child with the lowest sequence number.</summary>
     private static string? FirstOf(byte[] body)

@@ -10,7 +10,6 @@ internal sealed class Flooder(ClientPlan plan, IActorPorts ports, World world) :
 
     private int _sent;
 
-    /// <inheritdoc/>
     protected override void Act()
     {
         Ping(_sent < Plan.Operations ? Plan.ThinkTime : Timeout / 3);

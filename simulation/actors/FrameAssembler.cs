@@ -10,7 +10,6 @@ internal sealed class FrameAssembler
     /// <summary>Discards incomplete data before a new connection.</summary>
     public void Clear() => _buffer.Clear();
 
-    /// <summary>Adds received bytes.</summary>
     public void Append(ReadOnlySpan<byte> bytes) => _buffer.Add(bytes);
 
     /// <summary>Returns the next complete frame without its length. The span is valid until more bytes are added.</summary>

@@ -11,10 +11,8 @@ internal sealed class LatePinger(ClientPlan plan, IActorPorts ports) : ProtocolC
     /// <summary>The name of the workload.</summary>
     public const string Name = "latePinger";
 
-    /// <inheritdoc/>
     protected override TimeSpan ServerTimeout => IsFinishing ? base.ServerTimeout : Timeout * 3 / 2;
 
-    /// <inheritdoc/>
     protected override void Act()
     {
         if (Ports.Random.Below(4) == 0)

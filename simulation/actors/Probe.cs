@@ -23,9 +23,7 @@ internal sealed class Probe : IActor
     private readonly Arena _arena = new();
     private readonly Queue<(int Xid, OpCode Op, long Value)> _outstanding = new();
     private readonly ProtocolSession _session;
-    private FrameSplitter _splitter = new(1 << 20);
-    private byte[] _received = new byte[1 << 10];
-    private int _receivedLength;
+    private readonly FrameAssembler _frames = new();
     private int _xid;
     private int _left;
     private long _sent, _acknowledged;
@@ -69,31 +67,20 @@ internal sealed class Probe : IActor
 
     public void Received(ReadOnlySpan<byte> bytes)
     {
-        if (_received.Length - _receivedLength < bytes.Length)
-            Array.Resize(ref _received, (_receivedLength + bytes.Length) * 2);
-        bytes.CopyTo(_received.AsSpan(_receivedLength));
-        _receivedLength += bytes.Length;
         _lastReceived = Now;
-        var done = 0;
-        while (_splitter.Next(_received.AsSpan(done, _receivedLength - done),
-            out var start, out var length, out var consumed) == FrameKind.Frame)
-        {
-            var frame = _received.AsSpan(done + start, length);
-            done += consumed;
+        _frames.Append(bytes);
+        while (_frames.TryTake(out var frame))
             if (_attached)
                 Answered(frame);
             else
                 Attached(frame);
-        }
-        _received.AsSpan(done, _receivedLength - done).CopyTo(_received);
-        _receivedLength -= done;
         Schedule();
     }
 
     private void Dial()
     {
-        (_attached, _receivedLength) = (false, 0);
-        _splitter = new(1 << 20);
+        _attached = false;
+        _frames.Clear();
         _session.Ask(_zxid, _arena);
         _next = Now + _plan.SessionTimeout / 8;   // a server that does not reply may be down for good
         NextDeadline = _next;
@@ -116,10 +103,7 @@ internal sealed class Probe : IActor
             return;
         }
         _attached = true;
-        if (_made)
-            Ask(OpCode.GetData, 0);
-        else
-            Ask(OpCode.Create, 0);
+        Ask(_made ? OpCode.GetData : OpCode.Create, 0);
         _next = Now;
     }
 

@@ -19,13 +19,10 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     private int _xid;
     private Instant _lastReceived, _asked, _pinged = Instant.Never, _next = Instant.Never;
 
-    /// <inheritdoc/>
     public Instant NextDeadline => Instant.Earlier(_next, IsUp ? _lastReceived + ServerTimeout : Instant.Never);
 
-    /// <inheritdoc/>
     public virtual TimeSpan Pace => TimeSpan.Zero;
 
-    /// <inheritdoc/>
     public virtual bool IsFinished => IsFinishing && IsUp && Unanswered == 0;
 
     /// <summary>Whether the client accepts a read-only server.</summary>
@@ -61,19 +58,14 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     /// <summary>The silence of a server after which the client leaves it.</summary>
     protected virtual TimeSpan ServerTimeout => Timeout * 2 / 3;
 
-    /// <inheritdoc/>
     public virtual void Start() => Dial(plan.SessionTimeout);
 
-    /// <inheritdoc/>
     public virtual void Connected() { }
 
-    /// <inheritdoc/>
     public void Closed() => Pause(Backoff());
 
-    /// <inheritdoc/>
     public virtual void Finish() => IsFinishing = true;
 
-    /// <inheritdoc/>
     public void Tick()
     {
         if (IsUp && _lastReceived + ServerTimeout <= Now)
@@ -91,7 +83,6 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
             Act();
     }
 
-    /// <inheritdoc/>
     public void Received(ReadOnlySpan<byte> bytes)
     {
         _lastReceived = Now;

@@ -26,12 +26,10 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
     private int _step;
     private bool _mustBeRefused;
 
-    /// <inheritdoc/>
     protected override bool AcceptsReadOnly => true;
 
     private SeededRandom Random => Ports.Random;
 
-    /// <inheritdoc/>
     protected override void Act()
     {
         Ping(Random.Between(Plan.ThinkTime, 3 * Plan.ThinkTime));
@@ -39,7 +37,6 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
             TakeStep();
     }
 
-    /// <inheritdoc/>
     protected override void Reconnect()
     {
         _mustBeRefused = !IsFinishing && Random.Below(6) == 0;
@@ -53,7 +50,6 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
             SendRequest(_requests.Draw(Random, _step++));
     }
 
-    /// <inheritdoc/>
     protected override void Attached(ReadOnlySpan<byte> frame)
     {
         if (!_mustBeRefused)
@@ -64,7 +60,6 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
             SendRequest(Login);
     }
 
-    /// <inheritdoc/>
     protected override void Answered(ReadOnlySpan<byte> frame)
     {
         if (BinaryPrimitives.ReadInt32BigEndian(frame) == UnanswerableXid)

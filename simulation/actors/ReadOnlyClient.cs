@@ -9,10 +9,8 @@ internal sealed class ReadOnlyClient(ClientPlan plan, IActorPorts ports) : Proto
     /// <summary>The name of the workload.</summary>
     public const string Name = "readonly";
 
-    /// <inheritdoc/>
     protected override bool AcceptsReadOnly => true;
 
-    /// <inheritdoc/>
     protected override void Act()
     {
         SendExists();

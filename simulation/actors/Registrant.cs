@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Quorate.Kernel.Clients;
 using Quorate.Kernel.Recipes;
@@ -42,7 +41,7 @@ internal sealed class Registrant : ClientActor
     {
         (_plan, _registrations, _settings) = (plan, registrations, settings);
         _service = plan.Workload is SteadyName or ChangingName ? Caller.Service : Service;
-        _path = string.Create(CultureInfo.InvariantCulture, $"{_service}/{plan.Number}");
+        _path = $"{_service}/{plan.Number}";
         _data = _service == Service ? Encoding.UTF8.GetBytes(_path) : [(byte)ServiceStatus.Ready];
     }
 
@@ -140,38 +139,25 @@ internal sealed class Registrant : ClientActor
     {
         if (_awaited is not null || _registration is null || Driver.IsOver)
             return;
-        switch (_registration.Request)
+        var next = _registration.Request;
+        if (next == RegistrationRequest.CreateParents)
+            Ask(Container("/services"));
+        _awaited = next switch
         {
-            case RegistrationRequest.Exists:
-                Await(new Request.Read(OpCode.Exists, _path, true));
-                break;
-            case RegistrationRequest.GetData:
-                Await(new Request.Read(OpCode.GetData, _path));
-                break;
-            case RegistrationRequest.Create:
-                Await(Instance);
-                break;
-            case RegistrationRequest.CreateParents:
-                Ask(new Request.Create(OpCode.CreateContainer, "/services", null, Acl.Open, (int)ZnodeKind.Container));
-                Await(new Request.Create(OpCode.CreateContainer, _service, null, Acl.Open, (int)ZnodeKind.Container));
-                break;
-            case RegistrationRequest.Replace:
-                Await(new Request.Multi([new Request.Delete(_path, _registration.Version), Instance]));
-                break;
-            case RegistrationRequest.SetData:
-                Await(new Request.SetData(_path, _data, _registration.Version));
-                break;
-            case RegistrationRequest.Delete:
-                Await(new Request.Delete(_path, _registration.Version));
-                break;
-        }
+            RegistrationRequest.Exists => new Request.Read(OpCode.Exists, _path, true),
+            RegistrationRequest.GetData => new Request.Read(OpCode.GetData, _path),
+            RegistrationRequest.Create => Instance,
+            RegistrationRequest.CreateParents => Container(_service),
+            RegistrationRequest.Replace => new Request.Multi([new Request.Delete(_path, _registration.Version), Instance]),
+            RegistrationRequest.SetData => new Request.SetData(_path, _data, _registration.Version),
+            RegistrationRequest.Delete => new Request.Delete(_path, _registration.Version),
+            _ => null,
+        };
+        if (_awaited is not null)
+            Ask(_awaited);
     }
 
     private Request.Create Instance => new(OpCode.Create, _path, _data, Acl.Open, (int)ZnodeKind.Ephemeral);
 
-    private void Await(Request request)
-    {
-        _awaited = request;
-        Ask(request);
-    }
+    private static Request.Create Container(string path) => new(OpCode.CreateContainer, path, null, Acl.Open, (int)ZnodeKind.Container);
 }

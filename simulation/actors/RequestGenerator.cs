@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Quorate.Kernel.Ground;
 using Quorate.Kernel.Wire;
@@ -126,11 +125,8 @@ internal sealed partial class RequestGenerator
     {
         var place = (int)random.Below((ulong)_weights);
         foreach (var (weight, draw) in _kinds)
-        {
-            if (place < weight)
+            if ((place -= weight) < 0)
                 return draw(random);
-            place -= weight;
-        }
         throw new InvalidOperationException("The weights do not add up.");
     }
 
@@ -147,7 +143,7 @@ internal sealed partial class RequestGenerator
     private static int Version(SeededRandom random) => One(random, 3) ? (int)random.Below(4) : -1;
 
     private string IslandOf(int number) =>
-        string.Create(CultureInfo.InvariantCulture, $"/{(_workload.KeepsToOneIsland ? "isle" : "i")}{number % _workload.Islands}");
+        $"/{(_workload.KeepsToOneIsland ? "isle" : "i")}{number % _workload.Islands}";
 
     private string Island(SeededRandom random) =>
         IslandOf(_workload.KeepsToOneIsland ? _client : (int)random.Below((ulong)_workload.Islands));
@@ -176,14 +172,14 @@ internal sealed partial class RequestGenerator
 
     private string Name(SeededRandom random) => random.Below((ulong)_workload.KnownNames) is var name && name < (ulong)Names.Length
         ? Names[name]
-        : string.Create(CultureInfo.InvariantCulture, $"n{name}");
+        : $"n{name}";
 
     private byte[]? Data(SeededRandom random) => random.Below(64) switch
     {
         0 => new byte[2000],
         < 4 => null,
         < 8 => [],
-        _ => Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{_client}.{_step}.{random.Below(100)}")),
+        _ => Encoding.UTF8.GetBytes($"{_client}.{_step}.{random.Below(100)}"),
     };
 
     private Acl? List(SeededRandom random) => random.Below(16) switch

@@ -11,7 +11,6 @@ internal sealed class SlowReadBuffer
     /// <summary>When the next portion can be read, or never if there is none.</summary>
     public Instant NextAt { get; private set; } = Instant.Never;
 
-    /// <summary>Adds received bytes.</summary>
     public void Add(ReadOnlySpan<byte> bytes, Instant now)
     {
         _buffer.Add(bytes);

@@ -31,10 +31,8 @@ internal sealed class SlowReaderClient : ProtocolClient
         _pace = plan.SessionTimeout * (100 + (int)ports.Random.Below(200)) / bytes;
     }
 
-    /// <inheritdoc/>
     public override TimeSpan Pace => IsFinishing ? TimeSpan.Zero : _pace;
 
-    /// <inheritdoc/>
     protected override void Act()
     {
         while (Unanswered < _ahead)

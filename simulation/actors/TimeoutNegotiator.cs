@@ -14,7 +14,6 @@ internal sealed class TimeoutNegotiator(ClientPlan plan, IActorPorts ports) : Pr
 
     private bool _leavesEarly;
 
-    /// <inheritdoc/>
     protected override void Act()
     {
         if (Ports.Random.Below(8) == 0)
@@ -32,7 +31,6 @@ internal sealed class TimeoutNegotiator(ClientPlan plan, IActorPorts ports) : Pr
             Pause(TimeSpan.FromMilliseconds(Ports.Random.Below(ShortPauseMax)));
     }
 
-    /// <inheritdoc/>
     protected override void Reconnect()
     {
         if (!_leavesEarly)

@@ -10,7 +10,6 @@ internal sealed class TtlRenewer(ClientPlan plan, IActorPorts ports) : ProtocolC
 
     private const string Path = "/renewed";
 
-    /// <inheritdoc/>
     protected override void Act()
     {
         Ping(Plan.ThinkTime);

@@ -3,7 +3,6 @@ namespace Quorate.Kernel.Wire;
 /// <summary>An entry of an access control list, as a view of its encoded bytes.</summary>
 internal readonly ref struct AclEntry
 {
-    /// <summary>The granted permissions.</summary>
     public required Permissions Permissions { get; init; }
     /// <summary>The scheme: world, auth, digest, ip, x509, … in UTF-8.</summary>
     public required ReadOnlySpan<byte> Scheme { get; init; }
@@ -12,7 +11,6 @@ internal readonly ref struct AclEntry
     /// <summary>Whether the scheme or the identity was null.</summary>
     public required bool HasNull { get; init; }
 
-    /// <summary>Reads an entry.</summary>
     public static AclEntry Read(scoped ref JuteReader reader)
     {
         var permissions = (Permissions)reader.Int();
@@ -21,7 +19,6 @@ internal readonly ref struct AclEntry
         return new() { Permissions = permissions, Scheme = scheme, Id = id, HasNull = noScheme || noId };
     }
 
-    /// <summary>Writes the entry.</summary>
     public void Write(JuteWriter writer)
     {
         writer.Int((int)Permissions);
@@ -62,26 +59,15 @@ internal readonly ref struct AclList
     }
 
     /// <summary>Enumerates the entries in order.</summary>
-    public Enumerator GetEnumerator() => new(this);
+    public Enumerator GetEnumerator() => new(Count == 0 ? default : Bytes[sizeof(int)..], Count);
 
-    /// <summary>An enumerator of the entries.</summary>
-    public ref struct Enumerator
+    public ref struct Enumerator(ReadOnlySpan<byte> entries, int count)
     {
-        private JuteReader _reader;
-        private int _left;
+        private JuteReader _reader = new(entries);
+        private int _left = count;
 
-        internal Enumerator(AclList list)
-        {
-            _reader = new(list.IsNull ? default : list.Bytes);
-            _left = list.IsNull || list.Bytes.IsEmpty ? 0 : list.Count;
-            if (_left > 0)
-                _reader.Int();
-        }
-
-        /// <summary>The current entry.</summary>
         public AclEntry Current { get; private set; }
 
-        /// <summary>Advances to the next entry.</summary>
         public bool MoveNext()
         {
             if (_left == 0)

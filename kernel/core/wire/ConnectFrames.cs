@@ -29,7 +29,6 @@ internal readonly ref struct ConnectRequest
     public int TimeoutMilliseconds { get; private init; }
     /// <summary>The session to attach; none for a new session.</summary>
     public SessionId Session { get; private init; }
-    /// <summary>The session's password.</summary>
     public ReadOnlySpan<byte> Password { get; private init; }
     /// <summary>Whether the frame had the optional last byte. The response then has it, too.</summary>
     public bool HasReadOnly { get; private init; }
@@ -40,22 +39,15 @@ internal readonly ref struct ConnectRequest
     public static bool TryRead(ReadOnlySpan<byte> frame, out ConnectRequest request)
     {
         var reader = new JuteReader(frame);
-        var version = reader.Int();
-        var zxid = reader.Long();
-        var timeout = reader.Int();
-        var session = reader.Long();
-        var password = reader.Buffer(out _);
-        var hasReadOnly = !reader.Failed && reader.Rest.Length > 0;
-        var readOnly = hasReadOnly && reader.Bool();
         request = new()
         {
-            AsksForConfirmedPongs = version == ProtocolVersion.ConfirmedPongs,
-            LastZxidSeen = new(zxid),
-            TimeoutMilliseconds = timeout,
-            Session = new(session),
-            Password = password,
-            HasReadOnly = hasReadOnly,
-            ReadOnly = readOnly,
+            AsksForConfirmedPongs = reader.Int() == ProtocolVersion.ConfirmedPongs,
+            LastZxidSeen = new(reader.Long()),
+            TimeoutMilliseconds = reader.Int(),
+            Session = new(reader.Long()),
+            Password = reader.Buffer(out _),
+            HasReadOnly = !reader.Rest.IsEmpty,
+            ReadOnly = !reader.Rest.IsEmpty && reader.Bool(),
         };
         return !reader.Failed;
     }
@@ -118,7 +110,6 @@ internal readonly ref struct ConnectResponseView
     public int TimeoutMilliseconds { get; private init; }
     /// <summary>The session; none if refused.</summary>
     public SessionId Session { get; private init; }
-    /// <summary>The session's password.</summary>
     public ReadOnlySpan<byte> Password { get; private init; }
 
     /// <summary>Whether the server refused: the session does not exist, or no session could be opened.</summary>

@@ -30,24 +30,18 @@ internal readonly ref struct Identities(ReadOnlySpan<byte> bytes)
     /// <summary>Whether they include the operator of a server. That user may change the members although reconfig is disabled.</summary>
     public bool IsLocalOperator => Contains(Schemes.Super, Schemes.LocalOperator);
 
-    /// <summary>Writes an identity.</summary>
     public static void Write(JuteWriter writer, ReadOnlySpan<byte> scheme, ReadOnlySpan<byte> id)
     {
         writer.Buffer(scheme);
         writer.Buffer(id);
     }
 
-    /// <summary>An enumerator of the identities.</summary>
-    public ref struct Enumerator
+    public ref struct Enumerator(ReadOnlySpan<byte> bytes)
     {
-        private JuteReader _reader;
+        private JuteReader _reader = new(bytes);
 
-        internal Enumerator(ReadOnlySpan<byte> bytes) => _reader = new(bytes);
-
-        /// <summary>The current identity.</summary>
         public Identity Current { get; private set; }
 
-        /// <summary>Advances to the next identity.</summary>
         public bool MoveNext()
         {
             if (_reader.Rest.IsEmpty)

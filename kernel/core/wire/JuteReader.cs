@@ -31,7 +31,6 @@ internal ref struct JuteReader(ReadOnlySpan<byte> bytes)
         _at = _bytes.Length;
     }
 
-    /// <summary>Reads a byte.</summary>
     public byte Byte() => Take(1, out var span) ? span[0] : (byte)0;
 
     /// <summary>Reads a boolean. Any nonzero byte is true.</summary>

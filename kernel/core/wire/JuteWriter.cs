@@ -11,7 +11,6 @@ internal readonly struct JuteWriter(Arena arena)
     /// <summary>The position of the next byte: the end of the arena.</summary>
     public int Position => Arena.Length;
 
-    /// <summary>Writes a byte.</summary>
     public void Byte(byte value) => Arena[Arena.Reserve(1)][0] = value;
 
     /// <summary>Writes a boolean as 0 or 1.</summary>

@@ -3,13 +3,7 @@ namespace Quorate.Kernel.Wire;
 /// <summary>The nine-byte header of each operation, and of each result, in a multi.</summary>
 internal readonly record struct MultiHeader(OpCode Op, bool Done, ErrorCode Error)
 {
-    /// <summary>Reads a header.</summary>
-    public static MultiHeader Read(scoped ref JuteReader reader)
-    {
-        var op = (OpCode)reader.Int();
-        var done = reader.Bool();
-        return new(op, done, (ErrorCode)reader.Int());
-    }
+    public static MultiHeader Read(scoped ref JuteReader reader) => new((OpCode)reader.Int(), reader.Bool(), (ErrorCode)reader.Int());
 
     /// <summary>Writes the header of a result.</summary>
     public static void Write(JuteWriter writer, OpCode op, ErrorCode error)
@@ -19,7 +13,6 @@ internal readonly record struct MultiHeader(OpCode Op, bool Done, ErrorCode Erro
         writer.Int((int)error);
     }
 
-    /// <summary>Writes the terminator.</summary>
     public static void WriteEnd(JuteWriter writer)
     {
         writer.Int(-1);

@@ -55,13 +55,11 @@ internal ref struct MultiReply(ReadOnlySpan<byte> body)
     /// <summary>Whether the body could not be decoded.</summary>
     public readonly bool Failed => _reader.Failed;
 
-    /// <summary>The current result.</summary>
     public MultiResult Current { get; private set; }
 
     /// <summary>Returns this instance, which is its own enumerator.</summary>
     public readonly MultiReply GetEnumerator() => this;
 
-    /// <summary>Advances to the next result.</summary>
     public bool MoveNext()
     {
         var header = MultiHeader.Read(ref _reader);

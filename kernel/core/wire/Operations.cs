@@ -109,10 +109,8 @@ internal static class Operations
     /// <summary>Returns the row of a request type.</summary>
     internal static OperationInfo Of(OpCode op) => op switch
     {
-        OpCode.Create => new(OperationKind.Write, "CREA"u8, isInMulti: true),
-        OpCode.Create2 => new(OperationKind.Write, "CREA"u8, isInMulti: true),
-        OpCode.CreateContainer => new(OperationKind.Write, "CREA"u8, isInMulti: true),
-        OpCode.CreateTtl => new(OperationKind.Write, "CREA"u8, isInMulti: true),
+        OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl =>
+            new(OperationKind.Write, "CREA"u8, isInMulti: true),
         OpCode.Delete => new(OperationKind.Write, "DELE"u8, isInMulti: true),
         OpCode.DeleteContainer => new(OperationKind.Write, "DELE"u8),
         OpCode.SetData => new(OperationKind.Write, "SETD"u8, isInMulti: true),
@@ -125,8 +123,7 @@ internal static class Operations
         OpCode.Exists => new(OperationKind.Read, "EXIS"u8),
         OpCode.GetData => new(OperationKind.Read, "GETD"u8),
         OpCode.GetAcl => new(OperationKind.Read, "GETA"u8),
-        OpCode.GetChildren => new(OperationKind.Read, "GETC"u8),
-        OpCode.GetChildren2 => new(OperationKind.Read, "GETC"u8),
+        OpCode.GetChildren or OpCode.GetChildren2 => new(OperationKind.Read, "GETC"u8),
         OpCode.GetAllChildrenNumber => new(OperationKind.Read, "GETACN"u8),
         OpCode.GetEphemerals => new(OperationKind.Read, "GETE"u8),
         OpCode.MultiRead => new(OperationKind.Read, "MLTR"u8),

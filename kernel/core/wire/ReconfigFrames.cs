@@ -12,7 +12,6 @@ internal readonly ref struct ReconfigRequest
     /// <summary>The required version of the current configuration; −1 for any.</summary>
     public long Version { get; private init; }
 
-    /// <summary>Decodes the record.</summary>
     public static ReconfigRequest Read(scoped ref JuteReader reader) => new()
     {
         Joining = reader.Buffer(out _),

@@ -6,7 +6,6 @@ internal readonly record struct ReplyHeader(int Xid, Zxid Zxid, ErrorCode Error)
     /// <summary>The length of the header in bytes, without the frame's length prefix.</summary>
     public const int Length = 16;
 
-    /// <summary>Writes the header.</summary>
     public static void Write(JuteWriter writer, int xid, Zxid zxid, ErrorCode error)
     {
         writer.Int(xid);

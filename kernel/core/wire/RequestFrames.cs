@@ -15,7 +15,6 @@ internal readonly record struct RequestHeader(int Xid, OpCode Op)
         return !reader.Failed;
     }
 
-    /// <summary>Writes the header.</summary>
     public void Write(JuteWriter writer)
     {
         writer.Int(Xid);
@@ -30,11 +29,9 @@ internal readonly ref struct CreateRequest
     public ReadOnlySpan<byte> Path { get; private init; }
     /// <summary>Whether the path was null.</summary>
     public bool PathIsNull { get; private init; }
-    /// <summary>The data.</summary>
     public ReadOnlySpan<byte> Data { get; private init; }
     /// <summary>Whether the data were null.</summary>
     public bool DataIsNull { get; private init; }
-    /// <summary>The access control list.</summary>
     public AclList Acl { get; private init; }
     /// <summary>The create mode, 0 to 6.</summary>
     public int Flags { get; private init; }
@@ -65,12 +62,8 @@ internal readonly ref struct PathIntRequest
     /// <summary>The version, mode or type, depending on the operation.</summary>
     public int Value { get; private init; }
 
-    /// <summary>Decodes the record.</summary>
-    public static PathIntRequest Read(scoped ref JuteReader reader)
-    {
-        var path = reader.Buffer(out var isNull);
-        return new() { Path = path, PathIsNull = isNull, Value = reader.Int() };
-    }
+    public static PathIntRequest Read(scoped ref JuteReader reader) =>
+        new() { Path = reader.Buffer(out var isNull), PathIsNull = isNull, Value = reader.Int() };
 }
 
 /// <summary>The record of setData.</summary>
@@ -87,7 +80,6 @@ internal readonly ref struct SetDataRequest
     /// <summary>The required version of the data; −1 for any.</summary>
     public int Version { get; private init; }
 
-    /// <summary>Decodes the record.</summary>
     public static SetDataRequest Read(scoped ref JuteReader reader)
     {
         var path = reader.Buffer(out var pathIsNull);
@@ -108,13 +100,8 @@ internal readonly ref struct SetAclRequest
     /// <summary>The required version of the ACL; −1 for any.</summary>
     public int Version { get; private init; }
 
-    /// <summary>Decodes the record.</summary>
-    public static SetAclRequest Read(scoped ref JuteReader reader)
-    {
-        var path = reader.Buffer(out var pathIsNull);
-        var acl = AclList.Read(ref reader);
-        return new() { Path = path, PathIsNull = pathIsNull, Acl = acl, Version = reader.Int() };
-    }
+    public static SetAclRequest Read(scoped ref JuteReader reader) =>
+        new() { Path = reader.Buffer(out var isNull), PathIsNull = isNull, Acl = AclList.Read(ref reader), Version = reader.Int() };
 }
 
 /// <summary>The record of exists, getData, getChildren and getChildren2: a path, and whether to watch it.</summary>
@@ -127,12 +114,8 @@ internal readonly ref struct ReadRequest
     /// <summary>Whether to set a one-shot watch.</summary>
     public bool Watch { get; private init; }
 
-    /// <summary>Decodes the record.</summary>
-    public static ReadRequest Read(scoped ref JuteReader reader)
-    {
-        var path = reader.Buffer(out var isNull);
-        return new() { Path = path, PathIsNull = isNull, Watch = reader.Bool() };
-    }
+    public static ReadRequest Read(scoped ref JuteReader reader) =>
+        new() { Path = reader.Buffer(out var isNull), PathIsNull = isNull, Watch = reader.Bool() };
 }
 
 /// <summary>The record of getACL, sync, getEphemerals and getAllChildrenNumber: a path.</summary>
@@ -143,12 +126,7 @@ internal readonly ref struct PathRequest
     /// <summary>Whether the path was null.</summary>
     public bool PathIsNull { get; private init; }
 
-    /// <summary>Decodes the record.</summary>
-    public static PathRequest Read(scoped ref JuteReader reader)
-    {
-        var path = reader.Buffer(out var isNull);
-        return new() { Path = path, PathIsNull = isNull };
-    }
+    public static PathRequest Read(scoped ref JuteReader reader) => new() { Path = reader.Buffer(out var isNull), PathIsNull = isNull };
 }
 
 /// <summary>The record of auth.</summary>
@@ -156,10 +134,8 @@ internal readonly ref struct AuthRequest
 {
     /// <summary>The scheme, in UTF-8; empty if null.</summary>
     public ReadOnlySpan<byte> Scheme { get; private init; }
-    /// <summary>The credentials.</summary>
     public ReadOnlySpan<byte> Credentials { get; private init; }
 
-    /// <summary>Decodes the record.</summary>
     public static AuthRequest Read(scoped ref JuteReader reader)
     {
         reader.Int();   // an unused type

@@ -92,10 +92,5 @@ internal static class RequestRecord
     /// Writes the header of an operation in a multi or multiRead. Its record follows, and <see cref="MultiHeader.WriteEnd"/> ends the
     /// request.
     /// </summary>
-    public static void Operation(JuteWriter writer, OpCode op)
-    {
-        writer.Int((int)op);
-        writer.Bool(false);
-        writer.Int(-1);
-    }
+    public static void Operation(JuteWriter writer, OpCode op) => MultiHeader.Write(writer, op, (ErrorCode)(-1));
 }

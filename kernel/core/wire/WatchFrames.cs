@@ -27,7 +27,6 @@ internal readonly ref struct NotificationView
 {
     /// <summary>The change.</summary>
     public WatchEvent Event { get; private init; }
-    /// <summary>The path of the znode.</summary>
     public ReadOnlySpan<byte> Path { get; private init; }
 
     /// <summary>Decodes the body of a notification.</summary>
@@ -61,40 +60,23 @@ internal readonly ref struct SetWatchesRequest
     public PathList Recursive { get; private init; }
 
     /// <summary>Decodes the record. Fails if a list is null.</summary>
-    public static SetWatchesRequest Read(scoped ref JuteReader reader, OpCode op)
+    public static SetWatchesRequest Read(scoped ref JuteReader reader, OpCode op) => new()
     {
-        var zxid = reader.Long();
-        var data = PathList.Read(ref reader);
-        var exist = PathList.Read(ref reader);
-        var child = PathList.Read(ref reader);
-        var two = op == OpCode.SetWatches2;
-        var persistent = two ? PathList.Read(ref reader) : default;
-        var recursive = two ? PathList.Read(ref reader) : default;
-        return new()
-        {
-            RelativeZxid = new(zxid),
-            Data = data,
-            Exist = exist,
-            Child = child,
-            Persistent = persistent,
-            Recursive = recursive,
-        };
-    }
+        RelativeZxid = new(reader.Long()),
+        Data = PathList.Read(ref reader),
+        Exist = PathList.Read(ref reader),
+        Child = PathList.Read(ref reader),
+        Persistent = op == OpCode.SetWatches2 ? PathList.Read(ref reader) : default,
+        Recursive = op == OpCode.SetWatches2 ? PathList.Read(ref reader) : default,
+    };
 }
 
 /// <summary>An encoded vector of paths, as a view of the frame.</summary>
-internal readonly ref struct PathList
+internal readonly ref struct PathList(ReadOnlySpan<byte> elements, int count)
 {
-    private readonly ReadOnlySpan<byte> _elements;
+    private readonly ReadOnlySpan<byte> _elements = elements;
 
-    private PathList(ReadOnlySpan<byte> elements, int count)
-    {
-        _elements = elements;
-        Count = count;
-    }
-
-    /// <summary>The number of paths.</summary>
-    public int Count { get; }
+    public int Count => count;
 
     /// <summary>Reads a list and checks that it is complete. Fails if the list or a path is null.</summary>
     public static PathList Read(scoped ref JuteReader reader)
@@ -112,22 +94,13 @@ internal readonly ref struct PathList
     /// <summary>Enumerates the paths in order.</summary>
     public Enumerator GetEnumerator() => new(_elements, Count);
 
-    /// <summary>An enumerator of the paths.</summary>
-    public ref struct Enumerator
+    public ref struct Enumerator(ReadOnlySpan<byte> elements, int count)
     {
-        private JuteReader _reader;
-        private int _left;
+        private JuteReader _reader = new(elements);
+        private int _left = count;
 
-        internal Enumerator(ReadOnlySpan<byte> elements, int count)
-        {
-            _reader = new(elements);
-            _left = count;
-        }
-
-        /// <summary>The current path.</summary>
         public ReadOnlySpan<byte> Current { get; private set; }
 
-        /// <summary>Advances to the next path.</summary>
         public bool MoveNext()
         {
             if (_left == 0)

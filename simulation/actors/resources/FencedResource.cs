@@ -7,24 +7,14 @@ namespace Quorate.Simulation.Resources;
 /// A resource protected by a lock, such as a ledger or a file store. It refuses fencing tokens older than the newest it has accepted, and
 /// records each action with its true time.
 /// </summary>
-internal sealed class FencedResource
+/// <param name="name">The name of the resource.</param>
+/// <param name="now">Returns the true time.</param>
+/// <param name="acted">Called for each action.</param>
+internal sealed class FencedResource(string name, Func<TrueTime> now, Action<Act> acted)
 {
     private readonly List<Act> _acts = [];
-    private readonly Func<TrueTime> _now;
-    private readonly Action<Act> _acted;
 
-    /// <param name="name">The name of the resource.</param>
-    /// <param name="now">Returns the true time.</param>
-    /// <param name="acted">Called for each action.</param>
-    internal FencedResource(string name, Func<TrueTime> now, Action<Act> acted)
-    {
-        (Name, _now, _acted) = (name, now, acted);
-        StaleMaster = new();
-        TokenOrder = new();
-    }
-
-    /// <summary>The name of the resource.</summary>
-    public string Name { get; }
+    public string Name => name;
 
     /// <summary>Whether the resource compares tokens.</summary>
     public bool ComparesTokens { get; init; } = true;
@@ -36,17 +26,17 @@ internal sealed class FencedResource
     public IReadOnlyList<Act> Acts => _acts;
 
     /// <summary>The checker for two programs that act at once.</summary>
-    internal StaleMaster StaleMaster { get; }
+    internal StaleMaster StaleMaster { get; } = new();
 
     /// <summary>The checker for older tokens accepted after newer ones.</summary>
-    internal TokenOrder TokenOrder { get; }
+    internal TokenOrder TokenOrder { get; } = new();
 
     /// <summary>
     /// Records an action that is sent now and arrives later. Exclusion is checked now, when the program decides. The resource checks the
     /// token at arrival.
     /// </summary>
     internal void Sent(string who, Zxid token, bool mayAct, string what) =>
-        StaleMaster.Acted(new(Name, who, token, mayAct, Accepted: true, what, _now()));
+        StaleMaster.Acted(new(Name, who, token, mayAct, Accepted: true, what, now()));
 
     /// <summary>Records an action. Returns false if the resource has seen a newer token and refuses.</summary>
     internal bool Act(string who, Zxid token, bool mayAct, string what, bool isLate = false)
@@ -54,9 +44,9 @@ internal sealed class FencedResource
         var accepted = token >= Highest || !ComparesTokens;
         if (accepted && token > Highest)
             Highest = token;
-        var act = new Act(Name, who, token, mayAct, accepted, what, _now()) { IsLate = isLate };
+        var act = new Act(Name, who, token, mayAct, accepted, what, now()) { IsLate = isLate };
         _acts.Add(act);
-        _acted(act);
+        acted(act);
         StaleMaster.Acted(act);
         TokenOrder.Acted(act);
         return accepted;

@@ -30,6 +30,5 @@ internal sealed record HeldLock(string Queue, string Owner, string Znode, Zxid T
     /// </summary>
     public Func<TrueTime> Fence { get; init; } = static () => TrueTime.Never;
 
-    /// <inheritdoc/>
     public override string ToString() => $"{Owner} with token {Token} of {Queue}";
 }
