@@ -151,9 +151,9 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         else if (message.Body.Length >= sizeof(ulong) && Membership.TryDecode(message.Body[sizeof(ulong)..], out var membership))
         {
             if (membership.Find(_settings.Id)?.Birth == context.HardState.State.Birth && MayJoin(message.Sender.Ensemble, membership))
-                JoinEnsemble(
-                    message.Sender.Ensemble, membership, context.HardState.State.Term, message.Sender.Format,
-                    $"Joined the ensemble of member {from}:", effects);
+                JoinEnsemble(   // in the sender's term: the clock has given the first term only to those that started the ensemble
+                    message.Sender.Ensemble, membership, new(Math.Max(context.HardState.State.Term.Value, message.Term.Value)),
+                    message.Sender.Format, $"Joined the ensemble of member {from}:", effects);
             else
                 Decline(from, membership);
         }
