@@ -135,7 +135,7 @@ internal sealed class Liveness(World world) : Checker
         _roleChangedAt = _last[world.NodeOf(member)].Led = world.Now;
         if (_firstElection == default && role == Role.Candidate)
             _firstElection = (term, world.Now);
-        if (_firstElection != default && term > _firstElection.Term)
+        if (_firstElection != default && (term > _firstElection.Term || (role == Role.Candidate && term < _firstElection.Term)))
             Justify(_settings.ElectionTimeoutMax);
     }
 
@@ -185,7 +185,7 @@ internal sealed class Liveness(World world) : Checker
         var health = world.QuorumHealth;
         var majority = Array.FindAll(world.Members, health.IsInMajority);
         // A leader outside the majority that some members can still hear prevents the others from electing a new one.
-        if (world.Members.Any(member => member.IsHealthy && member.Leads && !health.IsInMajority(member)))
+        if (world.Members.Except(majority).Any(it => it.Leads && majority.Any(one => now - _heard[one.Node, it.Node] < AllowedTimeout)))
             _obstructedAt = now;
         _ledAt = majority.Any(static member => member.Leads) ? now : _ledAt;
         var since = TrueTime.Later(health.Since, _obstructedAt);

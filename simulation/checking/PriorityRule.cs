@@ -4,14 +4,14 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of hand-overs by priority (kernel/docs/design.md#priorities). They go upwards only, and a leader lets a probation pass after
-/// its election and after each of them. So the leadership does not flap.
+/// its election, and between two attempts with the same successor. So the leadership does not flap.
 /// </summary>
 internal sealed class PriorityRule(World world) : Checker
 {
-    private readonly Instant[] _allowedAt = new Instant[world.Members.Length];
+    private readonly Dictionary<(ServerId Leader, ServerId Successor), Instant> _probationFrom = [];   // without a successor: for all
 
     /// <inheritdoc/>
-    public override void Became(ServerId member, Role role, Term term, ServerId leader) => BeginProbation(world.NodeOf(member));
+    public override void Became(ServerId member, Role role, Term term, ServerId leader) => _probationFrom[(member, default)] = ClockOf(member);
 
     /// <inheritdoc/>
     public override void Noted(ServerId member, NoteLevel level, string text)
@@ -20,13 +20,13 @@ internal sealed class PriorityRule(World world) : Checker
             return;
         var leader = world.MemberAt(world.NodeOf(member));
         var successor = world.MemberAt(world.NodeOf(leader.Server!.Raft.TransferTo));
+        var from = Instant.Later(_probationFrom[(member, default)], _probationFrom.GetValueOrDefault((member, successor.Id)));
         if (successor.Settings.Priority <= leader.Settings.Priority)
             Report($"Member {member} hands over to member {successor.Id}, whose priority is not higher.");
-        else if (leader.Clock.Read(world.Now).Instant < _allowedAt[leader.Node])
+        else if (ClockOf(member) - from < 10 * leader.Settings.ElectionTimeout)
             Report($"Member {member} hands over to member {successor.Id} without a probation, so the leadership can flap.");
-        BeginProbation(leader.Node);
+        _probationFrom[(member, successor.Id)] = ClockOf(member);
     }
 
-    private void BeginProbation(int node) =>
-        _allowedAt[node] = world.MemberAt(node).Clock.Read(world.Now).Instant + 10 * world.MemberAt(node).Settings.ElectionTimeout;
+    private Instant ClockOf(ServerId member) => world.MemberAt(world.NodeOf(member)).Clock.Read(world.Now).Instant;
 }

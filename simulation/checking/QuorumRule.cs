@@ -9,8 +9,8 @@ namespace Quorate.Simulation.Checking;
 /// <summary>
 /// The checker of majorities. A member votes once in a term, for a log that is up to date. A leader has the votes of a majority, and
 /// commits only what a majority has acknowledged. A joint membership needs both of its majorities.
-/// It begins only if both have answered since the reconfig reached the leader. The membership in force is the last in the member's log.
-/// The only voter votes for no other member (kernel/docs/design.md#the-only-voter).
+/// It begins only if both have answered since the reconfig reached the leader, and ends only after its commit. The membership in force is
+/// the last in the member's log. The only voter votes for no other member (kernel/docs/design.md#the-only-voter).
 /// </summary>
 /// <remarks>
 /// A wrong majority loses data only if further faults follow at the right moments. So this checker counts the votes and acknowledgements
@@ -154,6 +154,10 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
         _leading[leader.Node] = (leader.Term, server.Membership.IsJoint, server.HasPendingReconfig ? since : TrueTime.Never);
         if (before.Term == leader.Term && !before.IsJoint && server.Membership.IsJoint && !HaveAnswered(server, since))
             Report($"Member {leader.Id} begins the change to {server.Membership}, but no majority has answered since {since}.");
+        var (raft, changes) = (server.Raft, 0);
+        for (var index = raft.Committed.Next; raft.IsEstablishedLeader && index <= raft.Log.Last; index = index.Next)
+            if (Reconfigurer.MembershipIn(raft.Log[index].Body) is { } next && ++changes > 1)
+                Report($"Member {leader.Id} appends the membership {next} before the one in front of it is committed.");
     }
 
     private bool HaveAnswered(Server leader, TrueTime since) => HasMajorities(
@@ -164,13 +168,8 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
         && (voter.Id, voter.Birth) == (member, raft.Identity.Birth);
 
     private static bool HasMajorities(Membership membership, Func<ulong, bool> agrees) =>
-        HasMajority(membership.VoterSpan, agrees) && (!membership.IsJoint || HasMajority(membership.OutgoingSpan, agrees));
+        HasMajority(membership.Voters, agrees) && (!membership.IsJoint || HasMajority(membership.Outgoing, agrees));
 
-    private static bool HasMajority(ReadOnlySpan<Member> voters, Func<ulong, bool> agrees)
-    {
-        var count = 0;
-        foreach (var voter in voters)
-            count += agrees(voter.Birth) ? 1 : 0;
-        return count > voters.Length / 2;
-    }
+    private static bool HasMajority(IReadOnlyList<Member> voters, Func<ulong, bool> agrees) =>
+        voters.Count(voter => agrees(voter.Birth)) > voters.Count / 2;
 }

@@ -55,6 +55,34 @@ public class DeploymentTests
         Assert.Equal(starts, world.Members[1].IsUp);
     }
 
+    /// <summary>A restore gives the world a clock that gives terms. Members that join must not elect a leader in term 1.</summary>
+    [Fact]
+    public void Members_that_join_a_new_ensemble_begin_in_its_term()
+    {
+        for (var seed = 1; seed <= 20; seed++)
+        {
+            var world = new World(ScenarioText.Parse($"seed {seed}\nmembers 5\nnetwork floor=20ms\nat 3s restore 1"));
+            world.Start();
+            for (var step = 0; step < 200; step++)
+            {
+                Assert.True(world.RunUntil(world.Now + TimeSpan.FromMilliseconds(5)));
+                Assert.DoesNotContain(
+                    world.Members, static member => member.Server?.Raft is { Identity.Ensemble: not 0, Term.Value: < 1000 });
+            }
+        }
+    }
+
+    /// <summary>The probation is that of each successor. A failed attempt with one does not delay the next.</summary>
+    [Fact]
+    public void A_leader_tries_the_next_priority_at_once_if_the_highest_does_not_take_over()
+    {
+        var attempts = Enumerable.Range(1, 6).Select(static seed => Outcome.Of(ScenarioText.Parse(
+            $"seed {seed}\nmembers 5\npriorities 2,1,0,0,0\nnetwork datagrams=yes\nstorm 8s\nat 0s drop 2,3,4,5 -> 1 for 10s timeoutNow"))).ToList();
+        Assert.All(attempts, static outcome => Assert.Null(outcome.Violation));
+        Assert.Contains(attempts, static outcome => outcome.Log.Any(static line => line.Text.Contains(
+            "Member 2 has a higher priority", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void The_shrinker_removes_zones_and_slow_processors()
     {

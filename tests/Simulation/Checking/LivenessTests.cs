@@ -51,6 +51,10 @@ public class LivenessTests
         Assert.InRange(world.Liveness.SettledSince(world.Leader!) - cut, TimeSpan.Zero, Second);
     }
 
+    [Fact]
+    public void A_majority_that_follows_a_leader_with_a_slow_disk_owes_no_election() =>
+        Run("members 3\nstorm 60s\nat 3s slow leader for 55s x5", until: 58 * Second);
+
     [Theory]
     [InlineData("network floor=50ms"), InlineData("disk flush=50ms"), InlineData("process batch=50ms")]
     public void Limits_grow_with_the_delays_that_the_world_saw(string delay)
