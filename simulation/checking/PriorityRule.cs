@@ -11,7 +11,8 @@ internal sealed class PriorityRule(World world) : Checker
     private readonly Dictionary<(ServerId Leader, ServerId Successor), Instant> _probationFrom = [];   // without a successor: for all
 
     /// <inheritdoc/>
-    public override void Became(ServerId member, Role role, Term term, ServerId leader) => _probationFrom[(member, default)] = ClockOf(member);
+    public override void Became(ServerId member, Role role, Term term, ServerId leader) =>
+        _probationFrom[(member, default)] = ClockOf(member);
 
     /// <inheritdoc/>
     public override void Noted(ServerId member, NoteLevel level, string text)

@@ -77,7 +77,8 @@ public class DeploymentTests
     public void A_leader_tries_the_next_priority_at_once_if_the_highest_does_not_take_over()
     {
         var attempts = Enumerable.Range(1, 6).Select(static seed => Outcome.Of(ScenarioText.Parse(
-            $"seed {seed}\nmembers 5\npriorities 2,1,0,0,0\nnetwork datagrams=yes\nstorm 8s\nat 0s drop 2,3,4,5 -> 1 for 10s timeoutNow"))).ToList();
+            $"seed {seed}\nmembers 5\npriorities 2,1,0,0,0\nnetwork datagrams=yes\nstorm 8s\n"
+            + "at 0s drop 2,3,4,5 -> 1 for 10s timeoutNow"))).ToList();
         Assert.All(attempts, static outcome => Assert.Null(outcome.Violation));
         Assert.Contains(attempts, static outcome => outcome.Log.Any(static line => line.Text.Contains(
             "Member 2 has a higher priority", StringComparison.Ordinal)));
