@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.IO;
 using System.Text;
-using System.Threading;
 
 namespace Quorate.Planted;
 
