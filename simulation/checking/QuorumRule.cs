@@ -30,13 +30,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     private readonly int _fixedVoters = world.Scenario.ChangesMembers ? 0 : world.Scenario.Members;
 
     /// <summary>Returns whether enough voters have answered since a time to be a majority together with a leader.</summary>
-    public bool HasMajorityAnsweredSince(TrueTime since)
-    {
-        var answers = 0;
-        foreach (var (at, _) in _answered.AsSpan(0, _fixedVoters))
-            answers += at >= since ? 1 : 0;
-        return answers >= _fixedVoters / 2;
-    }
+    public bool HasMajorityAnsweredSince(TrueTime since) => _answered.Take(_fixedVoters).Count(it => it.At >= since) >= _fixedVoters / 2;
 
     /// <summary>Records a message to another member.</summary>
     public void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame)

@@ -34,6 +34,8 @@ internal static class FleetWorld
                 fleet with { Number = 3, Workload = FleetClient.Waiter, Count = waiters },
             ],
             Storm = TimeSpan.FromSeconds(12),
+            // Each new leader measures the silence again. So a term needs the zxids to close all sessions that crashes leave behind.
+            Limits = scenario.Limits with { ZxidCounter = Math.Max(scenario.Limits.ZxidCounter, 8 * (uint)size) },
         };
         // Nobody serves thousands of clients with a log of 16 entries, or with a snapshot after every third.
         if (isLarge)
