@@ -38,6 +38,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     private ControlSocket? _control;
     private FileReloader? _files;
     private RecordingWriter? _recording;
+    private LoggerTrace? _trace;
 
     /// <summary>The endpoints for clients after the start: plain, then TLS.</summary>
     public IReadOnlyList<IPEndPoint> Endpoints => _listeners?.Clients ?? [];
@@ -117,11 +118,11 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         var files = new DiskFiles(_folder.Path, _folder.LogPath, settings.SegmentBytes, options.SlowFlush, log);
         _disk = new(files, _mailbox);
         _backups = new(_mailbox);
-        var trace = new LoggerTrace(log, _clientLog, Leaders, options.AuditsRequests);
-        var server = new Server(settings, options.Limits, Seed(), trace);
+        _trace = new(log, _clientLog, Leaders, options.AuditsRequests ? _folder.Path : null);
+        var server = new Server(settings, options.Limits, Seed(), _trace);
         Queries = new(_mailbox);
         var runner = new BatchRunner(
-            server, options, _disk, _meters, _backups, Queries, _links, _listeners, services, sasl, Record(trace));
+            server, options, _disk, _meters, _backups, Queries, _links, _listeners, services, sasl, Record(_trace));
         _kernel = new(runner, _mailbox, log, lastRead: () => files.PathOrFolder(_disk.LastRead));
         _disk.Start();
         _kernel.Start();
@@ -155,6 +156,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         try
         {
             await _kernel.Ended.WaitAsync(options.StopTimeout, cancellationToken);
+            _trace!.SaveAudited();
             _listeners!.Dispose();
             if (_links is not null)
                 await _links.Disconnect(FramesTimeout);

@@ -41,6 +41,7 @@ internal sealed class LocalMember(byte id, string folder)
             if (At(directory, id) is var member && File.Exists(member.Config))
                 found.Add(member);
         found.ForEach(static member => PrivateFiles.RefuseLink(member.Folder));
+        found.ForEach(static member => PrivateFiles.RefuseLink(member.Config));
         return found;
     }
 

@@ -153,6 +153,7 @@ internal sealed class EnsembleOptionsBuilder
     {
         var path = Path.Combine(dataDir, MyId);
         var which = $"the id of this server, the N of its own server.N line, as in: echo N > {path}";
+        PrivateFiles.RefuseForeignLink(path);
         string text;
         try
         {

@@ -100,7 +100,7 @@ internal static class IgnoredKeys
         ("ssl.keyStore.type", "the format of a file is detected from its content"),
         ("ssl.trustStore.type", "the format of a file is detected from its content"),
         ("ssl.authProvider", "x509 identities come with secureClientPort"),
-        ("audit.*", "the audit log is part of the log"),
+        ("audit.impl.*", "the audit log is part of the log"),
         ("dbSizeLimit", "separate limits apply to the memory"),
         ("data.dir.*", "the data folder is created if it does not exist"),
         ("intBufferStartingSizeBytes", Jvm),

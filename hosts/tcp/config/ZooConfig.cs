@@ -104,13 +104,10 @@ public sealed class ZooConfig
     {
         if (_values.FindLast(static value => value.Key == DynamicFileKey) is { } dynamic)
             AddDynamicFile(dynamic);
-        var last = new Dictionary<string, ConfigValue>(StringComparer.Ordinal);
-        foreach (var value in _values)
-            last[value.Key] = value;
+        var last = _values.GroupBy(static value => value.Key).ToDictionary(static same => same.Key, static same => same.Last());
         // In the order of the sources, so that the first error is reported.
-        foreach (var value in _values)
-            if (ReferenceEquals(last[value.Key], value))
-                Apply(value);
+        foreach (var value in _values.Where(value => ReferenceEquals(last[value.Key], value)))
+            Apply(value);
         var options = _builder.Build();
         ProtectiveKeys.Check(_ignored, _builder, options);
         return options;
@@ -147,13 +144,15 @@ public sealed class ZooConfig
         _values.Add(new(key, value.Trim(), origin));
     }
 
-    private void AddLoosely(string name, string value, string origin)
+    private void AddLoosely(string name, string value, string origin) => Add(KeyLike(name) ?? name, value, origin);
+
+    /// <summary>Returns the key that differs from a name only in case, punctuation and prefix; null if there is none.</summary>
+    private static string? KeyLike(string name)
     {
         var bare = Bare(name);
         var number = bare[bare.AsSpan().TrimEnd("0123456789").Length..];
-        var known = Keys.Select(static key => key.Name).Concat(ProtectiveKeys.Names).Concat(NumberedKeys.Select(key => key + number))
+        return Keys.Select(static key => key.Name).Concat(ProtectiveKeys.Names).Concat(NumberedKeys.Select(key => key + number))
             .FirstOrDefault(key => Bare(key) == bare || Bare(SystemPropertyPrefix + key) == bare || Bare(key) == Bare(OwnPrefix) + bare);
-        Add(known ?? name, value, origin);
     }
 
     private void Apply(ConfigValue value)
@@ -174,32 +173,29 @@ public sealed class ZooConfig
     private void Ignore(ConfigValue value)
     {
         _ignored.Add(value);
+        var meant = KeyLike(value.Key);
+        if (meant is not null && ProtectiveKeys.Tightens(meant, value) && !_values.Exists(other => other.Key == meant))
+            throw value.Refused($"the key is spelled {meant}. Correct it, or the server would run without this protection");
         if (IgnoredKeys.Reason(value.Key) is { } reason)
             _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: {reason}.");
         else
-            _builder.Note(LogLevel.Warning, $"{value.Origin}: unknown key {value.Key}; it has no effect{Suggestion(value.Key)}.");
+            _builder.Note(LogLevel.Warning,
+                $"{value.Origin}: unknown key {value.Key}; it has no effect{(meant is null ? "" : $" (is {meant} meant?)")}.");
     }
 
     private void NoteProvider(ConfigValue value)
     {
-        if (Is("SASL"))
-            _builder.SaslScheme = true;
-        else if (Is("Ensemble"))
+        _builder.SaslScheme |= Is("SASL");
+        _builder.X509Scheme |= Is("X509");
+        if (Is("Ensemble"))
             _builder.EnsembleNames ??= [];
         else if (Is("X509") || Is("Digest") || Is("IP"))
             _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: world, ip, digest and x509 are built in.");
-        else
+        else if (!Is("SASL"))
             throw value.Refused("Java classes cannot run here, and this one may replace a built-in scheme by a stricter one. Remove the "
                 + "line if digest, x509, ip and sasl are enough");
-        _builder.X509Scheme |= Is("X509");
 
-        bool Is(string kind) => value.Value.EndsWith($".{kind}AuthenticationProvider", StringComparison.Ordinal);
-    }
-
-    private static string Suggestion(string name)
-    {
-        var bare = Bare(name);
-        return ConfigKeys.Honoured.FirstOrDefault(key => Bare(key.Name) == bare) is { } closest ? $" (is {closest.Name} meant?)" : "";
+        bool Is(string scheme) => value.Value == $"org.apache.zookeeper.server.auth.{scheme}AuthenticationProvider";
     }
 
     /// <summary>Returns a name without punctuation, in upper case.</summary>

@@ -60,7 +60,7 @@ internal static partial class FolderAccess
     // Not myid, zoo.cfg or a backup, which the server does not change.
     private static IEnumerable<string> FilesOfServer(string folder) => Directory.EnumerateFileSystemEntries(folder).Where(
         static path => Path.GetFileName(path) is var name && (DiskFiles.FileOf(name) is not null
-            || name is "quorate.lock" or "quorate.pid" or "quorate.journal-folder" or "quorate.journal-id" or "set-aside"));
+            || name is "quorate.lock" or "quorate.pid" or "set-aside" || name.StartsWith("quorate.journal-", StringComparison.Ordinal)));
 
     private static bool IsDenied(string path) => Access(path, Read | Write) != 0 && Marshal.GetLastPInvokeError() == Denied;
 

@@ -66,6 +66,13 @@ internal static class PrivateFiles
             throw new StartRefusedException($"{path} is a pipe or a device, and not a file. Remove it.");
     }
 
+    /// <summary>Throws like <see cref="RefuseLink"/>, unless this user or root has made the link, as operators and packages do.</summary>
+    public static void RefuseForeignLink(string path)
+    {
+        if (FileStatus.Of(path, followsLink: false)?.Owner is > 0 and var owner && owner != FileStatus.User())
+            RefuseLink(path);
+    }
+
     /// <summary>Creates a private folder. Its parent must exist.</summary>
     public static void CreateFolder(string path)
     {

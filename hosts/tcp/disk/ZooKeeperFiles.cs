@@ -126,9 +126,7 @@ internal sealed class ZooKeeperFiles
     private static string Inside(string folder)
     {
         var inside = Path.Combine(Path.GetFullPath(folder), Version2);
-        // Operators do link this folder to another disk.
-        if (FileStatus.Of(inside, followsLink: false)?.Owner is > 0 and var owner && owner != FileStatus.User())
-            PrivateFiles.RefuseLink(inside);
+        PrivateFiles.RefuseForeignLink(inside);
         if (Directory.Exists(inside))
             return inside;
         throw new StartRefusedException(Path.GetFileName(Path.TrimEndingDirectorySeparator(folder)) == Version2

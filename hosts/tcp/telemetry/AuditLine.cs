@@ -7,11 +7,10 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The values of a line in the audit log. Their names are those of ZooKeeper's audit log.</summary>
 internal static class AuditLine
 {
-    private const string Anonymous = "anonymous";
     private const int PathBytesMax = 512;
 
     /// <summary>Returns the identities of the client.</summary>
-    public static string UserOf(in AuditedRequest request) => request.User is { Length: > 0 } user ? Quote(user) : Anonymous;
+    public static string UserOf(in AuditedRequest request) => request.User is { Length: > 0 } user ? Quote(user) : "anonymous";
 
     /// <summary>Returns the address and the port of the client, or a dash.</summary>
     public static string ClientOf(in AuditedRequest request) => request.Endpoint.IsEmpty ? "-" : Encoding.UTF8.GetString(request.Endpoint);
@@ -34,11 +33,7 @@ internal static class AuditLine
     /// <summary>
     /// Puts a text in quotation marks if it could be taken for several values. Clients choose it, and must not be able to forge a line.
     /// </summary>
-    public static string Quote(string text)
-    {
-        var isPlain = true;
-        foreach (var character in text)
-            isPlain &= character is > ' ' and not ('"' or '\\' or '=') && !char.IsControl(character) && !char.IsWhiteSpace(character);
-        return isPlain ? text : $"\"{JsonEncodedText.Encode(text)}\"";
-    }
+    public static string Quote(string text) =>
+        text.Any(static it => it is '"' or '\\' or '=' || char.IsControl(it) || char.IsWhiteSpace(it))
+            ? $"\"{JsonEncodedText.Encode(text)}\"" : text;
 }

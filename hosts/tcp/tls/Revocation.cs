@@ -62,7 +62,7 @@ internal static class Revocation
         return answers.Any(static answer => answer.Expires > DateTime.UtcNow) ? null : ($"may be revoked: {why}", false);
 
         Task<Answer> Ask(string url, string about, Func<Task<Answer>> query) =>
-            Answers.GetOrAdd((url, issuer.Thumbprint + about), _ => new(() => Explained(url, query), Patience)).Get(ageMax, cancel);
+            Answers.GetOrAdd((url, issuer.Thumbprint + about), _ => Lookup(url, query)).Get(ageMax, cancel);
     }
 
     private static bool IsHttp(string url) => url.StartsWith("http", StringComparison.OrdinalIgnoreCase);
@@ -73,16 +73,22 @@ internal static class Revocation
         where name.TagNo == GeneralName.UniformResourceIdentifier
         select name.Name.ToString();
 
-    private static async Task<Answer> Explained(string url, Func<Task<Answer>> query)
+    /// <summary>Keeps the newest answer: whoever can forge HTTP could repeat a signed one from before a revocation.</summary>
+    private static CachedLookup<Answer> Lookup(string url, Func<Task<Answer>> query)
     {
-        try
+        Answer? newest = null;
+        return new(async () =>
         {
-            return await Task.Run(query);
-        }
-        catch (Exception e)
-        {
-            throw new IOException($"{url} gives no valid answer ({e.Message.TrimEnd('.')})", e);
-        }
+            try
+            {
+                var answer = await Task.Run(query);
+                return newest = answer.Issued < newest?.Issued ? newest : answer;
+            }
+            catch (Exception e)
+            {
+                throw new IOException($"{url} gives no valid answer ({e.Message.TrimEnd('.')})", e);
+            }
+        }, Patience);
     }
 
     private static async Task<Answer> DownloadList(string url, Certificate issuer)
@@ -91,7 +97,8 @@ internal static class Revocation
         await Task.Yield();   // a list can be long, and this may be a thread that serves sockets
         var list = new X509CrlParser().ReadCrl(bytes) ?? throw new FormatException("it is no revocation list");
         list.Verify(issuer.GetPublicKey());
-        return new([.. list.GetRevokedCertificates()?.Select(static it => it.SerialNumber) ?? []], list.NextUpdate ?? DateTime.MaxValue);
+        var revoked = list.GetRevokedCertificates()?.Select(static it => it.SerialNumber) ?? [];
+        return new([.. revoked], list.ThisUpdate, list.NextUpdate ?? DateTime.MaxValue);
     }
 
     private static async Task<Answer> AskResponder(string url, BigInteger serial, Certificate issuer)
@@ -110,8 +117,9 @@ internal static class Revocation
             throw new FormatException("the authority has not signed it");
         var single = response.Responses.FirstOrDefault(it => id.Equals(it.GetCertID()) && it.GetCertStatus() is not UnknownStatus)
             ?? throw new FormatException("it does not know the certificate");
-        return new(single.GetCertStatus() is RevokedStatus ? [serial] : [], single.NextUpdate ?? single.ThisUpdate + DefaultValidity);
+        var expires = single.NextUpdate ?? single.ThisUpdate + DefaultValidity;
+        return new(single.GetCertStatus() is RevokedStatus ? [serial] : [], single.ThisUpdate, expires);
     }
 
-    private sealed record Answer(HashSet<BigInteger> Revoked, DateTime Expires);
+    private sealed record Answer(HashSet<BigInteger> Revoked, DateTime Issued, DateTime Expires);
 }

@@ -111,6 +111,28 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
+    public async Task A_link_in_the_place_of_myid_is_followed_only_if_no_other_user_has_made_it()
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "needs root");
+        File.CreateSymbolicLink(_folder["myid"], _folder.Write("id", "1"));
+        var file = _folder.Write("zoo.cfg", $"dataDir={_folder.Path}\nserver.1=127.0.0.1:11:12;13\n");
+        Assert.NotNull(new ZooConfig().AddFile(file).Build());
+        using var shell = Shell($"chown -h 65534 {_folder["myid"]}");
+        await shell.WaitForExitAsync(Cancel);
+        var refusal = Assert.Throws<StartRefusedException>(() => new ZooConfig().AddFile(file).Build());
+        Assert.Contains("myid is a link", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_local_ensemble_follows_no_link_in_the_place_of_a_configuration()
+    {
+        Directory.CreateDirectory(_folder["member-1"]);
+        File.CreateSymbolicLink(_folder["member-1/zoo.cfg"], _folder.Write("victim", "private"));
+        var (_, _, errors) = await QuorateProcess.Run(Cancel, "ensemble", "--dir", _folder.Path);
+        Assert.Contains("zoo.cfg is a link", errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_local_ensemble_follows_no_link_in_the_place_of_a_member()
     {
         var log = _folder.Write("log", "intact");

@@ -168,6 +168,33 @@ public sealed class AuditLogTests : IDisposable
             Assert.Single(members.Log(id).All, static line => line.Contains("znode=/by-", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task A_member_that_is_restarted_under_writes_repeats_no_line()
+    {
+        int[] ids = [1, 2, 3];
+        await using var members = new ConfiguredMembers();
+        foreach (var id in ids)   // small batches, so that the stop finds writes that are not applied
+            members.Configure(id, members.Line(1), members.Line(2), members.Line(3), "audit.enable=true", "quorate.maxEntriesPerBatch=16");
+        await members.Start(ids);
+        var modes = await Task.WhenAll(ids.Select(id => members.Serves(members.Clients[id])));
+        var follower = ids[Array.IndexOf(modes, "follower")];
+        var before = members.Log(follower);
+        using (var client = await RawClient.Connect(members.Clients[follower], 10_000, Cancel))
+        {
+            for (var i = 0; i < 900; i++)
+                await client.Post(1, new JuteBytes().Text($"/n{i}").Text("").Acl().Int(0), Cancel);
+            await client.Reply(Cancel);
+            await members.Stop(follower);
+        }
+        await members.Start(follower);
+        await members.Serves(members.Clients[follower]);
+        using var reader = await RawClient.Connect(members.Clients[follower], 10_000, Cancel);
+        Assert.Equal(
+            (await reader.Children("/", Cancel)).Names.Where(static name => name != "zookeeper").Order(),
+            before.All.Concat(members.Log(follower).All).SelectMany(static line => Regex.Matches(line, @"znode=/(n\d+) result=success"))
+                .Select(static match => match.Groups[1].Value).Order());
+    }
+
     private static Task<RawReply> Authenticate(RawClient client, string scheme, string credential) =>
         client.Call(100, new JuteBytes().Int(0).Text(scheme).Text(credential), Cancel, xid: -4);
 

@@ -45,6 +45,23 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_list_from_before_the_revocation_does_not_undo_it()
+    {
+        var (revoked, now, asked) = (Listed("CN=revoked"), DateTimeOffset.UtcNow, 0);
+        var older = new CertificateRevocationListBuilder().Build(
+            _port.Authority.Authority, 0, now.AddDays(7), HashAlgorithmName.SHA256, null, now.AddHours(-1));
+        _ = Answer(_ => Task.FromResult(Interlocked.Increment(ref asked) == 1 ? List(_port.Authority, revoked) : older));
+        await _port.Start("ssl.crl=true");
+        do
+        {
+            Assert.False(await _port.Serves(TlsPort.As(revoked)));
+            await Task.Delay(500, Cancel);
+        }
+        while (Volatile.Read(ref asked) < 2);
+        Assert.False(await _port.Serves(TlsPort.As(revoked)));
+    }
+
+    [Fact]
     public async Task Without_a_current_list_of_its_own_authority_a_certificate_is_refused()
     {
         using var namesake = new Certificates();
