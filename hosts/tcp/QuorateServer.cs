@@ -133,7 +133,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             _disk.Stop();
             throw new StartRefusedException(await _kernel.Ended ?? "The server stopped while it was starting.");
         }
-        await TakePorts(cancellationToken);
+        await TakePorts(runner, cancellationToken);
         var host = new HostReporter(_folder, _files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options.Settings.Priority);
         if (_links is not null)
             _ = host.Run(_kernel.Ended);
@@ -199,10 +199,13 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     }
 
     /// <summary>Binds the ports of a member. Its log must have been read, since a reconfig may have changed the ports.</summary>
-    private async Task TakePorts(CancellationToken cancellationToken)
+    private async Task TakePorts(BatchRunner runner, CancellationToken cancellationToken)
     {
         try
         {
+            if (runner.LacksLinks)
+                throw new StartRefusedException($"{_folder!.Path} belongs to an ensemble with other members, which the configuration "
+                    + "does not name. Add the server lines of all members. If these are lost for good: " + Diagnosis.LostMajority + ".");
             await (options.BeforeServing?.Invoke(this, cancellationToken) ?? Task.CompletedTask);
             _listeners!.Bind();
             new TakeoverFiles(_folder!.Path, _folder.LogPath).RefuseOutdated();

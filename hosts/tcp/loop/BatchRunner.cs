@@ -10,6 +10,7 @@ namespace Quorate.Hosts.Tcp;
 internal sealed class BatchRunner : IBatchRunner
 {
     private readonly Server _server;
+    private readonly ServerId _id;
     private readonly Driver<TcpPorts> _driver;
     private readonly KernelMeters _meters;
     private readonly BackupRequests _backups;
@@ -38,7 +39,7 @@ internal sealed class BatchRunner : IBatchRunner
         Server server, ServerOptions options, DiskThread disk, KernelMeters meters, BackupRequests backups, KernelQueries queries,
         PeerLinks? links, ServerListeners listeners, ClientServices services, SaslExchanges? sasl, Recorder? recorder)
     {
-        _server = server;
+        (_server, _id) = (server, options.Settings.Id);
         _scheduler = new(options.Settings, options.Limits, new(this)) { IsListedDigest = services.IsListedDigest };
         _driver = new(server, new TcpPorts(_clients, _scheduler, _unflushed, _peers, disk, services.Budget, recorder?.Effects));
         _meters = meters;
@@ -52,7 +53,11 @@ internal sealed class BatchRunner : IBatchRunner
         _recorder = recorder;
     }
 
-    public bool HasStarted => _server.State is ServerState.Serving || (_server.State is ServerState.Looking && _waitsForOthers);
+    /// <summary>Whether the data are those of an ensemble with other voters, although the configuration names no other member.</summary>
+    public bool LacksLinks => _links is null && _server.MemberList?.Members.Any(it => !it.IsObserver && it.Id != _id) == true;
+
+    public bool HasStarted =>
+        _server.State is ServerState.Serving || (_server.State is ServerState.Looking && (_waitsForOthers || LacksLinks));
 
     public bool HasEnded => _server.State is ServerState.Stopped or ServerState.Failed;
 

@@ -36,6 +36,8 @@ internal sealed class LiteralOperator : IAsyncDisposable
             ? () => SetId(it) : null),
         ("write myid", @"claims to be member (\d).* If its myid is wrong, correct it and restart", (_, words) =>
             _machines.Find(it => it.MyId == words.Groups[1].Value && it != Of(words)) is { } other ? () => SetId(other) : null),
+        ("same lines", "Add the server lines of all members|check that the configuration has the server lines", static (at, _) =>
+            at.Lines.Length < 3 ? () => SetLines(at) : null),
         ("write myid", @"If it is to be member (\d), write \1 into the file myid", (at, words) => at == Of(words) ? () => SetId(at) : null),
         ("empty", "Otherwise move everything but myid out|Move everything but myid out", static (at, _) => () => StartEmpty(at)),
         ("empty", @"Member (\d) belongs to another ensemble.* stop it, move everything but myid", (_, words) =>

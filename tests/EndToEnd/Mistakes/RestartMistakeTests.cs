@@ -1,3 +1,6 @@
+using System.Net;
+using System.Net.Sockets;
+
 namespace Quorate.Tests.Mistakes;
 
 /// <summary>Mistakes at the restart of a member. The advice leads to a healthy ensemble that has its data.</summary>
@@ -44,6 +47,35 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         File.Delete(Path.Combine(_operator[3].Data, "superblock"));
         await _operator[3].Start();
         await _operator.Recovers(at: 3, "empty", "replace");
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(3, false)]
+    [InlineData(3, true)]
+    public async Task The_configuration_has_lost_the_lines_of_the_others(int at, bool keepsOwnLine)
+    {
+        _operator[at].Lines = keepsOwnLine ? [at] : [];
+        await _operator[at].Start().WaitAsync(TimeSpan.FromMinutes(2), TestContext.Current.CancellationToken);
+        await _operator.Recovers(at, "same lines");
+    }
+
+    /// <summary>A member that refuses a certificate does that, too. It would not help to start it.</summary>
+    [Fact]
+    public async Task A_server_that_resets_each_connection_is_reported_as_running()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await _operator[1].Stop();
+        using var listener = new TcpListener(IPEndPoint.Parse(_operator[1].Address[.._operator[1].Address.LastIndexOf(':')]));
+        listener.Start();
+        var reported = _operator.Reads(at: 3, "Member 1 is not connected, although a server runs");
+        while (listener.AcceptSocketAsync(cancel).AsTask() is var next && await Task.WhenAny(reported, next) != reported)
+        {
+            using var socket = await next;
+            _ = await socket.ReceiveAsync(new byte[1], cancel);
+            socket.Close(timeout: 0);
+        }
+        await reported;
     }
 
     [Fact]
