@@ -26,6 +26,9 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     /// <summary>The number of seeds that have run.</summary>
     public ulong Done { get; private set; }
 
+    /// <summary>The sum of the digests of all runs, which does not depend on their order.</summary>
+    public UInt128 Digest { get; private set; }
+
     /// <summary>The excused runs.</summary>
     public List<(ExcuseReason Reason, ulong Seed)> Excused { get; } = [];
 
@@ -71,6 +74,7 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
             lock (_gate)
             {
                 Done++;
+                Digest += UInt128.Parse(outcome.Digest, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
                 if (outcome.Excuse is { } excuse)
                     Excused.Add((excuse.Reason, seed));
                 _simulated += outcome.Simulated;

@@ -173,6 +173,7 @@ internal static class Simulate
             console.Status().Start(
                 "Starting", status => campaign.Run(TimeSpan.FromSeconds(0.5), text => status.Status(Markup.Escape(text))));
         Console.WriteLine(campaign.Progress());
+        Console.WriteLine($"sum of digests: {campaign.Digest:x32}");
         Console.WriteLine($"faults fired: {Faults(campaign.Faults)}");
         var never = Enum.GetValues<FaultClass>().Where(fault => campaign.Faults[fault] == 0).Select(static fault => $"{fault}")
             .Concat(campaign.Faults.UnreachedFailpoints).ToArray();
