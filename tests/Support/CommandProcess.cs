@@ -12,14 +12,7 @@ internal sealed class CommandProcess : IDisposable
 
     public CommandProcess(params string[] arguments)
     {
-        _process = new()
-        {
-            StartInfo = new(Tools.Dotnet, [QuorateProcess.CommandFile(), .. arguments])
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            },
-        };
+        _process = new() { StartInfo = Tools.StartOf(QuorateProcess.CommandFile(), arguments) };
         _process.OutputDataReceived += Keep;
         _process.ErrorDataReceived += Keep;
         _process.Start();

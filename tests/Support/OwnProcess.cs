@@ -15,8 +15,8 @@ internal static class OwnProcess
         }
         var context = TestContext.Current;
         var name = $"{context.TestClass!.TestClassName}.{context.TestMethod!.MethodName}";
-        var command = DotnetCommand.Of(
-            AppContext.BaseDirectory, Tools.Dotnet, typeof(OwnProcess).Assembly.Location, "-method", name, "-noColor");
+        var line = Tools.CommandLine(typeof(OwnProcess).Assembly.Location, "-method", name, "-noColor");
+        var command = DotnetCommand.Of(AppContext.BaseDirectory, line[0], line[1..]);
         command.Environment[Variable] = "1";
         var (code, output) = await Script.Run(command, context.CancellationToken);
         Assert.True(code == 0 && output.Contains("Total: 1, Errors: 0, Failed: 0, Skipped: 0", StringComparison.Ordinal), output);

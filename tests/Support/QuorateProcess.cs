@@ -14,7 +14,7 @@ internal sealed class QuorateProcess(IReadOnlyDictionary<string, string> setting
     {
         get
         {
-            string[] serve = Path.GetExtension(Program) == ".dll" ? [Tools.Dotnet, Program, "serve", Config] : [Program, "serve", Config];
+            var serve = Tools.CommandLine(Program, "serve", Config);
             return space is null ? new(serve[0], serve[1..]) : new("ip", ["netns", "exec", space, .. serve]);
         }
     }
@@ -22,10 +22,7 @@ internal sealed class QuorateProcess(IReadOnlyDictionary<string, string> setting
     /// <summary>Runs another command to its end. Returns its exit code and its output.</summary>
     public static async Task<(int Code, string Output, string Errors)> Run(CancellationToken cancel, params string[] arguments)
     {
-        var start = new ProcessStartInfo(Tools.Dotnet) { RedirectStandardOutput = true, RedirectStandardError = true };
-        foreach (var argument in (string[])[CommandFile(), .. arguments])
-            start.ArgumentList.Add(argument);
-        using var process = Process.Start(start)!;
+        using var process = Process.Start(Tools.StartOf(CommandFile(), arguments))!;
         var output = process.StandardOutput.ReadToEndAsync(cancel);
         var errors = process.StandardError.ReadToEndAsync(cancel);
         await process.WaitForExitAsync(cancel);

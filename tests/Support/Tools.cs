@@ -41,7 +41,7 @@ internal static class Tools
     public static string? CliMt { get; } = Candidates("/usr/lib/zookeeper/bin/cli_mt").FirstOrDefault();
 
     /// <summary>The runtime of these tests, which also runs the server.</summary>
-    public static string Dotnet { get; } = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH")
+    public static string Dotnet => field ??= Environment.GetEnvironmentVariable("DOTNET_HOST_PATH")
         ?? Candidates("dotnet").FirstOrDefault()
         ?? throw new InvalidOperationException("no dotnet on the PATH");
 
@@ -81,6 +81,19 @@ internal static class Tools
     private static bool HasGoClient => Directory.Exists($"{GoFolder}/src/github.com/samuel/go-zookeeper/zk");
 
     private static bool HasCHeaders => File.Exists("/usr/include/zookeeper/zookeeper.h");
+
+    /// <summary>Returns the command line for a program. On Windows a .dll runs by its .exe, which may be self-contained.</summary>
+    public static string[] CommandLine(string program, params string[] arguments) =>
+        Path.GetExtension(program) != ".dll" ? [program, .. arguments]
+        : OperatingSystem.IsWindows() ? [Path.ChangeExtension(program, ".exe"), .. arguments]
+        : [Dotnet, program, .. arguments];
+
+    /// <summary>Returns how to start a program, as <see cref="CommandLine"/> says, with its output redirected.</summary>
+    public static ProcessStartInfo StartOf(string program, params string[] arguments)
+    {
+        var line = CommandLine(program, arguments);
+        return new(line[0], line[1..]) { RedirectStandardOutput = true, RedirectStandardError = true };
+    }
 
     public static void NeedKazoo() => Need(PythonWithKazoo is not null, "python3-kazoo");
 
@@ -189,7 +202,7 @@ internal static class Tools
     private static IEnumerable<string> Candidates(params string[] names) =>
         from name in names
         from folder in Path.IsPathRooted(name) ? [""] : (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
-        let file = Path.Combine(folder, name)
+        let file = Path.Combine(folder, OperatingSystem.IsWindows() ? name + ".exe" : name)
         where File.Exists(file)
         select file;
 

@@ -1,0 +1,59 @@
+name: Nightly
+on:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+
+jobs:
+  campaign:
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5, 6, 7, 8]
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - run: simulation/nightly ${{ matrix.shard }}/8
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: failure-${{ matrix.shard }}
+          path: failure-*
+
+  faults:
+    strategy:
+      fail-fast: false
+      matrix:
+        members: [3, 5]
+    runs-on: ubuntu-latest
+    container: &debian
+      image: buildpack-deps:bookworm-scm
+      options: --privileged --init --volume /dev:/dev
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/setup
+      - run: .ci/install
+      - run: dotnet build Kernel.sln -c Release
+      - run: tests/EndToEnd/FaultRuns/run --members ${{ matrix.members }} --minutes 60
+
+  applications:
+    runs-on: ubuntu-latest
+    container: *debian
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/setup
+      - run: .ci/install clickhouse-server patroni
+      - run: bench/applications/run
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: applications
+          path: artifacts/applications
