@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using Quorate.Simulation;
 using Quorate.Simulation.Checking;
 

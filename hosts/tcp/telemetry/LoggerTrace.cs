@@ -18,7 +18,11 @@ internal sealed class LoggerTrace(ILogger log, ILogger clientLog, LeaderHistory 
 
     public bool SeesRequests => auditFolder is not null;
 
-    public void Note(NoteLevel level, ulong subject, string text) => HostLog.Note(subject == 0 ? log : clientLog, LevelOf(level), text);
+    public void Note(NoteLevel level, ulong subject, string text)
+    {
+        var logLevel = LevelOf(level);
+        HostLog.Note(subject == 0 ? log : clientLog, logLevel, text);
+    }
 
     // The kernel also writes a text for everything that an operator should know.
     public void RoleChanged(Role role, Term term, ServerId leader) => leaders.Add(term, leader);
