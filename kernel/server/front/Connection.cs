@@ -99,6 +99,9 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
     /// <summary>Whether the ConnectRequest had the optional last byte.</summary>
     public bool HasReadOnly { get; set; }
 
+    /// <summary>Whether the leader has refused its touch. It stays open only for the reply to its closeSession, and gets no pong.</summary>
+    public bool IsRefused { get; set; }
+
     /// <summary>Whether the client accepts a read-only server.</summary>
     public bool AcceptsReadOnly { get; set; }
 

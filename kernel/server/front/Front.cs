@@ -320,7 +320,12 @@ internal sealed class Front
     /// </summary>
     public void Refused(SessionId session, Effects effects)
     {
-        if (_connections.FindBySession(session) is { } connection && TouchReports.IsReported(connection))
+        if (_connections.FindBySession(session) is not { } connection || !TouchReports.IsReported(connection))
+            return;
+        // The leader also refuses a session whose own close it has applied. That refusal can arrive before this member applies it.
+        if (connection.Requests.Count == 1 && connection.Requests[0].Op == OpCode.CloseSession)
+            connection.IsRefused = true;
+        else
             _connections.HangUp(connection, effects);
     }
 

@@ -130,7 +130,7 @@ internal sealed class Pipeline(
     {
         touches.Confirm(round);
         while (touches.TryTake(out var waiter))
-            if (waiter.Connection.IsGone)
+            if (waiter.Connection.IsGone || waiter.Connection.IsRefused)
                 continue;
             else if (waiter.IsPong)
                 Pong(waiter, effects);

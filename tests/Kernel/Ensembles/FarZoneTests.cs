@@ -34,6 +34,25 @@ public class FarZoneTests
     }
 
     [Fact]
+    public void A_close_is_answered_although_the_refusal_of_its_touch_arrives_before_its_entry()
+    {
+        var (zones, replies) = (LedBy(1), new List<string>());
+        zones.World.Connect("closer", 3);
+        zones.Run(Second);
+        zones.Replied = replies.Add;
+        zones.Fate = static (flight, kind) => flight.To.Value == 3 && kind == PeerKind.Append ? null : TimeSpan.Zero;
+        // The first read is reported at once. The second is reported after the leader has applied the close.
+        zones.World.Client("closer").Get("/");
+        zones.Run(Second / 1000);
+        zones.World.Client("closer").Get("/");
+        zones.World.Client("closer").CloseSession();
+        zones.Run(0.4 * Second);
+        zones.Fate = static (_, _) => TimeSpan.Zero;
+        zones.Run(3 * Second);
+        Assert.Contains(replies, static line => line.StartsWith("closer <- close / Ok", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void The_answer_to_a_later_report_confirms_no_touch_of_a_lost_one()
     {
         var zones = LedBy(1);

@@ -42,6 +42,8 @@ internal sealed class ServerClient
 
     public void Sync() => Send("sync", "/", xid => RequestFrames.Path(xid, OpCode.Sync, "/"));
 
+    public void CloseSession() => Send("close", "/", RequestFrames.Close);
+
     public void Ping()
     {
         _asked[-2] = "ping";
