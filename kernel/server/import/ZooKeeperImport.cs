@@ -41,7 +41,10 @@ internal sealed class ZooKeeperImport
     public ZooKeeperState? State { get; private set; }
 
     /// <summary>The reader for the transactions after the imported ones.</summary>
-    public ZooKeeperTail Tail() => new(State!.LastZxid, _lastRecord, _options.Limits.FrameBytes);
+    public ZooKeeperTail Tail() => new(State!.LastZxid, _lastRecord, LargestEntry);
+
+    /// <summary>A transaction is a little longer than its request. It may use the room that an entry has for identities.</summary>
+    private int LargestEntry => _options.Limits.FrameBytes + _options.Limits.IdentityBytes;
 
     /// <summary>The name of the snapshot that was used; empty if there was none.</summary>
     public string Snapshot { get; private set; } = "";
@@ -145,7 +148,7 @@ internal sealed class ZooKeeperImport
         while (log.MoveNext())
         {
             var zxid = log.Current.Header.Zxid.Value;
-            if (zxid > previous + 1 || !ZooKeeperTail.IsEntry(log.Current, _options.Limits.FrameBytes))
+            if (zxid > previous + 1 || !ZooKeeperTail.IsEntry(log.Current, LargestEntry))
                 last = Math.Max(last, zxid);
             previous = Math.Max(previous, zxid);
         }

@@ -57,6 +57,18 @@ public class TailTests
         }
     }
 
+    [Fact]
+    public void The_transaction_of_the_largest_request_needs_no_second_import()
+    {
+        var tail = TailOf(new ZooKeeperMember().Import(0));
+        var log = new LogFile().SetData(1, "/", new('d', new Limits().FrameBytes - 21), 1).Bytes();
+        tail.Begin(new([], ["log.1"]), hasEnded: false);
+        while (tail.Wanted is var (_, _, length))
+            tail.Give(log.AsSpan(0, Math.Min(length, log.Length)));
+        Assert.Null(tail.Interruption);
+        Assert.Equal(1, tail.Last.Value);
+    }
+
     private static ZooKeeperTail TailOf(FolderImport import) => import.BeginFollowing(1, new(), new());
 
     /// <summary>Returns how often the import has started again.</summary>
