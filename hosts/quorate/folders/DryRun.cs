@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 
@@ -21,10 +22,12 @@ internal static class DryRun
         if (processes.Count == 0)
             Console.WriteLine("Note: No ZooKeeper process was found for this folder, so the options of its JVM were not checked.");
         var (inFile, inJvm) = (ZooKeeperFiles.Pairs(config), processes.SelectMany(RunningZooKeeper.Properties).Where(IsSetting).ToList());
+        // At ZooKeeper, a line of the file overrides only the properties that begin with "zookeeper.".
         foreach (var (key, value) in inJvm)
-            if (ConfigKeys.Find(Bare(key)) is not null && !inFile.Exists(pair => Bare(pair.Key) == Bare(key)))
-                problems.Add($"Only the JVM has -D{key}. Add to {config}: {key}={new ConfigValue(key, value, "").Shown}");
-        if (inFile.Exists(static pair => pair is { Key: "localSessionsEnabled", Value: "true" }))
+            if (ConfigKeys.Find(Bare(key)) is not null
+                && !inFile.Exists(pair => Bare(pair.Key) == Bare(key) && (pair.Value == value || key == Prefix + pair.Key)))
+                problems.Add($"Only the JVM has this value of {key}. Set in {config}: {key}={new ConfigValue(key, value, "").Shown}");
+        if (inFile.Exists(static pair => pair.Key == "localSessionsEnabled" && bool.TryParse(pair.Value, out var isOn) && isOn))
             problems.Add("Local sessions are in no file, so they would expire. To keep all sessions, set localSessionsEnabled=false, "
                 + "and restart the ZooKeeper members one by one.");
         var options = Options(config, inJvm, problems);
@@ -42,17 +45,28 @@ internal static class DryRun
     /// <summary>Reads the settings as they would be with the options of the JVM in the file.</summary>
     private static ServerOptions Options(string config, List<(string Key, string Value)> inJvm, List<string> problems)
     {
+        var options = new ServerOptions();
         try
         {
-            var options = Serve.Configure(config, [.. inJvm.Select(static it => (it.Key, it.Value, (string?)"the JVM of ZooKeeper"))]);
+            options = Serve.Configure(config, [.. inJvm.Select(static it => (it.Key, it.Value, (string?)"the JVM of ZooKeeper"))]);
             problems.AddRange(options.Notes.Where(static note => note.Level >= LogLevel.Warning).Select(static note => note.Text));
-            return options;
+            ReadSecurityFiles(options);
         }
         catch (StartRefusedException e)
         {
             problems.Add(e.Message);
-            return new();
         }
+        return options;
+    }
+
+    /// <summary>Reads the certificates and secrets, as a server does at its start.</summary>
+    private static void ReadSecurityFiles(ServerOptions options)
+    {
+        _ = options.Tls is null ? null : new TlsAcceptor(options.Tls, options.Settings.HandshakeTimeout, 1, NullLogger.Instance);
+        _ = options.Sasl is null ? null : SaslAccounts.Read(options.Sasl);
+        _ = options.DigestFile is null ? null : DigestFile.Read(options.DigestFile, options.Settings.DigestAlgorithm);
+        _ = options.Peers?.SecretFile is null ? null : PeerSecrets.Read(options.Peers.SecretFile);
+        _ = options.Peers?.Tls is null ? null : new PeerTls(options.Peers.Tls, options.Peers.VerifyHostNames);
     }
 
     private static bool IsSetting((string Key, string Value) property) => ConfigKeys.Find(property.Key) is not null

@@ -24,11 +24,19 @@ internal static class RunningZooKeeper
     /// <summary>Returns the system properties that the options of a JVM set.</summary>
     public static IEnumerable<(string Key, string Value)> Properties(string id) =>
         from option in Words(Path.Combine(Processes, id, "environ")).Select(static variable => variable.Split('=', 2))
-            .Where(static variable => OptionVariables.Contains(variable[0])).SelectMany(static variable => variable[^1].Split(' '))
+            .Where(static variable => OptionVariables.Contains(variable[0])).SelectMany(static variable => Options(variable[^1]))
             .Concat(Words(Path.Combine(Processes, id, "cmdline")))
+            .SelectMany(word => word is ['@', .. var file] ? OptionsInFile(Path.Combine(Processes, id, "cwd", file)) : [word])
         where option.StartsWith("-D", StringComparison.Ordinal)
         let pair = option[2..].Split('=', 2)
         select (pair[0], pair is [_, var value] ? value : "");
+
+    private static IEnumerable<string> Options(string text) =>
+        text.Split().Select(static option => option.Replace("\"", null, StringComparison.Ordinal));
+
+    /// <summary>Returns the options in an argument file, which the launcher of Java reads in the place of @FILE.</summary>
+    private static IEnumerable<string> OptionsInFile(string file) =>
+        (Try(() => File.ReadAllLines(file)) ?? []).SelectMany(static line => Options(line.Split('#')[0]));
 
     private static string[] Words(string file) =>
         Try(() => File.ReadAllText(file).Split('\0', StringSplitOptions.RemoveEmptyEntries)) ?? [];

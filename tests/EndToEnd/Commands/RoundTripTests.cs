@@ -22,7 +22,10 @@ public class RoundTripTests
             member.Configure("admin.enableServer", "false");
             member.Configure("preAllocSize", "1024");
             member.Configure("quorate.probationUntil", "2200-01-01");
+            member.Configure("jute.maxbuffer", "1500000");
             member.Variables["JAVA_TOOL_OPTIONS"] = "-Djute.maxbuffer=2000000";
+            member.Variables["JDK_JAVA_OPTIONS"] = "@options";
+            File.WriteAllText(Path.Combine(member.Folder, "options"), "# of the JVM\n-Dznode.container.checkIntervalMs=70000\n");
         }
         await trio.Start(Cancel);
         // The first falls behind, the second has the newest history, and the ZooKeeper of the third is not stopped.
@@ -34,6 +37,7 @@ public class RoundTripTests
         var (code, output, _) = await QuorateProcess.Run(Cancel, "import", "--dry-run", second.Config);
         Assert.Equal(1, code);
         Assert.Contains("jute.maxbuffer=2000000", output, StringComparison.Ordinal);
+        Assert.Contains("checkIntervalMs=70000", output, StringComparison.Ordinal);
         using (var killed = new CommandProcess("import", "--follow", second.Config))
             await Prints(trio, killed, "Following");
         using var behind = new CommandProcess("import", "--follow", first.Config);
