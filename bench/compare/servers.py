@@ -195,9 +195,9 @@ class Quorate(ZooCfgProduct):
 class ZooKeeper(ZooCfgProduct):
     warm_up_factor = 5  # A JVM needs about 25 s of load to reach its speed.
 
-    def __init__(self, class_path):
+    def __init__(self, class_path, java_options=()):
         self.name = 'ZooKeeper ' + Path(class_path).parent.name.removeprefix('zookeeper-')
-        self.command = ['java', '-cp', class_path, 'org.apache.zookeeper.server.quorum.QuorumPeerMain']
+        self.command = ['java', *java_options, '-cp', class_path, 'org.apache.zookeeper.server.quorum.QuorumPeerMain']
 
 
 class Etcd(Product):
