@@ -17,23 +17,29 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
     /// <summary>The open ports: for commands, then for metrics.</summary>
     public IReadOnlyList<HttpPort> Open => [.. _open];
 
-    public Task StartingAsync(CancellationToken cancellationToken) => options.BeforeServing is null ? Listen() : Task.CompletedTask;
+    private IEnumerable<ListenAddress> Addresses => new[] { options.Http!.Admin, options.Http.Metrics }.OfType<ListenAddress>();
 
-    /// <inheritdoc/>
-    /// <remarks>A ZooKeeper that the server follows has these ports, too.</remarks>
-    public Task StartedAsync(CancellationToken cancellationToken) => options.BeforeServing is null ? Task.CompletedTask : Listen();
-
-    private Task Listen()
+    public Task StartingAsync(CancellationToken cancellationToken)
     {
-        var http = options.Http!;
-        foreach (var address in new[] { http.Admin, http.Metrics }.OfType<ListenAddress>())
+        foreach (var address in Addresses)
         {
-            var hasCommands = address == http.Admin;
-            var listener = new RebindableListener(at => Bind(at, hasCommands), log);
+            var listener = new RebindableListener(at => Bind(at, hasCommands: address == options.Http!.Admin), log);
             server.HttpListeners.Add(listener);
-            listener.Bind(address, isMember: options.Peers is not null);
+            if (options.BeforeServing is null)
+                listener.Bind(address, isMember: options.Peers is not null);
             listener.Run();
         }
+        return Task.CompletedTask;
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>
+    /// A ZooKeeper that the server follows has these ports, too. After a takeover, a port that is in use must not end the only service.
+    /// </remarks>
+    public Task StartedAsync(CancellationToken cancellationToken)
+    {
+        foreach (var (listener, address) in server.HttpListeners.Zip(Addresses))
+            listener.Move(address, mayBeSwapped: false);
         return Task.CompletedTask;
     }
 

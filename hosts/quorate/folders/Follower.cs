@@ -49,7 +49,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
                 : $"No follower on {options.DataDir} is ready. Run quorate import --follow, and wait until it prints \"Following\".");
         FileSync.WriteText(takeover.Command, "");
         Console.WriteLine("This member takes over as soon as its ZooKeeper has ended. Run this command on the other members, too. "
-            + $"Then stop ZooKeeper on all of them. Until then you can withdraw the command: delete {takeover.Command}.");
+            + $"Then disable and stop ZooKeeper on all of them. Until then you can withdraw the command: delete {takeover.Command}.");
     }
 
     private ServerOptions Prepare()
@@ -101,18 +101,27 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
     {
         await CatchUp(server, hasEnded: false, cancel);
         _takeover.NoteCaughtUp();
+        if (_source.Processes() is [])
+            Console.WriteLine("Warning: No ZooKeeper process was found for this folder. If this member has taken over before, it must not "
+                + "do so again: it has forgotten writes that it acknowledged. Then move everything but myid out of the folder, start "
+                + $"quorate serve, and run on another member: quorate members replace {_options.Settings.Id}");
         Console.WriteLine($"Following ZooKeeper at zxid {_tail.Last}. To take over: quorate import --take-over {_options.ConfigFile}");
         // The client port is the lock: while this process has it, no ZooKeeper starts here.
         string? reported = null;
         while ((File.Exists(_takeover.Command) ? server.TryBind() : "") is { } taken)
         {
+            // Only a new server releases the ports that this one has got so far.
+            if (taken.Length == 0 && reported is not null)
+                throw new InterruptedException("The command to take over was withdrawn");
             if (taken.Length > 0 && taken != reported)
                 Console.WriteLine($"Taking over as soon as ZooKeeper has ended. {reported = taken}");
             await Task.Delay(LookInterval, cancel);
             await CatchUp(server, hasEnded: false, cancel);
         }
         // A server that is stopping closes its ports before its log. One that starts from now on fails before it opens a log.
-        for (var ending = _source.Processes(); ending.Count > 0; ending = [.. ending.Intersect(_source.Processes())])
+        var ending = _source.Processes();
+        ending.ForEach(static process => Console.WriteLine($"Waiting for the end of ZooKeeper, process {process}."));
+        for (; ending.Count > 0; ending = [.. ending.Intersect(_source.Processes())])
             await Task.Delay(LookInterval, cancel);
         await CatchUp(server, hasEnded: true, cancel);
         if (!configure().Settings.Ensemble.SequenceEqual(_options.Settings.Ensemble))

@@ -105,6 +105,9 @@ internal static class Import
             await Console.Error.WriteLineAsync($"quorate: {failure} Nothing was imported; delete what was written to {folder.Path}.");
             return Failed;
         }
+        // If ZooKeeper runs here once more, no server may start without its writes.
+        if (folder.Path == files.DataDir)
+            new TakeoverFiles(folder.Path, folder.LogPath).Commit(import.Summary!.LastZxid);
         Print(import.Summary!, files.DataDir, folder.Path, from is [var config] && File.Exists(config) && to is null ? config : null);
         wait.Print(cutover, hasAllSessions: true);
         Console.WriteLine("If other servers have served clients after these data were written, their sessions are missing. "

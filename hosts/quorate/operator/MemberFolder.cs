@@ -26,8 +26,9 @@ internal static class MemberFolder
             // A folder of another user would look as if no server ran there.
             if (Directory.Exists(folder))
                 _ = Directory.GetFileSystemEntries(folder);
-            if (DataFolder.HolderOf(folder) is not null)
-                return folder;
+            if (DataFolder.HolderOf(folder) is { } holder)
+                return !new TakeoverFiles(folder, folder).IsFollowing ? folder : throw new StartRefusedException(
+                    $"On {folder}, {holder} follows ZooKeeper, and has not taken over. Its output says what it waits for.");
         }
         catch (UnauthorizedAccessException e)
         {

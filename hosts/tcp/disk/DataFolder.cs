@@ -228,9 +228,12 @@ internal sealed class DataFolder : IDisposable
     internal static void RefuseLinks(string folder)
     {
         foreach (var path in Directory.EnumerateFileSystemEntries(folder))
-            if (Array.Exists(OwnNames, name => System.IO.Path.GetFileName(path).StartsWith(name, StringComparison.Ordinal)))
+            if (IsOwn(System.IO.Path.GetFileName(path)))
                 PrivateFiles.RefuseLink(path);
     }
+
+    /// <summary>Whether a server has chosen the name of a file in its folder.</summary>
+    internal static bool IsOwn(string file) => Array.Exists(OwnNames, name => file.StartsWith(name, StringComparison.Ordinal));
 
     private static bool IsHeld(IOException e) => e.HResult is HeldOnLinux or HeldOnMac or HeldOnWindows;
 

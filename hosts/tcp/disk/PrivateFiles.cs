@@ -94,12 +94,14 @@ internal static class PrivateFiles
         {
             var isOfGroup = FolderAccess.IsOfGroup(folder);
             var others = isOfGroup ? OutsideGroup : Others;
+            // ZooKeeper may run as another user, and must be able to start again: its folder and its myid stay as they are.
+            var isOfZooKeeper = ZooKeeperFiles.AreIn(folder);
             // A volume belongs to root. Others may see the names in it.
-            var isShared = File.GetUnixFileMode(folder).HasFlag(UnixFileMode.StickyBit)
+            var isShared = isOfZooKeeper || File.GetUnixFileMode(folder).HasFlag(UnixFileMode.StickyBit)
                 || (isOfGroup && FileStatus.Of(folder)?.Owner != FileStatus.User());
             var changed = !isShared && Tighten(folder, others) ? 1 : 0;
             foreach (var file in new DirectoryInfo(folder).EnumerateFiles())
-                if (file.LinkTarget is null && Tighten(file.FullName, others))
+                if (file.LinkTarget is null && (!isOfZooKeeper || DataFolder.IsOwn(file.Name)) && Tighten(file.FullName, others))
                     changed++;
             return changed == 0 ? null : new(LogLevel.Warning,
                 $"{key}={folder}: other users of this machine had permissions on the folder or on files in it ({changed} changed). "

@@ -16,19 +16,21 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
     /// <summary>The path of the file that is the operator's command.</summary>
     public string Command { get; } = Path.Combine(dataDir, "quorate.take-over");
 
+    /// <summary>Whether the folder is only a copy of ZooKeeper's.</summary>
+    public bool IsFollowing => File.Exists(_following);
+
     /// <summary>Whether the member has taken over, so that its folder is its own.</summary>
-    public bool IsTakenOver => File.Exists(_taken) && !File.Exists(_following);
+    public bool IsTakenOver => File.Exists(_taken) && !IsFollowing;
 
     /// <summary>Whether a follower runs, and has reached the end of ZooKeeper's logs since its last import.</summary>
-    public bool IsCaughtUp =>
-        DataFolder.HolderOf(dataDir) is not null && File.Exists(_following) && File.ReadAllText(_following) == CaughtUp;
+    public bool IsCaughtUp => DataFolder.HolderOf(dataDir) is not null && IsFollowing && File.ReadAllText(_following) == CaughtUp;
 
     /// <summary>Prepares the locked folder for an import: deletes what an earlier follower has left.</summary>
     /// <exception cref="StartRefusedException">The folder has other data of Quorate.</exception>
     public void BeginImport()
     {
         var found = DiskFiles.Found(dataDir, dataLogDir);
-        if (!File.Exists(_following))
+        if (!IsFollowing)
         {
             if (found.Count > 0)
                 throw new StartRefusedException($"{dataDir} already holds data of Quorate. If they are out of date, move everything but "
@@ -56,13 +58,13 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
     /// <exception cref="StartRefusedException">The takeover is not complete, or ZooKeeper has taken writes since.</exception>
     public void RefuseOutdated()
     {
-        if (File.Exists(_following))
+        if (IsFollowing)
             throw new StartRefusedException($"{dataDir} is only a copy of ZooKeeper's data. Continue with quorate import --follow.");
         if (File.Exists(_taken) && ZooKeeperFiles.AreIn(dataDir) && ZooKeeperFiles.AreIn(dataLogDir)
             && long.TryParse(File.ReadAllText(_taken), CultureInfo.InvariantCulture, out var taken)
             && new ZooKeeperFiles(dataDir, dataLogDir).History(after: new(taken)).Last is var last && last.Value > taken)
             throw new StartRefusedException(
-                $"ZooKeeper has run on {dataDir} after the takeover, and has written up to zxid {last}. Quorate lacks these writes. "
+                $"ZooKeeper has run on {dataDir} after the import, and has written up to zxid {last}. Quorate lacks these writes. "
                 + "To keep ZooKeeper's data, move everything but myid and version-2 out of the folders of all members. "
                 + "To keep Quorate's and lose these writes, move version-2 away.");
     }

@@ -73,7 +73,7 @@ internal sealed class ServerListeners : IDisposable
         }
         catch (StartRefusedException e) when (RebindableListener.IsTaken(e))
         {
-            return "A port is still in use.";
+            return e.Message[..(e.Message.IndexOf(". ", StringComparison.Ordinal) + 1)];   // without the advice to choose another port
         }
     }
 
