@@ -177,8 +177,8 @@ internal sealed class ClientSocket : ScheduledConnection
             var held = 0;
             while (true)
             {
-                if (Held() is { } release)
-                    await release;
+                if (Volatile.Read(ref _release) is { } release)
+                    await release.Task;
                 if (held == buffer.Length)
                     buffer = ReceiveBuffers.Double(buffer);
                 if (!_hungUp)   // an evicted connection must not take its memory again
@@ -284,12 +284,6 @@ internal sealed class ClientSocket : ScheduledConnection
         var release = _release;
         _release = null;
         return release;
-    }
-
-    private Task? Held()
-    {
-        lock (_gate)
-            return _release?.Task;
     }
 
     private void OnDrained() => _services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.Tick, this));

@@ -62,16 +62,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
     }
 
     /// <summary>Adds an item; waits while the queue is full. Returns false if the queue is closed.</summary>
-    public async ValueTask<bool> Put(T item)
-    {
-        while (!TryPut(in item, out var room))
-        {
-            if (room is null)
-                return false;
-            await room;
-        }
-        return true;
-    }
+    public ValueTask<bool> Put(in T item) => TryPut(in item, out var room) ? new(true) : PutLater(item, room);
 
     /// <summary>Adds an item even if the queue is full. Returns false if the queue is closed.</summary>
     public bool PutUrgent(in T item) => PutAllUrgent(new(in item));
@@ -134,6 +125,17 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
             ReleaseProducers(int.MaxValue);
         }
         Signal();
+    }
+
+    private async ValueTask<bool> PutLater(T item, Task? room)
+    {
+        while (room is not null)
+        {
+            await room;
+            if (TryPut(in item, out room))
+                return true;
+        }
+        return false;
     }
 
     private bool TryPut(in T item, out Task? room)

@@ -38,7 +38,7 @@ internal sealed class HandshakeLimiter(int max, TimeSpan timeoutWhenFull)
         return turn;
     }
 
-    /// <summary>Counts a new handshake as soon as it has its turn. If it were refused, whoever tries most often would win.</summary>
+    /// <summary>Counts a new handshake as soon as it has its turn. If it were refused, the most frequent caller would win.</summary>
     public async ValueTask<HandshakeSlot> BeginInTurn(Socket socket, CancellationToken cancel)
     {
         var turn = Begin(socket, isNext: _lastInLine.IsCompleted);

@@ -19,6 +19,9 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
     /// <summary>The size from which a send of its own costs less than copying the bytes.</summary>
     private const int DirectBytes = 32 << 10;
 
+    /// <summary>The same for the first frames of a batch. Usually no others follow, so their send replaces that of the flush.</summary>
+    private const int FirstDirectBytes = 4 << 10;
+
     private readonly object _gate = new();
     private readonly Queue<byte[]> _full = new(0);
     private byte[] _filling = [];
@@ -61,7 +64,12 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
 
     /// <summary>Appends complete frames. Returns false if the peer reads so slowly that the connection must be closed.</summary>
     /// <remarks>Large frames are sent at once. Only what the socket does not take is copied.</remarks>
-    public bool Append(ReadOnlySpan<byte> frames) => Append([], frames.Length < DirectBytes ? frames : frames[SendDirectly(frames)..]);
+    public bool Append(ReadOnlySpan<byte> frames)
+    {
+        if (frames.Length >= (Unflushed ? DirectBytes : FirstDirectBytes))
+            frames = frames[SendDirectly(frames)..];
+        return frames.IsEmpty || Append([], frames);
+    }
 
     /// <summary>
     /// Appends a header and its body without anything in between. Returns false if the peer reads so slowly that the connection must be
@@ -86,6 +94,8 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
     /// <summary>Begins to send the appended data. Does not block.</summary>
     public void Flush()
     {
+        if (UnsentBytes == 0)
+            return;
         byte[] buffer;
         int length;
         lock (_gate)

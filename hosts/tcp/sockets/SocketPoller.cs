@@ -26,7 +26,7 @@ internal sealed partial class SocketPoller
     private int[] _events = [];
     private int _watched, _ready;
 
-    /// <summary>Creates the instance. Each write to an edge-triggered eventfd ends a wait, so nobody needs to read it.</summary>
+    /// <summary>Creates the instance. Each write to an edge-triggered eventfd ends a wait, so the poller never reads it.</summary>
     public SocketPoller() => Control(Add, (int)_wakeUp.DangerousGetHandle(), Readable | EdgeTriggered, NoSocket);
 
     /// <summary>Waits for bytes or for <see cref="Wake"/>. May end early. Kernel thread only.</summary>

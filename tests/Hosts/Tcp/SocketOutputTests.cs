@@ -67,6 +67,21 @@ public sealed class SocketOutputTests : IDisposable
         Assert.Equal((0, 0L, 1), (output.UnsentBytes, budget.UnsentBytes, _drained));
     }
 
+    [Fact]
+    public void A_long_list_is_not_copied_if_it_is_the_first_reply_of_its_batch()
+    {
+        var budget = new OutputBudget(congestion: 1 << 20, each: 1 << 20, all: 1 << 20);
+        var output = new SocketOutput(_transport, budget) { Drained = () => _drained++, Ended = () => _ended++ };
+        _transport.Room = 1 << 20;
+        Assert.True(output.Append(Bytes(0, 5000)));
+        Assert.Equal((5000, 0), (_transport.Sent.Length, budget.UnsentBytes));
+        output.Unflushed = true;
+        Assert.True(output.Append(Bytes(5000, 5000)) && output.Append(Bytes(10_000, 5000)));
+        Assert.Equal((5000, 10_000), (_transport.Sent.Length, budget.UnsentBytes));
+        output.Flush();
+        Assert.Equal(Bytes(0, 15_000), _transport.Sent);
+    }
+
     [Theory]
     [InlineData(200_000), InlineData(40_000), InlineData(7), InlineData(0)]
     public void Of_a_large_reply_only_what_the_socket_does_not_take_is_copied_and_counted(int room)
