@@ -115,7 +115,7 @@ def one_server(comparison):
         if comparison.wants('notify'):
             watchers = comparison.scaled(5000)
             comparison.alternate(
-                [comparison.add(f'last of {watchers:,} notifications', 'ms')], comparison.products, options.rounds,
+                [comparison.add(f'last of {watchers:,} notifications', 'ms')], comparison.products, min(3, options.rounds),
                 lambda product: load('notify', servers[product], connections=watchers))
 
         if comparison.wants('storm'):
@@ -130,7 +130,7 @@ def idle_sessions(comparison):
 
     def idle(product):
         with started([product], 1, options) as servers:
-            return load('idle', servers[product], connections=sessions, seconds=4 * options.seconds)
+            return load('idle', servers[product], connections=sessions, seconds=10 * options.seconds)
 
     rows = [comparison.add(f'CPU time for {sessions:,} idle sessions', '% of a core'), comparison.add('memory with these sessions', 'MiB')]
     comparison.alternate(rows, comparison.products, 1, idle)
@@ -233,4 +233,4 @@ def three_members(comparison):
 
         if comparison.wants('failover'):
             row = comparison.add('pause between writes when the leader of three servers is killed', 'ms')
-            comparison.alternate([row], products, options.rounds, pause)
+            comparison.alternate([row], products, min(3, options.rounds), pause)

@@ -142,7 +142,7 @@ class Member:
 
 class Product:
     protocol = 'zookeeper'
-    warm_up_factor = 1
+    warm_up_factor = 2
     filling = {'connections': 4, 'outstanding': 64}  # the fastest way to create keys
 
     def settle(self, member):
@@ -193,7 +193,7 @@ class Quorate(ZooCfgProduct):
 
 
 class ZooKeeper(ZooCfgProduct):
-    warm_up_factor = 5  # A JVM needs about 25 s of load to reach its speed.
+    warm_up_factor = 12  # A JVM needs about 25 s of load to reach its speed.
 
     def __init__(self, class_path, java_options=()):
         self.name = 'ZooKeeper ' + Path(class_path).parent.name.removeprefix('zookeeper-')

@@ -1,6 +1,7 @@
 """Three members behind proxies that delay their bytes: two near ones, and a far one."""
 import asyncio
 import contextlib
+import re
 import threading
 import time
 
@@ -11,6 +12,8 @@ from servers import OUT, Quorate, leader_last, load, load_until_served, started
 NEAR_MS, FAR_MS = 30, 150  # round trips
 ELECTIONS, HANDOVER_SECONDS = 6, 15
 SNAPSHOT = {'keys': 25_000, 'bytes': 1000}
+# With small segments and many snapshots, the journal that the far member has missed is soon gone.
+SHORT_JOURNAL = ['snapCount=1000', 'snapSizeLimitInKb=1024', 'preAllocSize=4096', '4lw.commands.whitelist=srvr,mntr']
 
 
 class Proxies:
@@ -77,8 +80,7 @@ def zones(comparison):
                 member.environment.update(QUORATE_PRIORITY='1')
 
     def measure(product):
-        # With so many snapshots, the journal that the far member has missed is soon gone.
-        with started([product], 3, comparison.options, place, lines=['snapCount=2000']) as ensembles:
+        with started([product], 3, comparison.options, place, lines=SHORT_JOURNAL) as ensembles:
             far, *near = ensembles[product]
             load('create', near[:1], bytes=SNAPSHOT['bytes'])
             far.kill()
@@ -92,6 +94,8 @@ def zones(comparison):
             far.wait_until_serving()
             load_until_served('read', [far], first=SNAPSHOT['keys'], bytes=SNAPSHOT['bytes'])
             yield time.monotonic() - start
+            if not any(re.search(r'zk_snap_count\s+[1-9]', member.ask('mntr')) for member in near):
+                raise OSError('the far member has caught up without a snapshot')
 
             if isinstance(product, Quorate):  # ZooKeeper elects by id
                 yield sum(far_stays_leader(far, near) for _ in range(ELECTIONS))
