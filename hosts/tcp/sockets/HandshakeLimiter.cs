@@ -28,6 +28,9 @@ internal sealed class HandshakeLimiter(int max, TimeSpan timeoutWhenFull)
     private readonly FairSlots<HandshakeSlot> _slots = new(max, timeoutWhenFull);
     private Task _lastInLine = Task.CompletedTask;
 
+    /// <summary>Whether a handshake waits for its turn.</summary>
+    public bool HasWaiting => !Volatile.Read(ref _lastInLine).IsCompleted;
+
     /// <summary>Counts a new handshake. Returns null if there are too many.</summary>
     public HandshakeSlot? Begin(Socket socket, bool isNext = true)
     {
@@ -41,7 +44,7 @@ internal sealed class HandshakeLimiter(int max, TimeSpan timeoutWhenFull)
     /// <summary>Counts a new handshake as soon as it has its turn. If it were refused, the most frequent caller would win.</summary>
     public async ValueTask<HandshakeSlot> BeginInTurn(Socket socket, CancellationToken cancel)
     {
-        var turn = Begin(socket, isNext: _lastInLine.IsCompleted);
+        var turn = Begin(socket, isNext: !HasWaiting);
         if (turn is not null)
             return turn;
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

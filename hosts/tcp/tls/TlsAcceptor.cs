@@ -15,36 +15,22 @@ namespace Quorate.Hosts.Tcp;
 /// A handshake is the expensive part of a connection, so their number and duration are limited. A connection that sends nothing costs no
 /// CPU time. It does not count as a handshake, and is closed after <see cref="SilenceMax"/>.
 /// </remarks>
-internal sealed class TlsAcceptor
+/// <exception cref="StartRefusedException">A file cannot be used.</exception>
+internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, int handshakesMax, ILogger log)
 {
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(3);
 
     /// <summary>The timeout of a handshake while others wait.</summary>
     private static readonly TimeSpan TimeoutWhenFull = TimeSpan.FromSeconds(2);
 
-    private readonly TlsOptions _options;
-    private readonly TimeSpan _timeout;
-    private readonly ILogger _log;
-    private readonly int _handshakesMax;
-    private readonly HandshakeLimiter _handshakes;
-
-    /// <summary>Reads the certificates.</summary>
-    /// <exception cref="StartRefusedException">A file cannot be used.</exception>
-    public TlsAcceptor(TlsOptions options, TimeSpan waitMax, int handshakesMax, ILogger log)
-    {
-        _timeout = waitMax;
-        _handshakesMax = handshakesMax;
-        _handshakes = new(handshakesMax, TimeoutWhenFull);
-        _log = log;
-        _options = options;
-        Certificates = TlsCertificates.Read(options, "ssl.");
-    }
-
     /// <summary>The certificates.</summary>
-    public Reloadable<TlsCertificates> Certificates { get; }
+    public Reloadable<TlsCertificates> Certificates { get; } = TlsCertificates.Read(options, "ssl.");
+
+    /// <summary>The handshakes in progress.</summary>
+    public HandshakeLimiter Handshakes { get; init; } = new(handshakesMax, TimeoutWhenFull);
 
     /// <summary>Returns whether a client begins with TLS, on a port that accepts both.</summary>
-    public Task<bool> IsWanted(Socket socket) => HandshakeStream.Begins(socket, _timeout);
+    public Task<bool> IsWanted(Socket socket) => HandshakeStream.Begins(socket, timeout);
 
     /// <summary>Runs a TLS handshake. If it fails, closes the socket and returns null.</summary>
     public async Task<(Transport Transport, ReadOnlyMemory<byte> Vouched)?> Handshake(
@@ -52,7 +38,7 @@ internal sealed class TlsAcceptor
     {
         var below = new HandshakeStream(socket);
         var stream = new SslStream(below);
-        var handshake = new TlsHandshake(_options, Certificates, "it has no certificate (ssl.clientAuth=need)");
+        var handshake = new TlsHandshake(options, Certificates, "it has no certificate (ssl.clientAuth=need)");
         HandshakeSlot? turn = null;
         var waits = false;
         try
@@ -60,17 +46,17 @@ internal sealed class TlsAcceptor
             using var late = new CancellationTokenSource(Silence);
             await stream.AuthenticateAsServerAsync(async (_, _, _, cancel) =>
             {
-                late.CancelAfter(_timeout);
+                late.CancelAfter(timeout);
                 waits = true;
-                turn = await _handshakes.BeginInTurn(socket, cancel);
+                turn = await Handshakes.BeginInTurn(socket, cancel);
                 waits = false;
                 return handshake.AuthenticationOptions();
             }, null, late.Token);
             below.IsEstablished = true;
-            await handshake.Complete(_options.VerifiesClientHosts ? remote.Address : null, late.Token);
+            await handshake.Complete(options.VerifiesClientHosts ? remote.Address : null, late.Token);
             handshake.Recheck(() => !socket.SafeHandle.IsClosed, fault =>
             {
-                HostLog.ClientRefused(_log, remote, fault);
+                HostLog.ClientRefused(log, remote, fault);
                 socket.Dispose();
             });
             return (new TlsTransport(socket, stream), IdentitiesOf(stream.RemoteCertificate));
@@ -80,20 +66,20 @@ internal sealed class TlsAcceptor
             if (waits || turn is { IsEvicted: true })
             {
                 refused.Add();
-                handshake.Refuse($"the limit of {_handshakesMax} TLS handshakes is reached (quorate.maxTlsHandshakes)");
+                handshake.Refuse($"the limit of {handshakesMax} TLS handshakes is reached (quorate.maxTlsHandshakes)");
             }
             if (Explain(handshake, e) is { } fault)
-                HostLog.ClientRefused(_log, remote, fault);
+                HostLog.ClientRefused(log, remote, fault);
             await stream.DisposeAsync();
             return null;
         }
         finally
         {
-            _handshakes.End(turn);
+            Handshakes.End(turn);
         }
     }
 
-    private TimeSpan Silence => _timeout < SilenceMax ? _timeout : SilenceMax;
+    private TimeSpan Silence => timeout < SilenceMax ? timeout : SilenceMax;
 
     /// <summary>
     /// Returns the log message for a failed handshake; null if the client disconnected before it began one, as port scans and health checks
@@ -105,7 +91,7 @@ internal sealed class TlsAcceptor
             return refusal;
         if (problem is OperationCanceledException)
             return string.Create(CultureInfo.InvariantCulture,
-                $"it did not complete the TLS handshake within {(handshake.HasBegun ? _timeout : Silence).TotalSeconds} s");
+                $"it did not complete the TLS handshake within {(handshake.HasBegun ? timeout : Silence).TotalSeconds} s");
         if (handshake.HasBegun)
             return $"the TLS handshake failed: {problem.GetBaseException().Message.TrimEnd('.')}";
         return problem is AuthenticationException ? "it does not use TLS on a port with TLS" : null;

@@ -61,6 +61,40 @@ public sealed class TlsFloodTests : IDisposable
         Assert.InRange(await RejectedConnections.Ask(server.Port, Cancel) ?? 0, 1, Handshakes + 1);
     }
 
+    /// <summary>No time frees the only slot, so the result does not depend on the speed of the machine.</summary>
+    [Fact]
+    public async Task A_silent_connection_takes_no_slot_and_a_client_waits_for_one()
+    {
+        using var own = _certificates.Issue("CN=server");
+        var options = new TlsOptions { KeyStore = _folder.Write("server.pem", Certificates.Pem(own)), Clients = ClientCertificates.None };
+        var acceptor = new TlsAcceptor(options, TimeSpan.FromHours(1), 1, _log) { Handshakes = new(1, TimeSpan.MaxValue) };
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var silent = await Connect();
+        _ = acceptor.Handshake(silent.Accepted, (IPEndPoint)silent.Caller.LocalEndPoint!, null!);
+        var stalled = acceptor.Handshakes.Begin((await Connect()).Accepted);
+        Assert.NotNull(stalled);
+
+        var (caller, accepted) = await Connect();
+        await using var tls = new SslStream(new NetworkStream(caller));
+        var calling = tls.AuthenticateAsClientAsync(Options(), Cancel);
+        var accepting = acceptor.Handshake(accepted, (IPEndPoint)caller.LocalEndPoint!, null!);
+        while (!acceptor.Handshakes.HasWaiting && !accepting.IsCompleted)
+            await Task.Delay(10, Cancel);
+        Assert.False(accepting.IsCompleted);
+        acceptor.Handshakes.End(stalled);
+        await calling;
+        Assert.NotNull(await accepting);
+
+        async Task<(Socket Caller, Socket Accepted)> Connect()
+        {
+            _silent.Add(new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
+            await _silent[^1].ConnectAsync(listener.LocalEndpoint, Cancel);
+            _silent.Add(await listener.AcceptSocketAsync(Cancel));
+            return (_silent[^2], _silent[^1]);
+        }
+    }
+
     /// <summary>Returns the first TLS message of a client.</summary>
     private async Task<byte[]> Hello()
     {
