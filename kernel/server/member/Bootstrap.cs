@@ -255,7 +255,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
             ? $"Member {from} belongs to an ensemble of {membership}, which does not include this member. "
                 + $"Add this member on the machine of member {from}: quorate members add"
             : $"Member {from} belongs to an ensemble where member {_settings.Id} has another data folder. "
-                + $"If the disk of this one was lost, accept it on the machine of member {from}: quorate members replace {_settings.Id}");
+                + $"Only a majority can accept this one. Run quorate status on the machine of member {from}: it says what to do.");
     }
 
     /// <summary>Keeps an obstacle for reports, and logs the first one of its kind.</summary>

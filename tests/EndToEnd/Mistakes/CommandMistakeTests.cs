@@ -88,8 +88,10 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator[2].Start();
         await _operator[3].Start();
         await _operator.Reads(at: 1, "finds other data folders at 2, 3");
-        Assert.DoesNotContain("members replace", string.Concat((await _operator[1].Status()).Problems), StringComparison.Ordinal);
+        await _operator.Reads(at: 2, "where member 2 has another data folder");
+        foreach (var id in (int[])[1, 2])
+            Assert.DoesNotContain("members replace", string.Concat((await _operator[id].Status()).Problems), StringComparison.Ordinal);
         await _operator.Follow(at: 1, await _operator.Refused(at: 1, "members", "replace", "2"));
-        await _operator.Recovers(at: 1, "lost majority");
+        await _operator.Recovers(at: 2, "lost majority");
     }
 }

@@ -57,8 +57,8 @@ internal sealed class LiteralOperator : IAsyncDisposable
             Of(words).Files["data"] is var former && Of(words).Data != former ? () => Mount(Of(words), former) : null),
         ("replace", @"If it is lost, accept the new one: quorate (members replace (\d))", (at, words) =>
             this[Number(words.Groups[2])].IsLost ? () => Run(at, words.Groups[1].Value.Split(' ')) : null),
-        ("replace", @"accept it on the machine of member (\d): quorate (members replace \d)", (at, words) =>
-            at.IsLost ? () => Run(Of(words), words.Groups[2].Value.Split(' ')) : null),
+        ("same setting", @"The members differ in (\S+): .* at member (\d)\. .* Make it the same on all members", (_, words) =>
+            Align(words.Groups[1].Value, this[1].Settings.GetValueOrDefault(words.Groups[1].Value), among: 3)),
         ("start", @"Member (\d) is not connected.*\. Start it\.|Server (\d) cannot be reached .* start it first", (_, words) =>
             Of(words) is { IsRunning: false } it ? it.Start : null),
         ("add", @"quorate members add ""server\.(\d)=(HOST:PEERPORT:ELECTIONPORT|[\d.:]+);CLIENTPORT""", (_, words) =>
@@ -139,7 +139,8 @@ internal sealed class LiteralOperator : IAsyncDisposable
                     await act();
                     return true;
                 }
-        return false;
+        return Regex.Match(string.Concat(messages), @"Run quorate status on the machine of member (\d)") is { Success: true } other
+            && await TryFollow(Of(other), await Problems(Of(other)));
     }
 
     private async Task<bool> AreAllWell()
@@ -196,9 +197,9 @@ internal sealed class LiteralOperator : IAsyncDisposable
     }
 
     /// <summary>Gives a setting the usual value on the machine that has another one.</summary>
-    private Func<Task>? Align(string key, string? usual)
+    private Func<Task>? Align(string key, string? usual, int among = 4)
     {
-        if (_machines.Find(machine => machine.Settings.GetValueOrDefault(key) != usual) is not { } odd)
+        if (_machines[..among].Find(machine => machine.Settings.GetValueOrDefault(key) != usual) is not { } odd)
             return null;
         if (usual is null)
             odd.Settings.Remove(key);
