@@ -60,7 +60,7 @@ internal sealed record ConfigValue(string Key, string Value, string Origin)
     {
         try
         {
-            return File.ReadAllText(Text("a file")).TrimEnd('\r', '\n');
+            return ReadText(Text("a file")).TrimEnd('\r', '\n');
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -73,13 +73,26 @@ internal sealed record ConfigValue(string Key, string Value, string Origin)
     {
         try
         {
-            return File.ReadAllText(path);
+            return ReadText(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new StartRefusedException(
                 $"{name ?? path} cannot be read: {e.Message} It must be a file that the user {Environment.UserName} may read.", e);
         }
+    }
+
+    /// <summary>Reads a file that belongs to the configuration. A pipe would block the reader, and a device may never end.</summary>
+    /// <exception cref="IOException">It is no plain file, is too large, or cannot be read.</exception>
+    public static byte[] ReadBytes(string path) =>
+        FileStatus.Of(path) is { IsRegular: false, IsFolder: false } ? throw new IOException("It is a pipe or a device.")
+        : new FileInfo(path) is { Exists: true, Length: > 64 << 20 } ? throw new IOException("It is larger than 64 MiB.")
+        : File.ReadAllBytes(path);
+
+    private static string ReadText(string path)
+    {
+        using var reader = new StreamReader(new MemoryStream(ReadBytes(path)));
+        return reader.ReadToEnd();
     }
 
     /// <summary>Reads a comma-separated list. Trims the elements and omits empty ones.</summary>

@@ -39,7 +39,7 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
     {
         try
         {
-            var keys = KeysOfService(File.ReadAllBytes(_keyTab));
+            var keys = KeysOfService(ConfigValue.ReadBytes(_keyTab));
             lock (Gate)
             {
                 if (keys.AsSpan().SequenceEqual(_registered))

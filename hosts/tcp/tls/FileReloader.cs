@@ -12,13 +12,16 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
     private static readonly TimeSpan WarningInterval = TimeSpan.FromDays(1);
 
     private readonly Lock _gate = new();
-    private readonly CancellationTokenSource _stopping = new();
+    private readonly PeriodicTimer _timer = new(Interval);
+
+    /// <summary>The values that are read from files.</summary>
+    public IReadOnlyList<Reloadable> Values => values;
 
     /// <summary>Begins to watch the files.</summary>
     public void Start()
     {
         if (values.Count > 0)
-            _ = Run(_stopping.Token);
+            _ = Run();
     }
 
     /// <summary>When the first certificate expires; null if there is none.</summary>
@@ -35,35 +38,21 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
     /// <summary>Reads all files that have changed, because an operator has asked for it.</summary>
     public void Reload() => Reload(isRequested: true);
 
-    public void Dispose()
-    {
-        if (_stopping.IsCancellationRequested)
-            return;
-        _stopping.Cancel();
-        _stopping.Dispose();
-    }
+    public void Dispose() => _timer.Dispose();
 
-    private async Task Run(CancellationToken stopping)
+    private async Task Run()
     {
-        using var timer = new PeriodicTimer(Interval);
         var nextWarning = DateTimeOffset.MinValue;
-        try
+        do
         {
-            do
-            {
-                Reload(isRequested: false);
-                if (DateTimeOffset.UtcNow < nextWarning)
-                    continue;
-                nextWarning = DateTimeOffset.UtcNow + WarningInterval;
-                foreach (var warning in Warnings())
-                    HostLog.CertificateExpires(log, warning);
-            }
-            while (await timer.WaitForNextTickAsync(stopping));
+            Reload(isRequested: false);
+            if (DateTimeOffset.UtcNow < nextWarning)
+                continue;
+            nextWarning = DateTimeOffset.UtcNow + WarningInterval;
+            foreach (var warning in Warnings())
+                HostLog.CertificateExpires(log, warning);
         }
-        catch (OperationCanceledException)
-        {
-            // The server has stopped.
-        }
+        while (await _timer.WaitForNextTickAsync());
     }
 
     private void Reload(bool isRequested)

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A value that is read from files, and can be read again while it is in use.</summary>
-internal abstract class Reloadable
+internal abstract class Reloadable(string source, bool isWatched)
 {
     private TaskCompletionSource _round = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -11,10 +11,10 @@ internal abstract class Reloadable
     public string? Problem { get; protected set; }
 
     /// <summary>The configuration key and the main file, for the log.</summary>
-    public abstract string Source { get; }
+    public string Source => source;
 
     /// <summary>Whether the value is read again as soon as a file has changed, without a request of an operator.</summary>
-    public abstract bool IsWatched { get; }
+    public bool IsWatched => isWatched;
 
     /// <summary>Reads the value again if a file has changed. If that fails, the former value stays.</summary>
     /// <returns>Whether there is a new value.</returns>
@@ -49,7 +49,7 @@ internal abstract class Reloadable
 /// <param name="read">Reads the value.</param>
 /// <param name="check">Returns why a value must not replace the one in use, which comes first; null if it may.</param>
 internal sealed class Reloadable<T>(string source, string?[] files, bool isWatched, Func<T> read, Func<T, T, string?>? check = null)
-    : Reloadable
+    : Reloadable(source, isWatched)
     where T : class
 {
     private byte[] _digest = DigestOf(files);   // before the value, so that a change in between is noticed
@@ -57,10 +57,6 @@ internal sealed class Reloadable<T>(string source, string?[] files, bool isWatch
 
     /// <summary>The current value.</summary>
     public T Current => _current;
-
-    public override string Source => source;
-
-    public override bool IsWatched => isWatched;
 
     public override bool Reload()
     {
@@ -99,7 +95,7 @@ internal sealed class Reloadable<T>(string source, string?[] files, bool isWatch
             try
             {
                 if (file is not null)
-                    all.AppendData(SHA256.HashData(File.ReadAllBytes(file)));
+                    all.AppendData(SHA256.HashData(ConfigValue.ReadBytes(file)));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

@@ -73,7 +73,7 @@ internal static class Revocation
         where name.TagNo == GeneralName.UniformResourceIdentifier
         select name.Name.ToString();
 
-    /// <summary>Keeps the newest answer: whoever can forge HTTP could repeat a signed one from before a revocation.</summary>
+    /// <summary>Keeps the newest answer: an attacker who can forge HTTP could repeat a signed one from before a revocation.</summary>
     private static CachedLookup<Answer> Lookup(string url, Func<Task<Answer>> query)
     {
         Answer? newest = null;

@@ -1,4 +1,6 @@
+using System.Net;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Quorate.Hosts.Tcp;
@@ -32,6 +34,9 @@ internal sealed class TlsCertificates
         using var chain = Build(_chain, []);
         var needed = chain.ChainElements.Take(TrustAnchors.Verify(chain).Length).Select(static element => element.Certificate);
         _firstToExpire = needed.Prepend(own).MinBy(static certificate => certificate.NotAfter)!;
+        if (TryHandshake(options) is { } fault)
+            throw new StartRefusedException($"{prefix}keyStore.location={options.KeyStore}: no TLS handshake succeeds with {own.Subject} "
+                + $"({fault}). Use ECDSA, or RSA with 2048 bits or more, signed with SHA-256. {prefix}ciphersuites must fit the key.");
     }
 
     /// <summary>The server's certificate with its key.</summary>
@@ -83,9 +88,41 @@ internal sealed class TlsCertificates
     public string? DescribeExpiry(DateTimeOffset now)
     {
         var when = FormattableString.Invariant($"{(Expires <= now ? "has expired" : "expires")} on {Expires.UtcDateTime:yyyy-MM-dd}");
-        return Expires > now + WarnBefore ? null
+        return _chain[0].NotBefore > now ? "the certificate is not valid yet. Check the clock, or replace the file."
+            : Expires > now + WarnBefore ? null
             : _firstToExpire == _chain[0] ? $"the certificate {when}. Replace the file; the server reads it again."
             : $"its authority {_firstToExpire.Subject} {when}. Change the authority: {Guide}.";
+    }
+
+    /// <summary>Returns why a handshake with this server itself fails, or null. Only the system knows which keys it refuses.</summary>
+    private string? TryHandshake(TlsOptions options)
+    {
+        try
+        {
+            using var listener = new TcpListener(IPAddress.Loopback, 0);
+            listener.Start();
+            using var caller = new TcpClient(AddressFamily.InterNetwork);
+            caller.Connect((IPEndPoint)listener.LocalEndpoint);
+            using SslStream client = new(caller.GetStream()), server = new(new NetworkStream(listener.AcceptSocket(), ownsSocket: true));
+            _ = client.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
+            {
+                CipherSuitesPolicy = options.CipherSuites,
+                CertificateChainPolicy = Policy,
+                RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate is not null,
+            }).ContinueWith(static failed => failed.Exception, TaskScheduler.Default);
+            server.AuthenticateAsServerAsync(new SslServerAuthenticationOptions
+            {
+                ServerCertificateContext = Own,
+                EnabledSslProtocols = options.Protocols,
+                CipherSuitesPolicy = options.CipherSuites,
+            }).WaitAsync(PeerLinks.HandshakeTimeout).GetAwaiter().GetResult();
+            return null;
+        }
+        catch (Exception e)
+        {
+            // A busy machine, or one without a loopback address, says nothing about the certificate.
+            return e is SocketException or IOException or TimeoutException ? null : e.GetBaseException().Message.TrimEnd('.');
+        }
     }
 
     private X509Chain Build(X509Certificate2[] certificates, string[] usages)

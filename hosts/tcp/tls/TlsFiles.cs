@@ -33,7 +33,7 @@ internal static partial class TlsFiles
     {
         try
         {
-            var bytes = File.ReadAllBytes(path);
+            var bytes = ConfigValue.ReadBytes(path);
             var all = bytes switch
             {
                 [0xfe, 0xed, 0xfe, 0xed, ..] => Jks(bytes, password, key, wantsKey),

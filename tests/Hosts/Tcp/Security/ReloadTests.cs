@@ -1,5 +1,7 @@
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
@@ -138,6 +140,47 @@ public sealed class ReloadTests : IDisposable
         Assert.Contains(
             (await port.Server.Server.Operators!.Status()).Problems,
             problem => problem.Contains("CN=next does not name localhost", StringComparison.Ordinal));
+    }
+
+    /// <summary>The system refuses the short key, and the cipher suite needs ECDSA.</summary>
+    [Theory]
+    [InlineData(1024, "")]
+    [InlineData(2048, "ssl.ciphersuites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384")]
+    public async Task A_certificate_with_which_no_handshake_succeeds_is_not_used(int bits, string settings)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs the rules of OpenSSL");
+        await using var port = new TlsPort();
+        await port.Start(settings);
+        using var key = RSA.Create(bits);
+        var request = new CertificateRequest("CN=localhost", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        var authority = port.Authority.Authority;
+        using var issued = request.Create(authority.SubjectName, X509SignatureGenerator.CreateForECDsa(authority.GetECDsaPrivateKey()!),
+            authority.NotBefore, authority.NotAfter, [1]);
+        port.Folder.Write("server.pem", $"{issued.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}");
+        port.Server.Server.ReloadFiles();
+        Assert.Contains(
+            (await port.Server.Server.Operators!.Status()).Problems,
+            static problem => problem.Contains("no TLS handshake succeeds with CN=localhost", StringComparison.Ordinal));
+        Assert.True(await port.Serves(TlsPort.As(port.Authority.Issue("CN=client"))));
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("mkfifo"), InlineData("ln -s /dev/zero")]
+    public async Task A_pipe_or_a_device_in_the_place_of_a_watched_file_is_reported(string make)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs pipes and devices");
+        var cancel = TestContext.Current.CancellationToken;
+        using var own = _authority.Issue("CN=own");
+        Reloadable[] values =
+        [
+            PeerSecrets.Read(_folder.Write("secret", Old)), DigestFile.Read(_folder.Write("users", ""), "SHA1"),
+            SaslAccounts.Read(new() { JaasFile = _folder.Write("jaas", "Server { Digest required user_bob=\"pw\"; };") }),
+            TlsCertificates.Read(new() { KeyStore = _folder.Write("key", Certificates.Pem(own)) }, "ssl."),
+        ];
+        await Script.Run(new("sh", ["-c", $"for file in {_folder.Path}/*; do rm $file; {make} $file; done"]), cancel);
+        using var files = new FileReloader(values, _log);
+        await Task.Run(files.Reload, cancel).WaitAsync(cancel);
+        Assert.Equal(values.Length, files.Warnings().Count(static it => it.Contains("is a pipe or a device", StringComparison.Ordinal)));
     }
 
     [Fact]
