@@ -36,7 +36,7 @@ internal static class TaskWaits
         }
     }
 
-    /// <summary>Fails a task for which nobody may be waiting, and marks its exception as observed.</summary>
+    /// <summary>Fails a task that its caller may have abandoned, and marks its exception as observed.</summary>
     public static void FailObserved<T>(this TaskCompletionSource<T> waiting, Exception problem)
     {
         waiting.TrySetException(problem);

@@ -1,12 +1,13 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 
 /// <summary>Parses and runs a command line, of the process or in quorate shell.</summary>
 internal static class CommandLines
 {
-    private const int Failed = 2;
+    private const int Refused = 1, Failed = 2;
 
     /// <summary>By default the parser replaces each word that begins with @ by the content of a file, also the data for a znode.</summary>
     public static ParserConfiguration Literal { get; } = new() { ResponseFileTokenReplacer = null };
@@ -19,7 +20,16 @@ internal static class CommandLines
             mistake.ShowHelp = false;
         try
         {
-            return await parsed.InvokeAsync(new() { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
+            var code = await parsed.InvokeAsync(new() { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
+            if (Terminal.Failure is not { } failure)
+                return code;
+            await Console.Error.WriteLineAsync($"quorate: {failure}");
+            return code == 0 ? Failed : code;
+        }
+        catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)
+        {
+            await Console.Error.WriteLineAsync($"quorate: {e.Message}");
+            return Refused;
         }
         catch (Exception e)
         {

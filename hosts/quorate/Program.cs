@@ -14,6 +14,7 @@ using Quorate.Cli.Shell;
 Set("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", 1);
 Set("DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT", Math.Max(1, Environment.ProcessorCount / 4));
 
+Terminal.ReserveStreams();
 // Each job waits for its guard, which needs none of the other commands.
 if (args is [JobGuard.Name, ..])
     return await CommandLines.Run(JobGuard.Command().Parse(args, CommandLines.Literal));

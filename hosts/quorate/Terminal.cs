@@ -7,11 +7,30 @@ namespace Quorate.Cli;
 /// <remarks>WriteLine writes exactly one line, so that a name or a message cannot forge another. Write keeps line breaks.</remarks>
 internal static class Terminal
 {
+    /// <summary>Why text has not reached the standard output, and what to do; null if all has.</summary>
+    public static string? Failure { get; private set; }
+
+    /// <summary>Fills the descriptors of closed standard streams. Otherwise the next file or socket would get their output.</summary>
+    public static void ReserveStreams()
+    {
+        while (File.Exists("/dev/null"))
+        {
+            using var filler = File.OpenHandle("/dev/null");   // for reading, so that a write still fails
+            if (filler.DangerousGetHandle() > 2)
+                return;
+            filler.SetHandleAsInvalid();
+        }
+    }
+
+    /// <summary>Describes a failed write to the standard output.</summary>
+    public static string Describe(Exception failure) =>
+        $"The standard output cannot be written: {failure.GetBaseException().Message.TrimEnd('.')}. Check where you send it.";
+
     /// <summary>Begins to escape. Call this first.</summary>
     public static void EscapeOutput()
     {
-        Console.SetOut(new EscapingWriter(WriterOf(Console.OpenStandardOutput())));
-        Console.SetError(new EscapingWriter(WriterOf(Console.OpenStandardError())));
+        Console.SetOut(new EscapingWriter(WriterOf(Console.OpenStandardOutput()), static e => Failure = Describe(e)));
+        Console.SetError(new EscapingWriter(WriterOf(Console.OpenStandardError()), failed: null));
     }
 
     /// <summary>Lets a library draw on the standard output until the result is disposed. The caller escapes what it shows.</summary>
@@ -32,18 +51,31 @@ internal static class Terminal
         public void Dispose() => Console.SetOut(escaping);
     }
 
-    private sealed class EscapingWriter(TextWriter output) : TextWriter
+    /// <summary>A writer that never throws: a report that cannot be printed must not interrupt the work.</summary>
+    private sealed class EscapingWriter(TextWriter output, Action<Exception>? failed) : TextWriter
     {
         public override Encoding Encoding => output.Encoding;
 
-        public override void Write(string? value) => output.Write(PrintableText.Escape(value ?? "", keepsLines: true));
+        public override void Write(string? value) => Send(PrintableText.Escape(value ?? "", keepsLines: true));
 
         public override void Write(char value) => Write(value.ToString());
 
         public override void Write(char[] buffer, int index, int count) => Write(new string(buffer, index, count));
 
-        public override void WriteLine() => output.WriteLine();
+        public override void WriteLine() => Send(NewLine);
 
-        public override void WriteLine(string? value) => output.Write(PrintableText.Escape(value ?? "") + NewLine);
+        public override void WriteLine(string? value) => Send(PrintableText.Escape(value ?? "") + NewLine);
+
+        private void Send(string text)
+        {
+            try
+            {
+                output.Write(text);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)   // ulimit -f
+            {
+                failed?.Invoke(e);
+            }
+        }
     }
 }

@@ -10,6 +10,14 @@ internal static class ValueOption
     public static Option<T> Of<T>(string name, string valueName, string description, Func<T>? byDefault = null) =>
         new(name) { HelpName = valueName, Description = description, DefaultValueFactory = byDefault is null ? null : _ => byDefault() };
 
+    /// <summary>Creates the required option --to.</summary>
+    public static Option<string> To(string valueName, string description) =>
+        new("--to") { HelpName = valueName, Description = description, Required = true };
+
+    /// <summary>Creates the option --dataLogDir, for a command that reads the files of a member.</summary>
+    public static Option<string?> Journal() =>
+        Of<string?>("--dataLogDir", "DIR", "Folder of the journal, if the command reads it and it is not the data folder.");
+
     /// <summary>Creates the option --wait, for up to a day.</summary>
     public static Option<int> Wait(string description, int byDefault, int least)
     {

@@ -38,7 +38,6 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     private ControlSocket? _control;
     private FileReloader? _files;
     private RecordingWriter? _recording;
-    private LoggerTrace? _trace;
 
     /// <summary>The endpoints for clients after the start: plain, then TLS.</summary>
     public IReadOnlyList<IPEndPoint> Endpoints => _listeners?.Clients ?? [];
@@ -63,6 +62,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
 
     /// <summary>When the first certificate of the server expires; null if it has none.</summary>
     internal DateTimeOffset? CertificateExpiry => _files?.FirstExpiry;
+
+    /// <summary>The position of the audit log.</summary>
+    internal AuditCursor Audit { get; } = new();
 
     /// <summary>The latest leaders. Read them with <see cref="Queries"/>.</summary>
     internal LeaderHistory Leaders { get; } = new();
@@ -118,11 +120,14 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         var files = new DiskFiles(_folder.Path, _folder.LogPath, settings.SegmentBytes, options.SlowFlush, log);
         _disk = new(files, _mailbox);
         _backups = new(_mailbox);
-        _trace = new(log, _clientLog, Leaders, options.AuditsRequests ? _folder.Path : null);
-        var server = new Server(settings, options.Limits, Seed(), _trace);
+        if (options.AuditsRequests && Audit.Open(_folder.Path) is > 0 and var unwritten)
+            HostLog.Note(log, LogLevel.Error, $"The audit log lacks up to {unwritten} lines: the last process ended before it had written "
+                + "them. Those of writes that it had not begun to write follow from the journal, unless a snapshot has replaced them.");
+        var trace = new LoggerTrace(log, _clientLog, Leaders, options.AuditsRequests ? Audit : null);
+        var server = new Server(settings, options.Limits, Seed(), trace);
         Queries = new(_mailbox);
         var runner = new BatchRunner(
-            server, options, _disk, _meters, _backups, Queries, _links, _listeners, services, sasl, Record(_trace));
+            server, options, _disk, _meters, _backups, Queries, _links, _listeners, services, sasl, Record(trace));
         _kernel = new(runner, _mailbox, log, lastRead: () => files.PathOrFolder(_disk.LastRead));
         _disk.Start();
         _kernel.Start();
@@ -134,7 +139,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             throw new StartRefusedException(await _kernel.Ended ?? "The server stopped while it was starting.");
         }
         await TakePorts(runner, cancellationToken);
-        var host = new HostReporter(_folder, _files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options.Settings.Priority);
+        var host = new HostReporter(_folder, _files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options);
         if (_links is not null)
             _ = host.Run(_kernel.Ended);
         Operators = new(Queries, _mailbox, _folder, host, options, _listeners, _links);
@@ -156,7 +161,6 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         try
         {
             await _kernel.Ended.WaitAsync(options.StopTimeout, cancellationToken);
-            _trace!.SaveAudited();
             _listeners!.Dispose();
             if (_links is not null)
                 await _links.Disconnect(FramesTimeout);
@@ -182,6 +186,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _backups?.Dispose();
         _recording?.Dispose();
         _meters.Dispose();
+        Audit.Dispose();
         _folder?.Dispose();
     }
 

@@ -117,5 +117,15 @@ internal sealed class DataOutput(bool isJson) : IDisposable
             Line($"owner      session {stat.EphemeralOwner}");
     }
 
-    private void Write(ReadOnlySpan<byte> bytes) => _stream.Write(bytes);
+    private void Write(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            _stream.Write(bytes);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new StartRefusedException(Terminal.Describe(e), e);
+        }
+    }
 }

@@ -25,6 +25,7 @@ internal sealed class BackupFile : IDisk
     public BackupFile(string path, bool replaces)
     {
         (_path, _replaces) = (Path.GetFullPath(path), replaces);
+        DataFolder.RefuseAsOutput(_path);
         if (Directory.Exists(_path))
             throw new StartRefusedException($"{_path} is a folder. Give the name of a file: --to FILE.");
         if (!Directory.Exists(Path.GetDirectoryName(_path)))

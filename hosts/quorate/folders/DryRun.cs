@@ -2,17 +2,13 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
+using static Quorate.Hosts.Tcp.JvmOptions;
 
 namespace Quorate.Cli;
 
 /// <summary>quorate import --dry-run: says what would not work after a move from ZooKeeper. It writes nothing.</summary>
 internal static class DryRun
 {
-    private const string Prefix = "zookeeper.";
-
-    /// <summary>The beginnings of the system properties that ZooKeeper's scripts set for its log and for JMX.</summary>
-    private static readonly string[] OfScripts = ["log.", "root.logger", "jmx.", "console."];
-
     /// <summary>Checks a member by its zoo.cfg. Returns whether everything would work.</summary>
     /// <exception cref="StartRefusedException">The files cannot be imported.</exception>
     public static bool Check(string config, ImportOptions how)
@@ -21,7 +17,8 @@ internal static class DryRun
         var processes = source.Processes();
         if (processes.Count == 0)
             Console.WriteLine("Note: No ZooKeeper process was found for this folder, so the options of its JVM were not checked.");
-        var (inFile, inJvm) = (ZooKeeperFiles.Pairs(config), processes.SelectMany(RunningZooKeeper.Properties).Where(IsSetting).ToList());
+        var inFile = ZooKeeperFiles.Pairs(config);
+        var inJvm = processes.SelectMany(RunningZooKeeper.Properties).Where(static property => IsSetting(property.Key)).ToList();
         // At ZooKeeper, a line of the file overrides only the properties that begin with "zookeeper.".
         foreach (var (key, value) in inJvm)
             if (ConfigKeys.Find(Bare(key)) is not null
@@ -68,9 +65,4 @@ internal static class DryRun
         _ = options.Peers?.SecretFile is null ? null : PeerSecrets.Read(options.Peers.SecretFile);
         _ = options.Peers?.Tls is null ? null : new PeerTls(options.Peers.Tls, options.Peers.VerifyHostNames);
     }
-
-    private static bool IsSetting((string Key, string Value) property) => ConfigKeys.Find(property.Key) is not null
-        || (property.Key != Bare(property.Key) && !OfScripts.Any(start => Bare(property.Key).StartsWith(start, StringComparison.Ordinal)));
-
-    private static string Bare(string key) => key.StartsWith(Prefix, StringComparison.Ordinal) ? key[Prefix.Length..] : key;
 }

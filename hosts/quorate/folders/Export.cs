@@ -9,7 +9,6 @@ namespace Quorate.Cli;
 /// <summary>quorate export: writes the data of an ensemble as the data folder of a ZooKeeper server.</summary>
 internal static class Export
 {
-    private const int Refused = 1;
     private const int Failed = 2;
 
     /// <summary>The default of ZooKeeper's jute.maxbuffer, in bytes.</summary>
@@ -21,17 +20,8 @@ internal static class Export
         {
             Description = "The data folder of a member on this machine, stopped or running; or a backup made by quorate snapshot.",
         };
-        var to = new Option<string>("--to")
-        {
-            Description = "The dataDir to create for ZooKeeper. It must be empty, except for a myid.",
-            HelpName = "DIR",
-            Required = true,
-        };
-        var logs = new Option<string?>("--dataLogDir")
-        {
-            Description = "Folder of the journal, if it is not the data folder. Only needed for a stopped member.",
-            HelpName = "DIR",
-        };
+        var to = ValueOption.To("DIR", "The dataDir to create for ZooKeeper. It must be empty, except for a myid.");
+        var logs = ValueOption.Journal();
         var wait = RunningMember.Wait();
         var noWait = CutoverWait.Option();
         var stopWrites = new Option<bool>("--stop-writes")
@@ -61,6 +51,8 @@ internal static class Export
     {
         try
         {
+            if (MemberFolder.IsConfig(source) && MemberFolder.Find(source) is var (data, journal))
+                (source, logs) = (Path.GetFullPath(data), logs ?? journal);
             var target = new ZooKeeperDataDir(to);
             var isRunning = Directory.Exists(source) && DataFolder.HolderOf(source) is not null;
             var isStopped = Directory.Exists(source) && !isRunning;
@@ -88,11 +80,6 @@ internal static class Export
                     + "although they were acknowledged. To lose none, export a running member with --stop-writes.");
             wait.Print(cutover, hasAllSessions: export.IsFinal && summary.IsComplete);
             return 0;
-        }
-        catch (StartRefusedException e)
-        {
-            await Console.Error.WriteLineAsync($"quorate: {e.Message}");
-            return Refused;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -13,29 +13,17 @@ namespace Quorate.Cli;
 /// <summary>quorate history: tells from the data folder of a member what happened to a znode, and who held a lock.</summary>
 internal static class History
 {
-    private const int Refused = 1;
-
     /// <summary>A running member may delete files while they are read. Then they are read again.</summary>
     private const int Attempts = 3;
 
     public static Command Command()
     {
         var path = new Argument<string>("PATH") { Description = "The path of a znode: a lock, an election, a leader's ephemeral." };
-        var folder = new Option<string?>("--dir")
-        {
-            Description = $"The data folder of a member, or its zoo.cfg. The member may be running. {MemberFolder.DefaultHelp}",
-            HelpName = "DIR",
-        };
-        var logs = new Option<string?>("--dataLogDir")
-        {
-            Description = "Folder of the journal, if it is not the data folder.",
-            HelpName = "DIR",
-        };
-        var at = new Option<DateTimeOffset?>("--at")
-        {
-            Description = "Shows only who held the lock at this time, as in 2026-12-24T03:12:00Z.",
-            HelpName = "TIME",
-        };
+        var folder = ValueOption.Of<string?>("--dir", "DIR",
+            $"The data folder of a member, or its zoo.cfg. The member may be running. {MemberFolder.DefaultHelp}");
+        var logs = ValueOption.Journal();
+        var at = ValueOption.Of<DateTimeOffset?>("--at", "TIME",
+            "Shows only who held the lock at this time, as in 2026-12-24T03:12:00Z.");
         var events = new Option<bool>("--events") { Description = "Prints every change of the znode and its descendants." };
         var json = new Option<bool>("--json") { Description = "Prints one JSON object per line." };
         var command = new Command("history", """
@@ -44,25 +32,17 @@ internal static class History
             """) { path, folder, logs, at, events, json };
         command.SetAction(parsed =>
         {
-            try
-            {
-                var (znode, place) = (parsed.GetRequiredValue(path), parsed.GetValue(folder));
-                // A folder may be a copy, whose zoo.cfg names the original.
-                var (dir, journal) = Directory.Exists(place) ? (place, null) : MemberFolder.Find(place);
-                var history = Read(znode, Path.GetFullPath(dir), Path.GetFullPath(parsed.GetValue(logs) ?? journal ?? dir));
-                using var output = new DataOutput(parsed.GetValue(json));
-                var holders = parsed.GetValue(events) ? [] : LockHolders.Of(znode, history.Events);
-                if (holders.Count > 0)
-                    Print(output, holders, parsed.GetValue(at));
-                else
-                    Print(output, history.Events, parsed.GetValue(at));
-                return 0;
-            }
-            catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)
-            {
-                Console.Error.WriteLine($"quorate: {(e is StartRefusedException ? "" : "the data folder cannot be read: ")}{e.Message}");
-                return Refused;
-            }
+            var (znode, place) = (parsed.GetRequiredValue(path), parsed.GetValue(folder));
+            // A folder may be a copy, whose zoo.cfg names the original.
+            var (dir, journal) = Directory.Exists(place) ? (place, null) : MemberFolder.Find(place);
+            var history = Read(znode, Path.GetFullPath(dir), Path.GetFullPath(parsed.GetValue(logs) ?? journal ?? dir));
+            using var output = new DataOutput(parsed.GetValue(json));
+            var holders = parsed.GetValue(events) ? [] : LockHolders.Of(znode, history.Events);
+            if (holders.Count > 0)
+                Print(output, holders, parsed.GetValue(at));
+            else
+                Print(output, history.Events, parsed.GetValue(at));
+            return 0;
         });
         return command;
     }

@@ -66,24 +66,16 @@ internal static class Import
                 TrustSnapshot = parsed.GetValue(trustSnapshot),
                 IgnoreDigests = parsed.GetValue(ignoreDigests),
             };
-            try
-            {
-                if (modes is [])
-                    return await Run(sources, parsed.GetValue(logs), parsed.GetValue(to), options, new(parsed.GetValue(noWait)), cancel);
-                if (modes is not [var mode] || sources is not [var config] || (parsed.GetValue(to) ?? parsed.GetValue(logs)) is not null
-                    || !File.Exists(config))
-                    throw new StartRefusedException($"{modes[0].Name} takes the zoo.cfg of one member, and no other folder or mode.");
-                if (mode == follow)
-                    return await new Follower(() => Serve.Configure(config, []), options).Run(it => log.Configure(it, parsed), cancel);
-                if (mode == takeOver)
-                    Follower.TakeOver(Serve.Configure(config, []));
-                return mode == takeOver || DryRun.Check(config, options) ? 0 : Refused;
-            }
-            catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)
-            {
-                await Console.Error.WriteLineAsync($"quorate: {e.Message}");
-                return Refused;
-            }
+            if (modes is [])
+                return await Run(sources, parsed.GetValue(logs), parsed.GetValue(to), options, new(parsed.GetValue(noWait)), cancel);
+            if (modes is not [var mode] || sources is not [var config] || (parsed.GetValue(to) ?? parsed.GetValue(logs)) is not null
+                || !File.Exists(config))
+                throw new StartRefusedException($"{modes[0].Name} takes the zoo.cfg of one member, and no other folder or mode.");
+            if (mode == follow)
+                return await new Follower(() => Serve.Configure(config, []), options).Run(it => log.Configure(it, parsed), cancel);
+            if (mode == takeOver)
+                Follower.TakeOver(Serve.Configure(config, []));
+            return mode == takeOver || DryRun.Check(config, options) ? 0 : Refused;
         });
         return command;
     }

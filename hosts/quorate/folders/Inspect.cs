@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using Quorate.Cli.Operator;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
@@ -7,17 +8,12 @@ namespace Quorate.Cli;
 /// <summary>quorate inspect: shows the content of a stopped server's data folder, and checks it for damage.</summary>
 internal static class Inspect
 {
-    private const int Refused = 1;
     private const int Damaged = 3;
 
     public static Command Command()
     {
-        var folder = new Argument<string>("DIR") { Description = "The data folder, or a backup file." };
-        var logs = new Option<string?>("--dataLogDir")
-        {
-            Description = "Folder of the journal, if it is not the data folder.",
-            HelpName = "DIR",
-        };
+        var folder = new Argument<string>("DIR") { Description = "The data folder, its zoo.cfg, or a backup file." };
+        var logs = ValueOption.Journal();
         var json = new Option<bool>("--json") { Description = "Print JSON." };
         var tree = new Option<bool>("--tree") { Description = "Print every znode with its Stat." };
         var records = new Option<bool>("--records")
@@ -33,10 +29,11 @@ internal static class Inspect
             """) { folder, logs, json, tree, records };
         command.SetAction(parsed =>
         {
-            var path = Path.GetFullPath(parsed.GetRequiredValue(folder));
-            if (File.Exists(path))
+            var place = Path.GetFullPath(parsed.GetRequiredValue(folder));
+            var (path, journal) = MemberFolder.IsConfig(place) ? MemberFolder.Find(place) : (place, null);
+            if (File.Exists(path = Path.GetFullPath(path)))
                 return OfBackup(path);
-            var logPath = Path.GetFullPath(parsed.GetValue(logs) ?? path);
+            var logPath = Path.GetFullPath(parsed.GetValue(logs) ?? journal ?? path);
             using var files = new ReadOnlyFiles(path, logPath);
             return Run(path, logPath, new(path, files, parsed.GetValue(records), parsed.GetValue(tree)), parsed.GetValue(json));
         });
@@ -45,51 +42,30 @@ internal static class Inspect
 
     private static int OfBackup(string path)
     {
-        try
+        var backup = BackupFile.Read(path);
+        if (backup.Summary is null)
         {
-            var backup = BackupFile.Read(path);
-            if (backup.Summary is null)
-            {
-                Console.Error.WriteLine($"quorate: {path}, {backup.Refusal}");
-                return Damaged;
-            }
-            Console.WriteLine($"Backup {path}");
-            BackupReport.Write(backup.Summary);
-            Console.WriteLine("Nothing is damaged.");
-            return 0;
+            Console.Error.WriteLine($"quorate: {path}, {backup.Refusal}");
+            return Damaged;
         }
-        catch (StartRefusedException e)
-        {
-            Console.Error.WriteLine($"quorate: {e.Message}");
-            return Refused;
-        }
+        Console.WriteLine($"Backup {path}");
+        BackupReport.Write(backup.Summary);
+        Console.WriteLine("Nothing is damaged.");
+        return 0;
     }
 
     private static int Run(string folder, string logFolder, FolderReader reader, bool json)
     {
-        try
-        {
-            RefuseEmpty(folder, logFolder);
-            RefuseHeld(folder, logFolder);
-            var report = reader.Read();
-            // No lock is held, since it would prevent a server from starting. So check that none has started.
-            RefuseHeld(folder, logFolder);
-            if (json)
-                Console.Out.WriteLines(JsonSerializer.Serialize(report, InspectJson.Default.InspectReport));
-            else
-                InspectTables.Write(report);
-            return report.Sound ? 0 : Damaged;
-        }
-        catch (StartRefusedException e)
-        {
-            Console.Error.WriteLine($"quorate: {e.Message}");
-            return Refused;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            Console.Error.WriteLine($"quorate: {folder} cannot be read: {e.Message}");
-            return Refused;
-        }
+        RefuseEmpty(folder, logFolder);
+        RefuseHeld(folder, logFolder);
+        var report = reader.Read();
+        // No lock is held, since it would prevent a server from starting. So check that none has started.
+        RefuseHeld(folder, logFolder);
+        if (json)
+            Console.Out.WriteLines(JsonSerializer.Serialize(report, InspectJson.Default.InspectReport));
+        else
+            InspectTables.Write(report);
+        return report.Sound ? 0 : Damaged;
     }
 
     private static void RefuseEmpty(string folder, string logFolder)

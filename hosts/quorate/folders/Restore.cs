@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Quorate.Cli.Operator;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 
@@ -7,18 +8,12 @@ namespace Quorate.Cli;
 /// <summary>quorate restore: creates a new data folder from a backup, for the start of a new ensemble.</summary>
 internal static class Restore
 {
-    private const int Refused = 1;
     private const int Failed = 2;
 
     public static Command Command()
     {
         var file = new Argument<string>("FILE") { Description = "A backup made by quorate snapshot, or - for standard input." };
-        var to = new Option<string>("--to")
-        {
-            Description = "The data folder to create. It must not hold data of a server.",
-            HelpName = "DIR",
-            Required = true,
-        };
+        var to = ValueOption.To("DIR", "The data folder to create. It must not hold data of a server.");
         var unconfirmed = new Option<bool>("--unconfirmed")
         {
             Description = "Accept a backup of a stopped member. Acknowledged writes that it lacks are lost.",
@@ -52,34 +47,29 @@ internal static class Restore
     private static async Task<int> Run(
         string file, string to, bool unconfirmed, bool keepSessions, CutoverWait wait, CancellationToken cancel)
     {
-        try
+        if (Directory.Exists(file) || MemberFolder.IsConfig(file))
+            throw new StartRefusedException(
+                $"{file} is no backup file. Name one. To make one of a member: quorate snapshot {file} --to FILE");
+        var backup = BackupFile.Read(file);
+        if (backup.Summary is not { } summary)
+            throw new StartRefusedException($"{file}, {backup.Refusal}");
+        if (!summary.IsConfirmed && !unconfirmed)
+            throw new StartRefusedException(
+                $"{file} comes from the stopped member {summary.Member} of the ensemble {summary.Members}. Writes that the others "
+                + "acknowledged without it are missing. To accept their loss, add --unconfirmed.");
+        var restore = new FolderRestore(backup, NewFolder.Seed(), wait.Began, keepSessions);
+        if (restore.Cutover is not { } cutover)
+            throw new StartRefusedException($"{file}: {restore.Refusal}");
+        using var folder = DataFolder.ForRestore(to);
+        await wait.Pass(cutover, cancel);
+        if (Write(restore, folder) is { } failure)
         {
-            var backup = BackupFile.Read(file);
-            if (backup.Summary is not { } summary)
-                throw new StartRefusedException($"{file}, {backup.Refusal}");
-            if (!summary.IsConfirmed && !unconfirmed)
-                throw new StartRefusedException(
-                    $"{file} comes from the stopped member {summary.Member} of the ensemble {summary.Members}. Writes that the others "
-                    + "acknowledged without it are missing. To accept their loss, add --unconfirmed.");
-            var restore = new FolderRestore(backup, NewFolder.Seed(), wait.Began, keepSessions);
-            if (restore.Cutover is not { } cutover)
-                throw new StartRefusedException($"{file}: {restore.Refusal}");
-            using var folder = DataFolder.ForRestore(to);
-            await wait.Pass(cutover, cancel);
-            if (Write(restore, folder) is { } failure)
-            {
-                await Console.Error.WriteLineAsync($"quorate: {failure} Nothing was restored; delete what was written to {folder.Path}.");
-                return Failed;
-            }
-            Print(summary, file, folder.Path);
-            wait.Print(cutover, hasAllSessions: false);
-            return 0;
+            await Console.Error.WriteLineAsync($"quorate: {failure} Nothing was restored; delete what was written to {folder.Path}.");
+            return Failed;
         }
-        catch (StartRefusedException e)
-        {
-            await Console.Error.WriteLineAsync($"quorate: {e.Message}");
-            return Refused;
-        }
+        Print(summary, file, folder.Path);
+        wait.Print(cutover, hasAllSessions: false);
+        return 0;
     }
 
     private static string? Write(FolderRestore restore, DataFolder folder)

@@ -8,24 +8,14 @@ namespace Quorate.Cli;
 /// <summary>quorate snapshot: makes a backup of a running ensemble through any of its members, or of a single stopped member.</summary>
 internal static class Snapshot
 {
-    private const int Refused = 1;
     private const int Failed = 2;
 
     public static Command Command()
     {
         var folder = new Argument<string?>("PATH") { Description = "The same as --dir.", Arity = ArgumentArity.ZeroOrOne };
         var dir = MemberFolder.Option();
-        var to = new Option<string>("--to")
-        {
-            Description = "The file to create, a pipe, or - for standard output.",
-            HelpName = "FILE",
-            Required = true,
-        };
-        var logs = new Option<string?>("--dataLogDir")
-        {
-            Description = "Folder of the journal, if it is not the data folder. Only needed for a stopped member.",
-            HelpName = "DIR",
-        };
+        var to = ValueOption.To("FILE", "The file to create, a pipe, or - for standard output.");
+        var logs = ValueOption.Journal();
         var wait = RunningMember.Wait();
         var force = new Option<bool>("--force") { Description = "Replace FILE if it exists, once the new backup is complete." };
         var command = new Command("snapshot", """
@@ -70,11 +60,6 @@ internal static class Snapshot
             BackupReport.Write(summary);
             ReportRows.Write("restore it", $"quorate restore {(pipe is null ? to : "FILE")} --to NEWDIR");
             return 0;
-        }
-        catch (StartRefusedException e)
-        {
-            await Console.Error.WriteLineAsync($"quorate: {e.Message}");
-            return Refused;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -52,7 +52,10 @@ internal static class MemberFolder
         return File.Exists(config) ? Read(config) : (place, null);
     }
 
+    /// <summary>Whether a path is a configuration, for commands that also take a backup file.</summary>
+    public static bool IsConfig(string path) => Path.GetExtension(path) is ".cfg" or ".properties" && File.Exists(path);
+
     private static (string DataDir, string? DataLogDir) Read(string config) => ZooKeeperFiles.Folders(config) is ({ } data, var journal)
         ? (data, journal)
-        : throw new StartRefusedException($"{config} does not set dataDir. Name the data folder: --dir PATH.");
+        : throw new StartRefusedException($"{config} does not set dataDir. Name the data folder instead.");
 }

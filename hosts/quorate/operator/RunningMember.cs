@@ -212,8 +212,9 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
                         $"This user may not use {_path.Path}. Run the command as the user of the server: sudo -u USER quorate ...", e);
                 if (_waited.Elapsed > waitMax)
                     throw new StartRefusedException(
-                        $"No server answers at {_path.Path}: {e.Message}. Either the server is still starting, or it has no socket there "
-                        + "and its log says why.", e);
+                        $"No server answers at {_path.Path}: {(File.Exists(_path.Path) ? e.Message : "the socket does not exist")}. If the "
+                        + "server is still starting, wait. Otherwise the socket was deleted, or the log says why there is none. A restart "
+                        + "creates it; first check with quorate status on another member that the ensemble survives that.", e);
             }
             await Task.Delay(RetryEvery, cancel);
         }

@@ -62,7 +62,7 @@ internal static class Status
         if (status.ProbationUntil is { } end)
             output.Line($"probation until {ReportRows.Time(end.ToUnixTimeMilliseconds())}: new sessions get ZooKeeper's passwords");
         if (status.GuessableSessions > 0)
-            output.Line($"passwords {ReportRows.Count(status.GuessableSessions, "session")} with ZooKeeper's, which anybody can compute");
+            output.Line($"passwords {ReportRows.Count(status.GuessableSessions, "session")} with ZooKeeper's, which clients can compute");
         output.Line($"folder    {status.DataDir}, {Diagnosis.Bytes(status.UsedBytes)} used, {Diagnosis.Bytes(status.FreeBytes)} free");
         if (status.DataLogDir is { } journal)
             output.Line($"journal   {journal}");

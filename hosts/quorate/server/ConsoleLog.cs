@@ -22,13 +22,14 @@ internal sealed class ConsoleLog : ILoggerProvider
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
-    private readonly BlockingCollection<byte[]> _lines = [];
+    private readonly BlockingCollection<(byte[] Bytes, AuditPosition? Audited)> _lines = [];
     private readonly long _waitingBytesMax = Math.Min(64 << 20, MemoryBasedLimits.Available / 32);
     private readonly LogFormat _format;
     private readonly Stream _output = Console.OpenStandardError();
     private readonly Thread _writer;
     private long _waitingBytes, _dropped;
     private bool _isTorn;
+    private AuditCursor? _audit;
 
     public ConsoleLog(LogFormat format)
     {
@@ -39,9 +40,12 @@ internal sealed class ConsoleLog : ILoggerProvider
 
     public ILogger CreateLogger(string categoryName) => new Logger(this);
 
+    /// <summary>Tells a server from now on which lines of its audit log have left the queue.</summary>
+    public void ReportTo(AuditCursor audit) => (_audit = audit).IsQueued = true;
+
     public void Dispose()
     {
-        _lines.Add([]);   // ends the thread
+        _lines.Add(([], null));   // ends the thread
         _writer.Join(ExitTimeout);
     }
 
@@ -50,30 +54,35 @@ internal sealed class ConsoleLog : ILoggerProvider
         var batch = new ArrayBufferWriter<byte>(2 * WriteBytes);
         for (var isOver = false; !isOver; batch.ResetWrittenCount())
         {
-            var count = 0;
+            var (count, audited) = (0, default(AuditPosition?));
             for (var wait = RetryInterval; !isOver && batch.WrittenCount < WriteBytes && _lines.TryTake(out var line, wait); wait = default)
             {
-                batch.Write(line);
-                isOver = line.Length == 0;
+                batch.Write(line.Bytes);
+                audited = line.Audited ?? audited;
+                isOver = line.Bytes.Length == 0;
                 count += isOver ? 0 : 1;
             }
             Interlocked.Add(ref _waitingBytes, -batch.WrittenCount);
             if (count > 0)
-                Write(batch.WrittenSpan, count);
+                Write(batch.WrittenSpan, count, audited);
             if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
                 Write(Line(LogLevel.Error, default, $"Dropped {dropped} lines: the log could not be written.", null, null), dropped);
         }
     }
 
     /// <summary>Writes lines. If that fails, they all count as dropped, since the stream does not say how much it has taken.</summary>
-    private void Write(ReadOnlySpan<byte> lines, long count)
+    private void Write(ReadOnlySpan<byte> lines, long count, AuditPosition? audited = null)
     {
         try
         {
             if (_isTorn)
                 _output.Write("\n"u8);
+            if (audited is not null)
+                _audit!.Writing(audited.Value);
             _output.Write(lines);
             _isTorn = false;
+            if (audited is not null)
+                _audit!.Written(audited.Value);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)   // the last: ulimit -f
         {
@@ -87,7 +96,7 @@ internal sealed class ConsoleLog : ILoggerProvider
         Encoding.UTF8.GetBytes(PrintableText.Escape(
             LogLineFormat.Line(_format, DateTimeOffset.Now, level, id, text, values, exception), keepsLines: true) + Environment.NewLine);
 
-    private void Enqueue(byte[] line)
+    private void Enqueue(EventId id, byte[] line)
     {
         if (Volatile.Read(ref _waitingBytes) > _waitingBytesMax)
         {
@@ -95,7 +104,7 @@ internal sealed class ConsoleLog : ILoggerProvider
             return;
         }
         Interlocked.Add(ref _waitingBytes, line.Length);
-        _lines.Add(line);
+        _lines.Add((line, id.Id == HostLog.AuditEvent ? _audit?.Last : null));
     }
 
     private sealed class Logger(ConsoleLog log) : ILogger
@@ -106,7 +115,7 @@ internal sealed class ConsoleLog : ILoggerProvider
 
         public void Log<TState>(
             LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            log.Enqueue(log.Line(
+            log.Enqueue(eventId, log.Line(
                 logLevel, eventId, formatter(state, exception), state as IEnumerable<KeyValuePair<string, object?>>, exception));
     }
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -12,7 +11,6 @@ namespace Quorate.Cli;
 /// <summary>quorate ensemble: runs several members on this machine, each in its own process, for tests and evaluation.</summary>
 internal static class Ensemble
 {
-    private const int Refused = 1;
     private const int Failed = 2;
     private const int MembersMax = 9;
     private const int FirstPort = 2181;
@@ -49,31 +47,23 @@ internal static class Ensemble
 
     private static async Task<int> Run(string folder, int? count, int? port, bool isVerbose)
     {
-        try
+        var members = Members(folder, count, port);
+        using var late = new CancellationTokenSource();
+        late.Token.Register(() => members.ForEach(static member => member.Kill()));
+        using var stop = new InterruptSignal();
+        foreach (var member in members)
+            member.Start();
+        stop.Token.Register(() =>
         {
-            var members = Members(folder, count, port);
-            using var late = new CancellationTokenSource();
-            late.Token.Register(() => members.ForEach(static member => member.Kill()));
-            using var stop = new InterruptSignal();
-            foreach (var member in members)
-                member.Start();
-            stop.Token.Register(() =>
-            {
-                members.ForEach(static member => member.Ask());
-                late.CancelAfter(StopTimeout);
-            });
-            var ends = members.ConvertAll(member => Follow(member, isVerbose, stop.Token));
-            await Task.WhenAll(members.Select((member, i) => UntilServing(member, ends[i])));
-            if (!ends.TrueForAll(static end => end.IsCompleted))
-                Print(folder, members);
-            await Task.WhenAll(ends);
-            return members.TrueForAll(static member => member.ExitCode == 0) ? 0 : Failed;
-        }
-        catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException or Win32Exception)
-        {
-            await Console.Error.WriteLineAsync($"quorate: {e.Message}");
-            return Refused;
-        }
+            members.ForEach(static member => member.Ask());
+            late.CancelAfter(StopTimeout);
+        });
+        var ends = members.ConvertAll(member => Follow(member, isVerbose, stop.Token));
+        await Task.WhenAll(members.Select((member, i) => UntilServing(member, ends[i])));
+        if (!ends.TrueForAll(static end => end.IsCompleted))
+            Print(folder, members);
+        await Task.WhenAll(ends);
+        return members.TrueForAll(static member => member.ExitCode == 0) ? 0 : Failed;
     }
 
     /// <summary>Returns the members in the folder, or creates new ones.</summary>

@@ -33,13 +33,13 @@ internal static class LogLineFormat
 
     private static string Text(DateTimeOffset time, LogLevel level, string text, Exception? exception)
     {
-        var line = $"{time:yyyy-MM-dd HH:mm:ss.fffzzz}  {NameOf(level),-7}  {text.ReplaceLineEndings(" ")}";
+        var line = $"{time:yyyy-MM-dd HH:mm:ss.fffzzz}  {Describe(level).Name,-7}  {text.ReplaceLineEndings(" ")}";
         return exception is null ? line : $"{line}{Environment.NewLine}{exception}";
     }
 
     private static string Journald(LogLevel level, string text, Exception? exception)
     {
-        var prefix = $"<{PriorityOf(level)}>";
+        var prefix = $"<{Describe(level).Priority}>";
         var line = prefix + text.ReplaceLineEndings(" ");
         // Each line is an entry of its own in the journal.
         return exception is null ? line : $"{line}\n{prefix}{exception.ToString().ReplaceLineEndings("\n" + prefix)}";
@@ -54,7 +54,7 @@ internal static class LogLineFormat
         {
             json.WriteStartObject();
             json.WriteString("time", time.ToUniversalTime().ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture));
-            json.WriteString("level", NameOf(level));
+            json.WriteString("level", Describe(level).Name);
             json.WriteNumber("event", id.Id);
             json.WriteString("message", text);
             foreach (var (name, value) in values ?? [])
@@ -86,21 +86,13 @@ internal static class LogLineFormat
         }
     }
 
-    private static string NameOf(LogLevel level) => level switch
+    /// <summary>Returns the name of a level, and its priority in syslog.</summary>
+    private static (string Name, int Priority) Describe(LogLevel level) => level switch
     {
-        LogLevel.Trace or LogLevel.Debug => "debug",
-        LogLevel.Information => "info",
-        LogLevel.Warning => "warning",
-        _ => "error",
-    };
-
-    /// <summary>Returns the priority of syslog.</summary>
-    private static int PriorityOf(LogLevel level) => level switch
-    {
-        LogLevel.Trace or LogLevel.Debug => 7,
-        LogLevel.Information => 6,
-        LogLevel.Warning => 4,
-        LogLevel.Error => 3,
-        _ => 2,
+        LogLevel.Trace or LogLevel.Debug => ("debug", 7),
+        LogLevel.Information => ("info", 6),
+        LogLevel.Warning => ("warning", 4),
+        LogLevel.Error => ("error", 3),
+        _ => ("error", 2),
     };
 }

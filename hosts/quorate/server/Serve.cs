@@ -13,7 +13,6 @@ namespace Quorate.Cli;
 /// <summary>quorate serve: runs a server until it is stopped.</summary>
 internal static class Serve
 {
-    private const int Refused = 1;
     private const int Failed = 2;
     private const string SettingsName = "appsettings.json";
 
@@ -60,7 +59,7 @@ internal static class Serve
 
     /// <summary>Returns the data folder that the command uses in the current folder if it gets no arguments.</summary>
     /// <exception cref="StartRefusedException">The configuration is wrong.</exception>
-    public static string DataDir() => Configure(null, []).DataDir;
+    public static string DataDir() => Configure(null, [], ignoresJvm: true).DataDir;
 
     /// <summary>Runs a server until it is stopped. Returns the exit code.</summary>
     public static async Task<int> Run(Func<ServerOptions> configure, Action<ILoggingBuilder> log, CancellationToken cancellation)
@@ -69,38 +68,31 @@ internal static class Serve
         using var limit = OperatingSystem.IsWindows()
             ? null
             : PosixSignalRegistration.Create(FileSizeExceeded, static signal => signal.Cancel = true);
-        try
-        {
-            var options = configure();
-            var builder = Host.CreateEmptyApplicationBuilder(new());
-            log(builder.Logging);
-            builder.Services.Configure<ConsoleLifetimeOptions>(static lifetime => lifetime.SuppressStatusMessages = true);
-            builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = options.StopTimeout + TimeSpan.FromSeconds(5));
-            builder.Services.AddQuorateServer(options);
-            builder.Services.AddSystemd();   // tells systemd when the server has started and when it stops
-            if (options.Http is not null)
-                AddHttpPorts(builder.Services, options);
-            using var host = builder.Build();
+        var options = configure();
+        var builder = Host.CreateEmptyApplicationBuilder(new());
+        log(builder.Logging);
+        builder.Services.Configure<ConsoleLifetimeOptions>(static lifetime => lifetime.SuppressStatusMessages = true);
+        builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = options.StopTimeout + TimeSpan.FromSeconds(5));
+        builder.Services.AddQuorateServer(options);
+        builder.Services.AddSystemd();   // tells systemd when the server has started and when it stops
+        if (options.Http is not null)
+            AddHttpPorts(builder.Services, options);
+        using var host = builder.Build();
 
-            var server = host.Services.GetRequiredService<QuorateServer>();
-            // In a terminal, SIGHUP means that the window was closed, and ends the server.
-            using var reload = OperatingSystem.IsWindows() || !Console.IsInputRedirected
-                ? null
-                : PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
-                {
-                    signal.Cancel = true;
-                    server.ReloadFiles();
-                });
-            await host.StartAsync(cancellation);
-            StartupMessage.Write(options, server.Endpoints, server.PeerEndpoint);
-            await host.WaitForShutdownAsync(cancellation);
-            return server.Failure is null ? 0 : Failed;
-        }
-        catch (StartRefusedException e)
-        {
-            await Console.Error.WriteLineAsync($"quorate: {e.Message}");
-            return Refused;
-        }
+        var server = host.Services.GetRequiredService<QuorateServer>();
+        (host.Services.GetService<ILoggerProvider>() as ConsoleLog)?.ReportTo(server.Audit);
+        // In a terminal, SIGHUP means that the window was closed, and ends the server.
+        using var reload = OperatingSystem.IsWindows() || !Console.IsInputRedirected
+            ? null
+            : PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
+            {
+                signal.Cancel = true;
+                server.ReloadFiles();
+            });
+        await host.StartAsync(cancellation);
+        StartupMessage.Write(options, server.Endpoints, server.PeerEndpoint);
+        await host.WaitForShutdownAsync(cancellation);
+        return server.Failure is null ? 0 : Failed;
     }
 
     /// <summary>Adds the HTTP ports. This method stands alone so that ASP.NET Core is loaded only if it is needed.</summary>
@@ -109,14 +101,17 @@ internal static class Serve
 
     /// <summary>Reads the options from a zoo.cfg, ./appsettings.json, the environment and the command line.</summary>
     /// <exception cref="StartRefusedException">The configuration is wrong.</exception>
-    public static ServerOptions Configure(string? file, List<(string Key, string Value, string? Option)> given)
+    public static ServerOptions Configure(string? file, List<(string Key, string Value, string? Option)> given, bool ignoresJvm = false)
     {
         var section = new ConfigurationBuilder().AddJsonFile(Path.GetFullPath(SettingsName), optional: true).Build()
             .GetSection(ZooConfig.Section);
         var config = new ZooConfig();
         if (file is not null)
             config.AddFile(file);
-        config.AddSection(section).AddEnvironment(Environment.GetEnvironmentVariables());
+        var variables = Environment.GetEnvironmentVariables();
+        foreach (var name in ignoresJvm ? JvmOptions.Variables : [])
+            variables.Remove(name);
+        config.AddSection(section).AddEnvironment(variables);
         foreach (var (key, value, option) in given)
             config.AddOption(key, value, option);
         return config.Build();

@@ -14,12 +14,7 @@ internal static class Redact
             Description = "Files of a recording, or a folder that contains them, such as the data folder.",
             Arity = ArgumentArity.OneOrMore,
         };
-        var to = new Option<string>("--to")
-        {
-            Description = $"The folder for the copy, whose name is member-N{RedactedWriter.Extension}.",
-            HelpName = "DIR",
-            Required = true,
-        };
+        var to = ValueOption.To("DIR", $"The folder for the copy, whose name is member-N{RedactedWriter.Extension}.");
         var command = new Command("redact", """
             Copies a recording without passwords, data, paths and addresses. The member can go on running.
 
@@ -37,6 +32,7 @@ internal static class Redact
         var members = Recordings.Find(paths).Where(static member => member.RedactedCopy is null).ToList();
         if (members.Count == 0)
             throw new StartRefusedException($"{string.Join(", ", paths)}: there are only redacted copies. Name the folder of a recording.");
+        DataFolder.RefuseAsOutput(folder);
         FileSync.CreateFolder(Path.GetFullPath(folder));
         foreach (var member in members)
             Copy(member, Path.Combine(folder, $"member-{member.Id}{RedactedWriter.Extension}"));

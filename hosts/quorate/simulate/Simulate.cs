@@ -28,7 +28,8 @@ internal static class Simulate
     {
         var seed = ValueOption.Of<ulong>("--seed", "S", "The first seed.", static () => 1);
         var seeds = ValueOption.Of<ulong>("--seeds", "N", "Number of seeds to run.", static () => 1);
-        var minutes = ValueOption.Of<double?>("--minutes", "M", "Runs seeds for this many minutes, instead of --seeds.");
+        var minutes = ValueOption.Of<double?>("--minutes", "M",
+            "Runs seeds for this many minutes, instead of --seeds. With --replay, the processor time that a run may take (0.5).");
         var jobs = ValueOption.Of<int>("--jobs", "N", "Number of seeds to run in parallel.", static () => Environment.ProcessorCount);
         var shard = ValueOption.Of<string?>("--shard", "I/N", "Runs only every N-th seed, starting with the I-th. I is 1 to N.");
         var members = ValueOption.Of<int?>("--members", "N", "Number of voting members, instead of the seed's.");
@@ -92,11 +93,11 @@ internal static class Simulate
                 throw new StartRefusedException("--replay runs one scenario at a time. Name one file, or only recordings.");
             if (files is [var file])
             {
-                Refuse(parsed, "--replay takes its settings from the file", seed, seeds, minutes, shard, members);
-                return RunOne(ScenarioText.Parse(File.ReadAllText(file)), ReplayCommand(file), plan, options);
+                Refuse(parsed, "--replay takes its settings from the file", seed, seeds, shard, members);
+                return RunOne(() => ScenarioText.Parse(File.ReadAllText(file)), ReplayCommand(file), plan, options, plan.Minutes ?? 0.5);
             }
             if (plan.Minutes is null && plan.Count == 1)
-                return RunOne(Swarm.Expand(plan.First, plan.Members), plan.RepeatCommand(plan.First), plan, options);
+                return RunOne(() => Swarm.Expand(plan.First, plan.Members), plan.RepeatCommand(plan.First), plan, options);
             if (options.Log)
                 throw new StartRefusedException("--log works for a single run only. Remove --log, or remove --seeds and --minutes.");
             return RunMany(plan, options);
@@ -137,11 +138,17 @@ internal static class Simulate
     }
 
     /// <summary>Runs one scenario twice, and checks that both runs are identical.</summary>
-    private static int RunOne(Scenario scenario, string repeating, CampaignPlan plan, SimulateOptions options)
+    /// <remarks>A file can ask for endless work in too many ways to list them, so the time of the first run has a limit.</remarks>
+    private static int RunOne(Func<Scenario> read, string repeating, CampaignPlan plan, SimulateOptions options, double? minutesMax = null)
     {
         var clock = Stopwatch.StartNew();
-        var outcome = Outcome.Of(scenario);
-        var took = clock.Elapsed;
+        var run = Task.Run(() => Outcome.Of(read()));
+        while (Task.WaitAny([run], millisecondsTimeout: 100) < 0)
+            if (Environment.CpuUsage.TotalTime.TotalMinutes > minutesMax)
+                throw new StartRefusedException($"The scenario has not ended after {minutesMax * 60:0.#} s of processor time. "
+                    + $"If you trust the file, allow more: {repeating} --minutes {Math.Ceiling(minutesMax.Value * 20)}");
+        var outcome = run.GetAwaiter().GetResult();
+        var (scenario, took) = (outcome.Scenario, clock.Elapsed);
         if (options.Log)
             foreach (var line in outcome.Log)
                 Console.WriteLine(line);
@@ -284,6 +291,8 @@ internal sealed record SimulateOptions(string? Save, int? Shrink, string? Draw, 
             if (file is not null && Path.GetDirectoryName(Path.GetFullPath(file)) is var folder && !Directory.Exists(folder))
                 throw new StartRefusedException(
                     $"{option} {file} cannot be written: the folder {folder} does not exist. Create it, or choose another.");
+            else if (file is not null)
+                DataFolder.RefuseAsOutput(file);
         return this;
     }
 }

@@ -4,7 +4,8 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>Reports on the disks, certificates and ports of this server. The kernel passes that on to members that ask.</summary>
 internal sealed class HostReporter(
-    DataFolder folder, FileReloader files, RebindableListener[] ports, PeerLinks? links, Mailbox<QueuedInput> mailbox, int priority)
+    DataFolder folder, FileReloader files, RebindableListener[] ports, PeerLinks? links, Mailbox<QueuedInput> mailbox,
+    ServerOptions options)
 {
     private const long MiB = 1 << 20;
 
@@ -31,8 +32,8 @@ internal sealed class HostReporter(
             var free = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace);
             var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
             var closed = ports.Select(static port => port.Problem).OfType<string>();
-            return new(
-                free / MiB * MiB, files.FirstExpiry, [.. closed, .. links?.Problems ?? [], .. setAside, .. files.Warnings()], priority);
+            return new(free / MiB * MiB, files.FirstExpiry, [.. closed, .. links?.Problems ?? [], .. setAside, .. files.Warnings()],
+                options.Settings.Priority, SharedSettings.Of(options, files.Values));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

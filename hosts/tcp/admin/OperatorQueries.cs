@@ -85,11 +85,13 @@ internal sealed class OperatorQueries(
             .Select(line => WithLink(new() { Id = line.Id.Value, PeerAddress = line.PeerAddress, ClientAddress = line.ClientAddress })));
         return status with
         {
+            Members = [.. status.Members.Select(static it => it with { Host = it.Host is null ? null : it.Host with { Settings = null } })],
             Problems =
             [
                 .. Diagnosis.SetupProblems(status, options, list, listeners.Peers),
                 .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
                 .. own.Problems!,
+                .. SharedSettings.Differences(status.Members),
                 .. isStopped ? [WritesStopped] : Array.Empty<string>(),
             ],
         };

@@ -22,7 +22,7 @@ internal sealed class HttpOptionsBuilder
     public Uri? Otlp { get; set; }
 
     /// <summary>Whether the port for commands is wanted: an address or a port alone opens it too.</summary>
-    private bool IsAdminWanted => EnableServer ?? (ServerPort is not null || ServerAddress is not null);
+    public bool IsAdminWanted => EnableServer ?? (ServerPort is not null || ServerAddress is not null);
 
     /// <summary>Builds the options; null if none of the ports is wanted.</summary>
     public HttpOptions? Build(Action<LogLevel, string> note)

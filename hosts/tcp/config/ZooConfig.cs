@@ -35,7 +35,7 @@ public sealed class ZooConfig
         ["QUORATE_SERVER", "QUORATE_AUTH", "QUORATE_LOG_FORMAT", "QUORATE_LOG_LEVEL", "QUORATE_FENCING_TOKEN", "QUORATE_LEASE"];
 
     private const string DynamicFileKey = "dynamicConfigFile";
-    private const string SuperUserKey = "superUser";
+    private const string SuperUserKey = "superUser", ProviderKey = "authProvider";
     private const string OtlpKey = "quorate.otlpEndpoint";
 
     /// <summary>The variable with which programs are usually told where to send their metrics.</summary>
@@ -43,6 +43,7 @@ public sealed class ZooConfig
 
     private readonly ServerOptionsBuilder _builder = new();
     private readonly List<ConfigValue> _values = [], _ignored = [];
+    private IDictionary? _variables;
 
     /// <summary>The supported keys with their descriptions.</summary>
     internal static IEnumerable<(string Name, string About)> Keys =>
@@ -79,9 +80,11 @@ public sealed class ZooConfig
         return this;
     }
 
-    /// <summary>Adds environment variables. Those without the prefix are ignored, except the usual one of OpenTelemetry.</summary>
+    /// <summary>Adds the environment variables with the prefix, and the usual one of OpenTelemetry.</summary>
+    /// <remarks><see cref="Build"/> then refuses protective settings that are only in options for a JVM, as in SERVER_JVMFLAGS.</remarks>
     public ZooConfig AddEnvironment(IDictionary variables)
     {
+        _variables = variables;
         if (variables[OtlpVariable] is string { Length: > 0 } collector)
             Add(OtlpKey, collector, $"environment variable {OtlpVariable}");
         foreach (var name in variables.Keys.OfType<string>().Order(StringComparer.Ordinal))
@@ -108,6 +111,9 @@ public sealed class ZooConfig
         // In the order of the sources, so that the first error is reported.
         foreach (var value in _values.Where(value => ReferenceEquals(last[value.Key], value)))
             Apply(value);
+        foreach (var value in _variables is null ? [] : JvmOptions.Find(_variables, _builder.File))
+            if (!last.ContainsKey(value.Key))   // as in ZooKeeper, the zoo.cfg overrides the JVM
+                CheckJvmOption(value);
         var options = _builder.Build();
         ProtectiveKeys.Check(_ignored, _builder, options);
         return options;
@@ -137,12 +143,23 @@ public sealed class ZooConfig
             Add(key, value, $"{path}:{line}");
     }
 
-    private void Add(string key, string value, string origin)
+    private void Add(string key, string value, string origin) => _values.Add(new(JvmOptions.Bare(key), value.Trim(), origin));
+
+    private void CheckJvmOption(ConfigValue value)
     {
-        if (key.StartsWith(SystemPropertyPrefix, StringComparison.Ordinal))
-            key = key[SystemPropertyPrefix.Length..];
-        _values.Add(new(key, value.Trim(), origin));
+        const string Advice = "Quorate takes no settings from options for a JVM. Move it into the zoo.cfg, without -D";
+        if (ConfigKeys.Find(NameOf(value)) is null && !value.Key.StartsWith(ProviderKey, StringComparison.Ordinal))
+            Ignore(value);
+        else if (JvmOptions.Harmless().IsMatch(value.Key)
+            || (value.Key.StartsWith("admin.", StringComparison.Ordinal) && !_builder.Http.IsAdminWanted)
+            || (value.Value == "false" && ProtectiveKeys.Tightens(value.Key, value with { Value = "true" })))
+            _builder.Note(LogLevel.Warning, $"{value.Origin}: {value.Key} has no effect. {Advice}.");
+        else
+            throw value.Refused($"the server would run without it, because {Advice}. If it is not meant for this server, remove it");
     }
+
+    private static string NameOf(ConfigValue value) =>
+        value.Key.StartsWith(SuperUserKey + ".", StringComparison.Ordinal) ? SuperUserKey : value.Key;
 
     private void AddLoosely(string name, string value, string origin) => Add(KeyLike(name) ?? name, value, origin);
 
@@ -159,12 +176,11 @@ public sealed class ZooConfig
     {
         if (SecretExposure.Check(value) is { } note)
             _builder.Note(note.Level, note.Text);
-        var name = value.Key.StartsWith(SuperUserKey + ".", StringComparison.Ordinal) ? SuperUserKey : value.Key;
-        if (ConfigKeys.Find(name) is { } key)
+        if (ConfigKeys.Find(NameOf(value)) is { } key)
             key.Apply(_builder, value);
         else if (value.Key.StartsWith(ServerLine.Prefix, StringComparison.Ordinal))
             _builder.Ensemble.Add(value);
-        else if (value.Key.StartsWith("authProvider", StringComparison.Ordinal))
+        else if (value.Key.StartsWith(ProviderKey, StringComparison.Ordinal))
             NoteProvider(value);
         else
             Ignore(value);

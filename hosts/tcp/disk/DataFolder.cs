@@ -90,6 +90,7 @@ internal sealed class DataFolder : IDisposable
 
     private static DataFolder Fresh(string dataDir, string? source, string verb)
     {
+        RefuseAsOutput(dataDir);
         var folder = new DataFolder(dataDir, dataDir, isImport: true, config: null, isMember: false);
         try
         {
@@ -234,6 +235,17 @@ internal sealed class DataFolder : IDisposable
 
     /// <summary>Whether a server has chosen the name of a file in its folder.</summary>
     internal static bool IsOwn(string file) => Array.Exists(OwnNames, name => file.StartsWith(name, StringComparison.Ordinal));
+
+    /// <summary>Throws if the output of a command would replace a file of a server, running or not, or could be taken for one.</summary>
+    /// <exception cref="StartRefusedException">The path is such a file, or lies in such a folder.</exception>
+    public static void RefuseAsOutput(string output)
+    {
+        string[] names = [.. OwnNames, "quorate.", "myid", "zoo.cfg", ZooKeeperName];
+        for (var path = System.IO.Path.GetFullPath(output); System.IO.Path.GetDirectoryName(path) is { } folder; path = folder)
+            if (Array.Exists(names, name => System.IO.Path.GetFileName(path).StartsWith(name, StringComparison.OrdinalIgnoreCase))
+                && ((string[])[LockName, "superblock", "tailmark", ZooKeeperName]).Any(it => System.IO.Path.Exists($"{folder}/{it}")))
+                throw new StartRefusedException($"{output} is reserved for the server on {folder}. Choose another folder.");
+    }
 
     private static bool IsHeld(IOException e) => e.HResult is HeldOnLinux or HeldOnMac or HeldOnWindows;
 

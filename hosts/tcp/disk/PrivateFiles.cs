@@ -48,6 +48,7 @@ internal static class PrivateFiles
     /// <inheritdoc cref="Replace" path="/exception"/>
     public static void WriteText(string path, string text)
     {
+        DataFolder.RefuseAsOutput(path);
         // Only root can put links into these folders.
         var isDevice = Path.GetDirectoryName(Path.GetFullPath(path)) is "/dev" or "/dev/fd" or "/proc/self/fd";
         using var file = new StreamWriter(isDevice ? File.Open(path, FileMode.Append, FileAccess.Write) : Replace(path, FileShare.Read));

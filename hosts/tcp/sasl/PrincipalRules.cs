@@ -13,7 +13,10 @@ internal sealed partial class PrincipalRules
     /// <summary>A rule takes the realm and the components of a principal, and the realm of the server. Null if it does not apply.</summary>
     private readonly Func<string[], string?, string?>[] _rules;
 
-    private PrincipalRules(string text) => _rules = [.. Rule().Matches(text).Select(Compile)];
+    private PrincipalRules(string text) => (Text, _rules) = (text, [.. Rule().Matches(text).Select(Compile)]);
+
+    /// <summary>The rules as the operator has written them.</summary>
+    public string Text { get; }
 
     /// <summary>The rule DEFAULT alone: principals of the server's realm get their first component.</summary>
     public static PrincipalRules Default { get; } = new("DEFAULT");

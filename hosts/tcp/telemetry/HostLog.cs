@@ -106,8 +106,10 @@ internal static partial class HostLog
     [LoggerMessage(29, LogLevel.Information, "Closed the connection of {Client}: the server stops, and {Unsent} bytes are unsent.")]
     public static partial void LeftUnread(ILogger log, EndPoint client, long unsent);
 
+    public const int AuditEvent = 30;
+
     // The level of the log does not apply to the audit log.
-    [LoggerMessage(30, LogLevel.Information,
+    [LoggerMessage(AuditEvent, LogLevel.Information,
         "audit: session={Session} zxid={Zxid} user={User} client={Client} operation={Operation} znode={Znode} result={Result}",
         SkipEnabledCheck = true)]
     public static partial void Audit(

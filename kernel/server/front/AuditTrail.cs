@@ -14,7 +14,7 @@ internal sealed class AuditTrail(ITrace trace)
     /// <summary>The error code of a reply lies behind the length of the frame, the xid and the zxid.</summary>
     private const int ErrorAt = sizeof(int) + sizeof(int) + sizeof(long);
 
-    /// <summary>The length beyond which the names in a report are cut. Anybody can choose the unverified ones.</summary>
+    /// <summary>The length beyond which the names in a report are cut. Every client can choose the unverified ones.</summary>
     private const int VerifiedLength = 256, UnverifiedLength = 64;
 
     /// <summary>The connections, open or closed, whose writes are not all applied.</summary>
@@ -30,22 +30,22 @@ internal sealed class AuditTrail(ITrace trace)
             _writers[connection.Session] = connection;
     }
 
-    /// <summary>Reports an applied entry if this member has proposed it.</summary>
-    public void Applied(FrontContext context, in Command command, in Outcome outcome, Changes changes, ReadOnlySpan<byte> reply)
+    /// <summary>Reports an applied entry if this member has proposed it, under its id and birth id.</summary>
+    public void Applied(
+        ServerId self, ulong birth, Machine machine, in Command command, in Outcome outcome, Changes changes, ReadOnlySpan<byte> reply)
     {
         if (!trace.SeesRequests)
             return;
-        var isOwn = command.Origin == context.Settings.Id;
+        var isOwn = command.Origin == self;
         var server = new Author("server", null, command.Session, outcome.Zxid);
         // The entries of a former disk of this member were reported when that disk applied them.
-        if (isOwn && command.Kind is CommandKind.Write or CommandKind.CloseSession
-            && command.Incarnation.Birth == context.Incarnation.Birth)
+        if (isOwn && command.Kind is CommandKind.Write or CommandKind.CloseSession && command.Incarnation.Birth == birth)
             Written(command, outcome, reply);
         else if (isOwn && command.Kind == CommandKind.ExpireSession)
             Report(server, OpCode.CloseSession, default, outcome.Error);
         if (isOwn && command.Kind is CommandKind.CloseSession or CommandKind.ExpireSession or CommandKind.DeleteContainer)
             for (var i = 0; i < changes.Count; i++)
-                Report(server, OpCode.Delete, context.Machine.Tree.PathAt(changes[i].Path), ErrorCode.Ok);
+                Report(server, OpCode.Delete, machine.Tree.PathAt(changes[i].Path), ErrorCode.Ok);
         if (outcome.Error == ErrorCode.Ok && command.Kind is CommandKind.Attach or CommandKind.CloseSession or CommandKind.ExpireSession)
             _writers.Remove(command.Session);
     }

@@ -270,7 +270,7 @@ internal sealed class Front
         if (outcome.Status != ApplyStatus.Applied)
             return;
         _watches.Trigger(changes, effects);
-        _context.Audit.Applied(_context, command, outcome, changes, body);
+        _context.Audit.Applied(_context.Settings.Id, _context.Incarnation.Birth, _context.Machine, command, outcome, changes, body);
         switch (command.Kind)
         {
             case CommandKind.Write:

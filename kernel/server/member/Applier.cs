@@ -11,6 +11,7 @@ internal sealed class Applier(
     LeaderUpkeep upkeep, IncarnationCheck incarnation)
 {
     private readonly Raft _raft = context.Raft;
+    private readonly AuditTrail _recovered = new(context.Trace);
     private readonly ITrace _trace = context.Trace;
     private readonly Limits _limits = context.Limits;
     private readonly Changes _changes = new();
@@ -75,10 +76,12 @@ internal sealed class Applier(
         Invariant.Holds(context.Machine.AppliedIndex == _raft.Applied);
     }
 
-    /// <summary>Applies an entry of the journal during recovery. No client waits for its result.</summary>
-    public void ApplyRecovered(in Entry entry)
+    /// <summary>Applies an entry of the journal during recovery. No client waits for its result, but the audit log may lack it.</summary>
+    public void ApplyRecovered(in Entry entry, ulong birth)
     {
-        Execute(entry, CommandCodec.Read(entry.Body));
+        var command = CommandCodec.Read(entry.Body);
+        if (Execute(entry, command) is { Status: ApplyStatus.Applied } outcome)
+            _recovered.Applied(context.Settings.Id, birth, context.Machine, command, outcome, _changes, _reply[outcome.Body]);
         _raft.Log.DropThrough(entry.Index);
     }
 

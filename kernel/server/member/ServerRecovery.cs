@@ -100,7 +100,7 @@ internal sealed class ServerRecovery : IRecoverySink
         if (committed > _recoveredCommit)
             _recoveredCommit = committed;
         while (log.Base < log.Last && log.Base < _recoveredCommit)
-            _applier.ApplyRecovered(log[log.Base.Next]);
+            _applier.ApplyRecovered(log[log.Base.Next], _birth);
     }
 
     /// <summary>Begins to read the disk.</summary>

@@ -154,9 +154,9 @@ internal sealed class SnapshotInstaller(
         if (!IsInstalling || !context.HardState.IsDurable(HardStateChange.ReceivedSnapshot))
             return;
         context.HardState.Finish(HardStateChange.ReceivedSnapshot);
-        if (context.Trace.SeesRequests && forwarder.Count > 0)
-            context.Trace.Note(NoteLevel.Warning, 0,
-                $"The audit log lacks up to {forwarder.Count} requests: a snapshot of another member has replaced their entries.");
+        if (context.Trace.SeesRequests && (forwarder.Count > 0 || context.Incarnation.Starts > 1))
+            context.Trace.Note(NoteLevel.Error, 0, $"The audit log lacks up to {forwarder.Count} requests, and any that were unanswered "
+                + "when this member last ended: a snapshot of another member has replaced their entries.");
         var (pointer, machine) = (_receiver!.Pointer, _loading!.Machine);
         context.Front.HangUpAll(effects);
         forwarder.Clear();

@@ -153,6 +153,94 @@ public sealed class HostileInputTests : IDisposable
         Assert.Matches("^quorate: [^\n]*\n$", errors);
     }
 
+    [Theory(Timeout = 300_000)]
+    [InlineData("storm 90000000s"), InlineData("settings heartbeat=0.1us\nstorm 9000s")]
+    public async Task A_scenario_without_an_end_is_given_up(string lines)
+    {
+        var (code, _, errors) = await QuorateProcess.Run(
+            TestContext.Current.CancellationToken, "simulate", "--replay", _folder.Write("long.scenario", lines), "--minutes", "0.01");
+        Assert.Equal(2, code);
+        Assert.Contains("has not ended after 0.6 s", errors, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("--help >&-", 2, "standard output cannot be written"), InlineData("--help >/dev/full", 2, "No space left")]
+    [InlineData("--help >&- 2>&-", 2, ""), InlineData("inspect /missing 2>/dev/full", 1, "")]
+    public async Task A_closed_or_full_output_ends_a_command_with_its_exit_code(string line, int code, string words)
+    {
+        using var shell = Shell($"\"$@\" {line}");
+        Assert.Contains(words, await shell.StandardError.ReadToEndAsync(Cancel), StringComparison.Ordinal);
+        await shell.WaitForExitAsync(Cancel);
+        Assert.Equal(code, shell.ExitCode);
+    }
+
+    [Fact]
+    public async Task No_output_replaces_a_file_of_a_server()
+    {
+        var data = _folder["data"];
+        await using var server = await RunningServer.Start(data, Cancel);
+        Directory.CreateSymbolicLink(_folder["link"], data);
+        foreach (var name in (string[])["link/tailmark", "data/myid", "data/quorate.sock", "data/snapshot-9", "data/recording/1"])
+            Assert.Throws<StartRefusedException>(() => PrivateFiles.WriteText(_folder[name], ""));
+        Assert.Throws<StartRefusedException>(() => DataFolder.ForRestore(_folder["data/set-aside"]));
+        Assert.Throws<StartRefusedException>(() => new ZooKeeperDataDir(_folder["data/journal-9"]));
+        PrivateFiles.WriteText(_folder["data/backup"], "");
+
+        var (code, _, errors) = await QuorateProcess.Run(Cancel, "snapshot", data, "--to", _folder["data/superblock"], "--force");
+        Assert.Equal(1, code);
+        Assert.Contains("superblock is reserved for the server", errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_command_says_what_it_has_got_instead_of_what_it_needs()
+    {
+        var (data, config) = (_folder["data"], _folder.Write("zoo.cfg", $"dataDir={_folder["data"]}"));
+        await using (var server = await RunningServer.Start(data, Cancel))
+        {
+            File.Delete(_folder["data/quorate.sock"]);
+            var (_, _, errors) = await QuorateProcess.Run(Cancel, "snapshot", data, "--to", _folder["backup"], "--wait", "0");
+            Assert.Matches("the socket does not exist.* A restart creates it", errors);
+        }
+        Assert.Equal(0, (await QuorateProcess.Run(Cancel, "inspect", config)).Code);
+        Assert.Contains(
+            $"is no backup file. Name one. To make one of a member: quorate snapshot {data} --to FILE",
+            (await QuorateProcess.Run(Cancel, "restore", data, "--to", _folder["new"])).Errors, StringComparison.Ordinal);
+    }
+
+    /// <summary>The server is killed while its log is blocked within the lines of a multi, and again when it has written all.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task After_a_kill_the_audit_log_continues_at_its_next_line()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var lines = new List<string>();
+        StreamReader blocked = null!;
+        await Audit("exec", async (client, log) =>
+        {
+            var multi = new JuteBytes();
+            for (var i = 0; i < 3000; i++)
+                multi.Int(1).Bool(false).Int(-1).Text($"/n/{i}").Text("").Acl().Int(0);
+            Assert.Equal(0, (await client.Call(14, multi.Int(-1).Bool(true).Int(-1), cancel)).Error);
+            while (lines.Count < 100)
+                lines.Add((await log.ReadLineAsync(cancel))!);
+            blocked = log;
+        }, async () => lines.AddRange((await blocked.ReadToEndAsync(cancel)).Split('\n')));
+        var file = _folder.Write("log", "");
+        foreach (var last in (string[])["/second", "/third"])
+            await Audit($"exec 2>> {file}", async (client, _) =>
+            {
+                await client.Create(last, [], 0, cancel);
+                while (!(await File.ReadAllTextAsync(file, cancel)).Contains($"znode={last} ", StringComparison.Ordinal))
+                    await Task.Delay(10, cancel);
+            });
+        lines.AddRange(await File.ReadAllLinesAsync(file, cancel));
+
+        var created = lines.Select(static line => Regex.Match(line, @"znode=/n/(\d+) result=success")).Where(static it => it.Success)
+            .Select(static it => it.Groups[1].Value).ToList();
+        Assert.Distinct(created);
+        Assert.InRange(created.Count, 3000 - 40, 3000);   // the write that the kill has ended held 4 KiB
+        Assert.Contains(lines, static line => Regex.IsMatch(line, @"The audit log lacks up to 2\d\d\d lines"));
+    }
+
     /// <summary>Nobody reads the log while the clients write, and its level is above that of the audit log.</summary>
     [Theory(Timeout = 300_000)]
     [InlineData(2, false), InlineData(5, true)]
@@ -205,7 +293,8 @@ public sealed class HostileInputTests : IDisposable
     /// <summary>Starts a server with an audit log, creates /n, and gives the test a client and the standard error of the server.</summary>
     /// <param name="prefix">What the shell reads before the command.</param>
     /// <param name="test">The test.</param>
-    private async Task Audit(string prefix, Func<RawClient, StreamReader, Task> test)
+    /// <param name="killed">What follows the kill of the server.</param>
+    private async Task Audit(string prefix, Func<RawClient, StreamReader, Task> test, Func<Task>? killed = null)
     {
         var port = ServerProcess.FreePort();
         using var server =
@@ -222,6 +311,7 @@ public sealed class HostileInputTests : IDisposable
             server.Kill();
             await server.WaitForExitAsync(CancellationToken.None);
         }
+        await (killed?.Invoke() ?? Task.CompletedTask);
     }
 
     private static async Task WriteOften(RawClient client)

@@ -68,6 +68,8 @@ internal sealed class Machine : IAsyncDisposable
 
     public Task<ServerStatus> Status() => _running!.Server.Operators!.Status();
 
+    public void Reload() => _running!.Server.ReloadFiles();
+
     /// <summary>Starts or restarts the server.</summary>
     public async Task Start()
     {

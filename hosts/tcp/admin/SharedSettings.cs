@@ -1,0 +1,83 @@
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The settings that must be alike on all members, because they protect the ensemble or admit its members.</summary>
+internal static class SharedSettings
+{
+    /// <summary>Begins a value that is a hash of secrets or of the content of a file. No message shows it.</summary>
+    private const char Hashed = '#';
+
+    /// <summary>Returns the values of a server by their keys. A server without TLS or SASL has no keys for them.</summary>
+    public static Dictionary<string, string> Of(ServerOptions options, IEnumerable<Reloadable> files)
+    {
+        var own = options.Settings;
+        Dictionary<string, object?> all = new()
+        {
+            ["quorate.closed"] = own.ClosedRoot,
+            ["quorate.digestFile"] = Hash([]),
+            ["quorate.probationUntil"] = own.ProbationEnd.Milliseconds > DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() ? "not over" : null,
+            ["quorate.maxIdentityBytes"] = options.Limits.IdentityBytes,
+            ["jute.maxbuffer"] = options.Limits.FrameBytes,
+            ["clientPort"] = options.Clients is null ? "closed" : "open",
+            ["enforce.auth.schemes, enforce.auth.enabled or sessionRequireClientSASLAuth"] = List(own.RequiredSchemes),
+            ["4lw.commands.whitelist"] = List(own.FourLetterWordsAllowed.Except(["isro"])),
+            ["audit.enable"] = options.AuditsRequests,
+            ["skipACL"] = own.SkipAcl ? "yes" : "no",
+            ["forceSync"] = own.FlushBeforeReply ? "yes" : "no",
+            ["enforceQuota"] = own.EnforceQuota,
+            ["reconfigEnabled"] = own.ReconfigEnabled,
+            ["ensembleAuthName"] = List(own.EnsembleNames ?? []),
+            ["superUser"] = List(own.SuperSasl),
+            ["allowSaslFailedClients"] = own.ServesAfterFailedSasl,
+            ["X509AuthenticationProvider.superUser"] = own.SuperX509,
+            ["DigestAuthenticationProvider.superDigest"] = Hash([own.SuperDigest]),
+            ["DigestAuthenticationProvider.digestAlg"] = own.DigestAlgorithm,
+            ["DigestAuthenticationProvider.enabled"] = own.DigestEnabled,
+            ["sslQuorum"] = options.Peers is { Tls: not null, DialsPlain: false },
+            ["portUnification"] = options.Peers?.Tls?.UnifiesPort == true,
+        };
+        if (options.Sasl is { } sasl)
+            (all["kerberos.removeHostFromPrincipal"], all["kerberos.removeRealmFromPrincipal"], all["security.auth_to_local"]) =
+                (sasl.RemovesHost, sasl.RemovesRealm, sasl.Rules.Text);
+        if (options.Tls is { } clients)
+            (all["ssl.clientAuth"], all["ssl.clientHostnameVerification"]) = (clients.Clients, clients.VerifiesClientHosts);
+        if (options.Peers is { Tls: not null } peers)
+            all["ssl.quorum.hostnameVerification"] = peers.VerifyHostNames;
+        foreach (var (prefix, tls) in new[] { ("ssl.", options.Tls), ("ssl.quorum.", options.Peers?.Tls) })
+            if (tls is not null)
+                (all[prefix + "crl"], all[prefix + "enabledProtocols"], all[prefix + "ciphersuites"]) = (tls.CheckRevocation,
+                    tls.Protocols, OperatingSystem.IsWindows() ? "" : List(tls.CipherSuites?.AllowedCipherSuites ?? []));
+        foreach (var file in files)
+            if (file is Reloadable<TlsCertificates> { Current: var certificates })
+                all[certificates.TrustKey] = Hash(certificates.Policy.CustomTrustStore.Select(static anchor => anchor.Thumbprint));
+            else if (file is Reloadable<PeerSecrets> secrets)
+                all["quorate.peerSecretFile"] = Hash(secrets.Current.Accepted.Select(Convert.ToHexString));
+            else if (file is Reloadable<SaslAccounts> accounts)
+                all["java.security.auth.login.config"] = Hash(accounts.Current.Passwords.Select(static user => $"{user}"));
+            else if (file is Reloadable<HashSet<string>> digests)
+                all["quorate.digestFile"] = Hash(digests.Current);
+        return all.ToDictionary(static it => it.Key, static it => it.Value is bool flag ? flag ? "true" : "false" : $"{it.Value}");
+    }
+
+    /// <summary>Returns a few sentences for each setting in which the members differ that have reported it.</summary>
+    public static IEnumerable<string> Differences(IEnumerable<MemberStatus> members) =>
+        from member in members
+        from setting in member.Host?.Settings ?? []
+        group (member.Id, setting.Value) by setting.Key into key
+        let values = key.GroupBy(static it => it.Value, static it => it.Id).Select(Describe).ToArray()
+        where values.Length > 1
+        select $"The members differ in {key.Key}: {string.Join("; ", values)}. That can admit strangers at one of them, or cut one off "
+            + "at the next restart. Make it the same on all members. A member reads a changed file itself, and a changed key at a restart.";
+
+    private static string Describe(IGrouping<string, int> same, int index) =>
+        (same.Key is [Hashed, ..] ? $"variant {index + 1}" : same.Key is null or "" ? "none" : same.Key)
+        + $" at member {string.Join(", ", same)}";
+
+    private static string List<T>(IEnumerable<T> values) =>
+        string.Join(',', values.Select(static value => $"{value}").Distinct().Order(StringComparer.Ordinal));
+
+    private static string Hash(IEnumerable<string?> values) =>
+        Hashed + Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(List(values))), 0, 8);
+}

@@ -1,0 +1,50 @@
+using System.Collections;
+using System.Text.RegularExpressions;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>Finds the settings that ZooKeeper's scripts would give to its JVM.</summary>
+/// <remarks>The server does not use their values: only a shell can tell which lines of a script count, and what they mean.</remarks>
+internal static partial class JvmOptions
+{
+    public const string Prefix = "zookeeper.";
+
+    /// <summary>The variables from which a JVM takes options.</summary>
+    public static readonly string[] OfJava = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
+
+    /// <summary>These, and the variables of the scripts of ZooKeeper, Debian and Kafka.</summary>
+    public static readonly string[] Variables = [.. OfJava, "SERVER_JVMFLAGS", "JVMFLAGS", "JAVA_OPTS", "KAFKA_OPTS"];
+
+    private static readonly string[] Files = ["java.env", "zookeeper-env.sh", "environment"];
+
+    /// <summary>The beginnings of the system properties that ZooKeeper's scripts set for its log and for JMX.</summary>
+    private static readonly string[] OfScripts = ["log.", "root.logger", "jmx.", "console."];
+
+    /// <summary>Returns the settings in the environment, and in the files beside a zoo.cfg if there is one.</summary>
+    /// <exception cref="StartRefusedException">A file cannot be read.</exception>
+    public static IEnumerable<ConfigValue> Find(IDictionary variables, string? config) =>
+        from source in Variables.Select(name => (Origin: $"environment variable {name}", Text: variables[name] as string ?? "")).Concat(
+            from file in config is null ? [] : Files.Select(name => Path.Combine(Path.GetDirectoryName(config)!, name)).Where(File.Exists)
+            select (Origin: file, Text: NotForServer().Replace(ConfigValue.ReadFile(file), "")))
+        from option in Property().Matches(source.Text)
+        where IsSetting(option.Groups[1].Value)
+        select new ConfigValue(Bare(option.Groups[1].Value), option.Groups[2].Value, source.Origin);
+
+    /// <summary>Whether a system property configures the server.</summary>
+    public static bool IsSetting(string key) => ConfigKeys.Find(key) is not null
+        || (key != Bare(key) && !OfScripts.Any(start => Bare(key).StartsWith(start, StringComparison.Ordinal)));
+
+    /// <summary>Returns a key without the prefix zookeeper.</summary>
+    public static string Bare(string key) => key.StartsWith(Prefix, StringComparison.Ordinal) ? key[Prefix.Length..] : key;
+
+    /// <summary>Whether a server is as well protected without a key that has an effect.</summary>
+    [GeneratedRegex(@"^(jute\.|snap|preAlloc|znode\.|fsync\.|forceSync|extendedTypes|globalOutstanding|4lw\.|readonly|skipACL)")]
+    public static partial Regex Harmless();
+
+    [GeneratedRegex("""-D([\w.-]+)=["']?([^\s"']*)""")]
+    private static partial Regex Property();
+
+    /// <summary>Comments, and the options of zkCli.sh.</summary>
+    [GeneratedRegex("""^\s*#.*|\bCLIENT_JVMFLAGS=("[^"]*"|'[^']*')""", RegexOptions.Multiline)]
+    private static partial Regex NotForServer();
+}

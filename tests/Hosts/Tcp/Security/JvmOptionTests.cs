@@ -1,0 +1,57 @@
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts;
+
+/// <summary>Settings that ZooKeeper got as options of its JVM are never ignored in silence.</summary>
+public sealed class JvmOptionTests : IDisposable
+{
+    private readonly TempFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData("SERVER_JVMFLAGS", "zookeeper.quorate.closed=true")]
+    [InlineData("JVMFLAGS", "zookeeper.audit.enable=true")]
+    [InlineData("KAFKA_OPTS", "java.security.auth.login.config=/etc/jaas.conf")]
+    [InlineData("JAVA_TOOL_OPTIONS", "zookeeper.superUser.2=admin")]
+    [InlineData("java.env", "zookeeper.DigestAuthenticationProvider.enabled=false")]
+    [InlineData("zookeeper-env.sh", "zookeeper.enforce.auth.schemes=digest")]
+    [InlineData("environment", "zookeeper.authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider")]
+    public void A_protective_setting_is_refused_until_it_is_in_the_configuration(string source, string setting)
+    {
+        var variables = new Dictionary<string, string>();
+        if (char.IsUpper(source[0]))
+            variables[source] = $"-Xmx1g -D{setting} -Dzookeeper.log.dir=/log";
+        else
+            _folder.Write(source, $"export SERVER_JVMFLAGS=\"$SERVER_JVMFLAGS \\\n  -D{setting}\"\n");
+        var refusal = Assert.Throws<StartRefusedException>(() => Read("", variables)).Message;
+        Assert.Contains($"{source}: {JvmOptions.Bare(setting)} is not allowed", refusal, StringComparison.Ordinal);
+        Assert.Contains("Move it into the zoo.cfg, without -D", refusal, StringComparison.Ordinal);
+        Assert.NotNull(Read(setting, variables));
+    }
+
+    [Fact]
+    public void A_key_without_effect_is_checked_as_in_the_configuration() => Assert.Contains(
+        "the HTTP port has no TLS",
+        Assert.Throws<StartRefusedException>(
+            () => Read("admin.enableServer=true", new() { ["JVMFLAGS"] = "-Dzookeeper.admin.needClientAuth=true" })).Message,
+        StringComparison.Ordinal);
+
+    [Fact]
+    public void Harmless_settings_are_named_in_the_log_and_comments_and_those_of_clients_are_not()
+    {
+        _folder.Write("java.env", """
+            # SERVER_JVMFLAGS=-Dzookeeper.audit.enable=true
+            CLIENT_JVMFLAGS="-Dzookeeper.ssl.keyStore.location=client.jks
+                -Djava.security.auth.login.config=client.conf"
+            JVMFLAGS="-Djute.maxbuffer=4096 -Dzookeeper.admin.enableServer=false -Dzookeeper.ssl.crl=false -Dfile.encoding=UTF-8"
+            """);
+        Assert.Equal(
+            ["jute.maxbuffer", "admin.enableServer", "ssl.crl"],
+            Read("", []).Notes.Where(static note => note.Text.Contains("java.env", StringComparison.Ordinal))
+                .Select(static note => note.Text.Split(": ")[1].Split(' ')[0]));
+    }
+
+    private ServerOptions Read(string lines, Dictionary<string, string> variables) =>
+        new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"dataDir=data\nclientPort=2181\n{lines}")).AddEnvironment(variables).Build();
+}
