@@ -11,8 +11,13 @@ internal sealed class CommandProcess : IDisposable
     private readonly Process _process;
 
     public CommandProcess(params string[] arguments)
+        : this(Tools.StartOf(QuorateProcess.CommandFile(), arguments))
     {
-        _process = new() { StartInfo = Tools.StartOf(QuorateProcess.CommandFile(), arguments) };
+    }
+
+    public CommandProcess(ProcessStartInfo start)
+    {
+        _process = new() { StartInfo = start };
         _process.OutputDataReceived += Keep;
         _process.ErrorDataReceived += Keep;
         _process.Start();

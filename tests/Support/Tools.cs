@@ -139,6 +139,8 @@ internal static class Tools
 
     public static void NeedFlock() => Need(Flock is not null && Candidates("pgrep").Any(), "util-linux (flock) and procps");
 
+    public static void NeedCCompiler() => Need(CCompiler is not null, "gcc");
+
     public static void NeedGit() => Need(Candidates("git").Any(), "git");
 
     /// <summary>Skips the test without a shell, or without script, which gives the shell a terminal.</summary>

@@ -8,18 +8,22 @@ internal sealed record Cgroup(string Folder)
 
     private static readonly string[] Mounts = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
 
-    /// <summary>Returns the cgroup for a job of this process.</summary>
+    /// <summary>Runtimes size their heaps and pools by these files of their own cgroup. A cgroup below it would not have them.</summary>
+    private static readonly string[] Limits = ["memory.max", "memory.high", "cpu.max"];
+
+    /// <summary>Returns the cgroup for a job of this process: none if it would hide a limit.</summary>
     public static Cgroup Of(string job)
     {
         var own = Array.Find(UnixProcess.ReadOrEmpty("/proc/self/cgroup").Split('\n'), static line => line is ['0', ':', ':', ..])?[3..];
         // In a container, the mount may show another part of the hierarchy than the path assumes.
         var parent = Mounts.Select(mount => mount + own).FirstOrDefault(
             static folder => UnixProcess.ReadOrEmpty($"{folder}/cgroup.procs").Split('\n').Contains($"{Environment.ProcessId}"));
-        return new(parent is null ? "" : Path.Combine(parent, Prefix + job));
+        bool IsSet(string limit) => UnixProcess.ReadOrEmpty($"{parent}/{limit}") is [>= '0' and <= '9', ..];
+        return new(parent is null || Array.Exists(Limits, IsSet) ? "" : Path.Combine(parent, Prefix + job));
     }
 
-    /// <summary>Creates the cgroup and moves this process into it, so that a child is born there. Returns false if it may not.</summary>
-    public bool Enter() => Try(() =>
+    /// <summary>Creates the cgroup and moves this process into it, if it may, so that a child is born there.</summary>
+    public void Enter() => Try(() =>
     {
         // A job whose processes were all killed at once leaves its cgroup behind. Linux refuses to remove one that is in use.
         foreach (var other in Directory.GetParent(Folder)!.GetDirectories($"{Prefix}*"))
@@ -30,7 +34,7 @@ internal sealed record Cgroup(string Folder)
     });
 
     /// <summary>Moves this process back.</summary>
-    public void Leave() => File.WriteAllText($"{Folder}/../cgroup.procs", "0");
+    public void Leave() => Try(() => File.WriteAllText($"{Folder}/../cgroup.procs", "0"));
 
     /// <summary>Kills its processes. Linux can do that since 5.14.</summary>
     public void Kill() => Try(() => File.WriteAllText($"{Folder}/cgroup.kill", "1"));
@@ -42,17 +46,16 @@ internal sealed record Cgroup(string Folder)
             Directory.Delete(folder);
     });
 
-    private bool Try(Action change)
+    private void Try(Action change)
     {
         try
         {
             if (Folder is not "")
                 change();
-            return Folder is not "";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return false;   // the search for descendants does the work alone
+            // The search for descendants does the work alone.
         }
     }
 }

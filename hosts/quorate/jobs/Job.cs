@@ -71,7 +71,7 @@ internal sealed class Job : IAsyncDisposable
         SendLease();
         _link.Send(
             "start", UnixProcess.RawArguments(command), Array.ConvertAll(variables, UnixProcess.Raw),
-            UnixProcess.SignalsOf("thread-self", "SigBlk"), times.Grace, times.LeaseGrace, times.KillAfter, times.Drain);
+            UnixProcess.CallerBlocks, times.Grace, times.LeaseGrace, times.KillAfter, times.Drain);
         // The guard has a head start, and the rest of the margin is for this process.
         bool IsGuardLate() => JobLink.Now >= leaseEnd - Supervisor.KillMargin + CheckInterval;
         for (var over = Task.WhenAny(_ended.Task, _guardEnded.Task); !over.IsCompleted && !IsGuardLate(); SendLease())

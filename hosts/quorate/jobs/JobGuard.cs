@@ -12,7 +12,7 @@ namespace Quorate.Cli.Jobs;
 /// <remarks>
 /// The program is born in the holder's process group, as under flock(1), so the terminal and job control work. The guard then leaves that
 /// group and has another name, so that Ctrl-Z, a signal to the group and <c>pkill -9 quorate</c> miss it. An instance of a service is
-/// born outside the group unless that has the terminal, so that a signal to the group cannot overtake its withdrawal.
+/// born in a new session, so that Ctrl-C cannot overtake its withdrawal. A new group alone could not read from the terminal.
 /// </remarks>
 internal sealed class JobGuard : IDisposable
 {
@@ -39,6 +39,7 @@ internal sealed class JobGuard : IDisposable
     private readonly JobLink _holder;
     private readonly Cgroup _cgroup;
     private readonly Companion? _lastResort;
+    private readonly JobControl _control;
     private readonly string _mark;
     private readonly Func<SessionId, byte[], ValueTask<bool>> _close;
     private Task _closing = Task.CompletedTask;
@@ -46,7 +47,6 @@ internal sealed class JobGuard : IDisposable
     private (string[] Command, string[] Variables, ulong Blocked, bool IsApart) _start;
     private ProcessTree? _tree;
     private int _startFailure = JobOptions.Failed;
-    private bool _isInCgroup;
 
     /// <summary>The signals that went to the process group before the program was part of it.</summary>
     private ulong _missed;
@@ -59,7 +59,8 @@ internal sealed class JobGuard : IDisposable
         (_cgroup, _mark) = (Cgroup.Of(job), $"QUORATE_JOB={job}");
         _lastResort = Companion.Start(
             ["/bin/sh", "-c", LastResort], ["PATH=/usr/bin:/bin", $"MARK={_mark}", $"CGROUP={UnixProcess.Raw(_cgroup.Folder)}"]);
-        _isInCgroup = _cgroup.Enter();
+        _control = new(_lastResort);
+        _cgroup.Enter();
         new Thread(() =>
         {
             for (; ; _inbox.Add(["wake"]))
@@ -89,7 +90,7 @@ internal sealed class JobGuard : IDisposable
     public void Dispose()
     {
         _lastResort?.Dispose();
-        LeaveCgroup();
+        _cgroup.Leave();
         _cgroup.Remove();
     }
 
@@ -119,13 +120,15 @@ internal sealed class JobGuard : IDisposable
                 break;
             case ["start", var command, var variables, var blocked, var grace, var leaseGrace, var killAfter, var drain]:
                 _start = (JobLink.List(command), JobLink.List(variables), ulong.Parse(blocked, CultureInfo.InvariantCulture),
-                    JobLink.Time(drain) > TimeSpan.Zero && !UnixProcess.IsInForeground);
+                    JobLink.Time(drain) > TimeSpan.Zero);
                 _supervisor.Begin(new(JobLink.Time(grace), JobLink.Time(leaseGrace), JobLink.Time(killAfter), JobLink.Time(drain)));
                 break;
             case ["signal", var number, var toGroup]:
                 var signal = JobLink.Number(number);
                 var isInGroup = _tree is not null && UnixProcess.GroupOf(_tree.Root) == _group;
-                _supervisor.Signalled(signal, bool.Parse(toGroup) && isInGroup && (_missed & UnixProcess.SetOf(signal)) == 0);
+                var hasArrived = bool.Parse(toGroup) && isInGroup && (_missed & UnixProcess.SetOf(signal)) == 0;
+                var pass = bool.Parse(toGroup) && _start.IsApart ? JobAction.PassToGroup : JobAction.Pass;
+                _supervisor.Signalled(signal, hasArrived ? null : pass);
                 _missed &= ~UnixProcess.SetOf(signal);
                 break;
             case ["checked", var isHealthy]:
@@ -154,8 +157,8 @@ internal sealed class JobGuard : IDisposable
             case JobAction.Start:
                 Start();
                 break;
-            case JobAction.Pass when _tree is { ExitCode: null }:
-                UnixProcess.Signal(_tree.Root, signal);
+            case JobAction.Pass or JobAction.PassToGroup when _tree is { ExitCode: null }:
+                _tree.Signal(signal, toGroup: action == JobAction.PassToGroup);
                 break;
             case JobAction.Terminate or JobAction.Kill or JobAction.Warn:
                 _tree?.Apply(action);
@@ -195,8 +198,8 @@ internal sealed class JobGuard : IDisposable
             if (_start.IsApart)
                 UnixProcess.EnterNewSession();
             _tree = new(_cgroup, () => UnixProcess.Start(_start.Command, [.. inherited, .. added], _start.Blocked));
-            UnixProcess.EnterNewSession();
-            LeaveCgroup();
+            _control.LeaveGroup();
+            _cgroup.Leave();
         }
         catch (Win32Exception e)
         {
@@ -210,20 +213,16 @@ internal sealed class JobGuard : IDisposable
     private void Reap()
     {
         _tree?.Reap();
+        if (_tree is { ExitCode: null } && _control.Follow() is { } signal && _start.IsApart)
+            _tree.Signal(signal, toGroup: true);
         if (_tree?.ExitCode is null)
             return;
+        _control.LeaveSession();   // or the end of the last resort could make Linux hang up the holder's group
         _supervisor.End();
         if (_tree.AreOnlySiblingsLeft)
             _lastResort?.Dispose();
         // /proc is no snapshot. Only a process without any child knows that nothing of the tree is left.
         if (!_tree.Reap())
             _supervisor.TreeEnded();
-    }
-
-    private void LeaveCgroup()
-    {
-        if (_isInCgroup)
-            _cgroup.Leave();
-        _isInCgroup = false;
     }
 }

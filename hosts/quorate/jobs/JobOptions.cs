@@ -35,7 +35,19 @@ internal sealed class JobOptions
             if (IsMixedWithOptions(words, parsed.Tokens))
                 return Fail($"'{words[0]}' is no option of {command.Name}. Put its options before --, and the whole program after it.");
             using var signals = new SignalRelay();
-            var code = await Run(() => run(this, parsed, signals), signals);
+            int code;
+            try
+            {
+                code = await run(this, parsed, signals);
+            }
+            catch (OperationCanceledException) when (signals.Signal != 0)
+            {
+                code = InterruptSignal.Signalled + signals.Signal;
+            }
+            catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException or Win32Exception)
+            {
+                return Fail(e.Message);
+            }
             // A shell ends its script after Ctrl-C only if the command has died of the signal.
             if (signals.Signal == Supervisor.Interrupt && code == InterruptSignal.Signalled + Supervisor.Interrupt
                 && SessionOptions.Shared is null)
@@ -92,20 +104,4 @@ internal sealed class JobOptions
     private static bool IsMixedWithOptions(string[] words, IReadOnlyList<Token> tokens) =>
         !tokens.TakeLast(words.Length).Select(static token => token.Value).SequenceEqual(words)
         || (words[0].StartsWith('-') && tokens.All(static token => token.Type != TokenType.DoubleDash));
-
-    private static async Task<int> Run(Func<Task<int>> run, SignalRelay signals)
-    {
-        try
-        {
-            return await run();
-        }
-        catch (OperationCanceledException) when (signals.Signal != 0)
-        {
-            return InterruptSignal.Signalled + signals.Signal;
-        }
-        catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException or Win32Exception)
-        {
-            return Fail(e.Message);
-        }
-    }
 }

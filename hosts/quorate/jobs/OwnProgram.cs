@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 
 namespace Quorate.Cli.Jobs;
@@ -7,17 +6,8 @@ namespace Quorate.Cli.Jobs;
 internal static class OwnProgram
 {
     /// <summary>Returns the start information for a process with these arguments.</summary>
-    public static ProcessStartInfo With(params IEnumerable<string> arguments)
-    {
-        var self = Environment.ProcessPath!;
-        var start = new ProcessStartInfo(self);
-        if (Path.GetFileNameWithoutExtension(self) == "dotnet")
-            start.ArgumentList.Add(Environment.GetCommandLineArgs()[0]);
-        foreach (var argument in arguments)
-            start.ArgumentList.Add(argument);
-        return start;
-    }
-
-    /// <summary>Starts a process.</summary>
-    public static Process Start(ProcessStartInfo start) => Process.Start(start) ?? throw new Win32Exception();
+    public static ProcessStartInfo With(params IEnumerable<string> arguments) => new(
+        Environment.ProcessPath!,
+        Path.GetFileNameWithoutExtension(Environment.ProcessPath) == "dotnet"
+            ? arguments.Prepend(Environment.GetCommandLineArgs()[0]) : arguments);
 }

@@ -58,6 +58,11 @@ internal sealed class ProcessTree
                 members.ForEach(member => UnixProcess.Signal(member, signal));
     }
 
+    /// <summary>Sends a signal to the child, and if asked also to the processes that share the group of this process.</summary>
+    public void Signal(int signal, bool toGroup) => (toGroup ? Members() : [Root])
+        .FindAll(member => member == Root || UnixProcess.GroupOf(member) == UnixProcess.GroupOf(0))
+        .ForEach(member => UnixProcess.Signal(member, signal));
+
     /// <summary>Returns the processes, parents first, so that no parent acts on the end of its child.</summary>
     private List<int> Members()
     {

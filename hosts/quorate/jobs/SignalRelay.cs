@@ -25,7 +25,7 @@ internal sealed class SignalRelay : IDisposable
         Array.ConvertAll(Passed, signal => PosixSignalRegistration.Create((PosixSignal)signal, context => Take(context, signal)));
 
     /// <summary>What quorate's other processes block: the signals that are passed on, SIGCHLD, and those of job control.</summary>
-    public static ulong Blocked { get; } = UnixProcess.SetOf([.. Passed, UnixProcess.Child, 20, 21, 22]);
+    public static ulong Blocked { get; } = UnixProcess.SetOf([.. Passed, UnixProcess.Child]) | JobControl.Stops;
 
     /// <summary>Fires when a signal has asked the command to end. A running program decides by itself whether it obeys.</summary>
     public CancellationToken Interrupted => _interrupted.Token;

@@ -9,6 +9,9 @@ internal enum JobAction
     /// <summary>Send a signal to the program alone.</summary>
     Pass,
 
+    /// <summary>Send a signal to the program's process group, which is not that of the holder.</summary>
+    PassToGroup,
+
     /// <summary>Send SIGTERM to the tree: the program and all its descendants.</summary>
     Terminate,
 
@@ -81,7 +84,7 @@ internal sealed class Supervisor
     /// <summary>SIGKILL is repeated, because a process can fork while the host looks for processes.</summary>
     private static readonly TimeSpan KillInterval = TimeSpan.FromMilliseconds(20);
 
-    private readonly List<(int Signal, bool HasArrived)> _signals = [];
+    private readonly List<(int Signal, JobAction? Pass)> _signals = [];
     private JobTimes? _times;
     private JobAction? _listing;
     private TimeSpan _leaseEnd = Never, _killAt = Never, _warnAt = Never, _drainedAt;
@@ -107,10 +110,10 @@ internal sealed class Supervisor
     /// <summary>Notes when the lease ends, unless it is extended.</summary>
     public void LeaseEnds(TimeSpan at) => _leaseEnd = at;
 
-    /// <summary>Notes a signal to the holder. It has arrived at the program as well if it went to their process group.</summary>
-    public void Signalled(int signal, bool hasArrived)
+    /// <summary>Notes a signal to the holder, and how to pass it on: null if it has arrived at the program as well.</summary>
+    public void Signalled(int signal, JobAction? pass)
     {
-        _signals.Add((signal, hasArrived));
+        _signals.Add((signal, pass));
         _isStopAsked |= IsStop(signal);
     }
 
@@ -135,7 +138,7 @@ internal sealed class Supervisor
     /// <summary>Returns whether a signal asks a program to stop. Others, such as SIGHUP, often mean something else.</summary>
     public static bool IsStop(int signal) => signal is Interrupt or Terminate;
 
-    /// <summary>Returns what to do now, in order. The signal belongs to <see cref="JobAction.Pass"/>.</summary>
+    /// <summary>Returns what to do now, in order. The signal belongs to the actions that pass one on.</summary>
     public List<(JobAction Action, int Signal)> Decide(TimeSpan now)
     {
         List<(JobAction, int)> actions = [];
@@ -177,11 +180,11 @@ internal sealed class Supervisor
 
     private void PassSignals(TimeSpan now, List<(JobAction, int)> actions)
     {
-        bool IsDue((int Signal, bool HasArrived) sent) => sent.HasArrived || !IsStop(sent.Signal) || now >= _drainedAt;
-        foreach (var (signal, hasArrived) in _signals.Where(IsDue))
+        bool IsDue((int Signal, JobAction? Pass) sent) => sent.Pass is null || !IsStop(sent.Signal) || now >= _drainedAt;
+        foreach (var (signal, pass) in _signals.Where(IsDue))
         {
-            if (!hasArrived)
-                actions.Add((JobAction.Pass, signal));
+            if (pass is { } action)
+                actions.Add((action, signal));
             if (signal == Terminate)
                 _killAt = Min(_killAt, now + _times.GetValueOrDefault().KillAfter);
         }

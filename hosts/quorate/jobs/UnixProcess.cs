@@ -13,21 +13,19 @@ namespace Quorate.Cli.Jobs;
 /// </remarks>
 internal static unsafe partial class UnixProcess
 {
-    public const int Kill = 9, Terminate = 15, Child = 17, Continue = 18;
+    public const int Hangup = 1, Kill = 9, Terminate = 15, Child = 17, Continue = 18, Stop = 19;
     public const int NoSuchFile = 2;
 
     private const int NotExecutable = 8, NoAccess = 13, NotAFolder = 20;
-    private const int SignalSetWords = 16;
 
-    /// <summary>.NET ignores SIGPIPE, posix_spawn ignores 32 and 33, and a process that ignores SIGCHLD gets no exit codes.</summary>
-    private static readonly ulong ResetSignals = SetOf(13, Child, 32, 33);
+    /// <summary>The signals that children ignore, because the caller did. A process that ignores SIGCHLD would get no exit codes.</summary>
+    private static readonly ulong Ignored = (Noted("_QUORATE_CALLER_IGNORES") ?? 0) & ~SetOf(Child);
 
     /// <summary>The variables with which this process was started, raw, and without those that it has set.</summary>
     public static string[] Variables => ReadRaw("/proc/self/environ");
 
-    /// <summary>Whether the process group of this process has its terminal: the fields pgrp and tpgid are equal.</summary>
-    public static bool IsInForeground =>
-        ReadOrEmpty("/proc/self/stat").Split(')')[^1].Split(' ') is [_, _, _, var own, _, _, var foreground, ..] && own == foreground;
+    /// <summary>The signals that the caller has blocked.</summary>
+    public static ulong CallerBlocks => Noted("_QUORATE_CALLER_BLOCKS") ?? SignalsOf("thread-self", "SigBlk");
 
     /// <summary>Returns the raw form of a text.</summary>
     public static string Raw(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
@@ -128,45 +126,48 @@ internal static unsafe partial class UnixProcess
     }
 
     /// <summary>Waits for a signal that all threads block.</summary>
-    public static void Await(int signal)
-    {
-        var set = stackalloc ulong[SignalSetWords];
-        *set = SetOf(signal);
-        _ = AwaitSignal(set, out _);
-    }
+    public static void Await(int signal) => _ = AwaitSignal(Padded(SetOf(signal)), out _);
 
     /// <summary>Ends this process by the default action of a signal. Returns in the first process of a container.</summary>
     public static void DieOf(int signal)
     {
-        _ = SetAction(signal, 0);
+        SetAction(signal, Padded(0), null);
         Signal(Environment.ProcessId, signal);
     }
 
-    /// <summary>Sends a signal to a process, if it exists and this process may.</summary>
-    public static void Signal(int process, int signal) => _ = Send(process, signal);
+    /// <summary>Sends a signal to a process, if it exists and this process may; 0 is the group of this process.</summary>
+    [LibraryImport("libc", EntryPoint = "kill")]
+    public static partial void Signal(int process, int signal);
 
     /// <summary>Returns the process group of a process; 0 is this process.</summary>
     [LibraryImport("libc", EntryPoint = "getpgid")]
     public static partial int GroupOf(int process);
 
+    /// <summary>Moves a process into a group of its session, or with 0 into a new one. Returns 0 if that has worked.</summary>
+    [LibraryImport("libc", EntryPoint = "setpgid")]
+    public static partial int EnterGroup(int process, int group);
+
     /// <summary>Leaves the process group and the terminal, unless this process leads a group already.</summary>
     [LibraryImport("libc", EntryPoint = "setsid")]
     public static partial void EnterNewSession();
+
+    /// <summary>Returns a set of signals that caller_signals.c has noted; null in a build without it.</summary>
+    private static ulong? Noted(string variable) => ulong.TryParse(Environment.GetEnvironmentVariable(variable), out var set) ? set : null;
+
+    /// <summary>Returns a sigset_t with these signals, or a struct sigaction with this handler.</summary>
+    private static ulong[] Padded(ulong first) => [first, .. new ulong[18]];
 
     private static string[] ReadRaw(string path) => Encoding.Latin1.GetString(File.ReadAllBytes(path)).Split('\0')[..^1];
 
     private static int Spawn(out int process, string file, string[] command, string[] variables, ulong blocked, (int, int)[] inherited)
     {
-        const int opaqueWords = 64, setDefaultsAndMask = 0x04 | 0x08;
+        const int opaqueWords = 64, setDefaultsAndMask = 0x04 | 0x08, ignore = 1;
         var attributes = stackalloc long[opaqueWords];
         var actions = stackalloc long[opaqueWords];
-        var set = stackalloc ulong[SignalSetWords];
         InitAttributes(attributes);
         SetFlags(attributes, setDefaultsAndMask);
-        *set = ResetSignals;
-        SetDefaults(attributes, set);
-        *set = blocked;
-        SetMask(attributes, set);
+        SetDefaults(attributes, Padded(SetOf(13, Child, 32, 33) & ~Ignored));   // .NET ignores SIGPIPE, and posix_spawn 32 and 33
+        SetMask(attributes, Padded(blocked));
         InitActions(actions);
         foreach (var (own, number) in inherited)
             AddDuplicate(actions, own, number);
@@ -176,8 +177,13 @@ internal static unsafe partial class UnixProcess
             var (starts, next) = (new nint[all.Length], (nint)text);
             for (var i = 0; i < all.Length; next += all[i++].Length + 1)
                 starts[i] = next;
+            // A child inherits an ignored signal, and posix_spawn has no other way to it. .NET gets its handlers back at once.
+            var former = Enumerable.Range(1, 64).Where(static signal => (Ignored & SetOf(signal)) != 0)
+                .Select(static signal => (Signal: signal, Action: Padded(0))).ToList();
+            former.ForEach(static each => SetAction(each.Signal, Padded(ignore), each.Action));
             var error = Spawn(
                 out process, text, actions, attributes, [.. starts[1..^variables.Length], 0], [.. starts[^variables.Length..], 0]);
+            former.ForEach(static each => SetAction(each.Signal, each.Action, null));
             DestroyActions(actions);
             return error;
         }
@@ -193,10 +199,10 @@ internal static unsafe partial class UnixProcess
     private static partial void SetFlags(void* attributes, short flags);
 
     [LibraryImport("libc", EntryPoint = "posix_spawnattr_setsigdefault")]
-    private static partial void SetDefaults(void* attributes, ulong* signals);
+    private static partial void SetDefaults(void* attributes, ulong[] signals);
 
     [LibraryImport("libc", EntryPoint = "posix_spawnattr_setsigmask")]
-    private static partial void SetMask(void* attributes, ulong* signals);
+    private static partial void SetMask(void* attributes, ulong[] signals);
 
     [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_init")]
     private static partial void InitActions(void* actions);
@@ -223,11 +229,8 @@ internal static unsafe partial class UnixProcess
     private static partial int WaitFor(int process, out int status, int options);
 
     [LibraryImport("libc", EntryPoint = "sigwait")]
-    private static partial int AwaitSignal(ulong* signals, out int signal);
+    private static partial int AwaitSignal(ulong[] signals, out int signal);
 
-    [LibraryImport("libc", EntryPoint = "signal")]
-    private static partial nint SetAction(int signal, nint action);
-
-    [LibraryImport("libc", EntryPoint = "kill")]
-    private static partial int Send(int process, int signal);
+    [LibraryImport("libc", EntryPoint = "sigaction")]
+    private static partial void SetAction(int signal, ulong[] action, [Out] ulong[]? former);
 }

@@ -76,7 +76,7 @@ internal sealed class LocalMember(byte id, string folder)
     {
         var start = OwnProgram.With("serve", Config);
         (start.RedirectStandardOutput, start.RedirectStandardError) = (true, true);
-        _process = OwnProgram.Start(start);
+        _process = Process.Start(start)!;
     }
 
     /// <summary>Creates the file for the output of the process.</summary>

@@ -4,6 +4,18 @@ namespace Quorate.Tests.Processes;
 [Slow]
 public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
 {
+    /// <summary>Runs a command in a terminal, and prints whether <c>./job</c>, which reads from it, is stopped.</summary>
+    private const string Reader = """
+        program job 'echo $$ >up; exec head -1 /dev/tty'; mkfifo end
+        in_terminal() {
+            program user "$1; read <go"
+            { read p <up; group=$(ps -o pgid:1= $p); until_halted $p >got; kill -9 -- -$group; echo >go; read <end; } |
+                { terminal 'bash user'; echo >end; }
+            cat got
+        }
+
+        """;
+
     /// <summary>Situations, with their script and a part of what it prints.</summary>
     private static readonly Dictionary<string, (string Script, string Prints)> Same = new()
     {
@@ -55,6 +67,17 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
             program job 'echo >up; read x <go; exit 6'; program user 'set -m; $LOCK ./job; echo $? >got; echo >go & fg %1; echo $? >>got'
             mkfifo end; { read <up; printf '\32'; read <end; } | { terminal 'bash user'; echo >end; }; cat got
             """, "148\n6"),
+        ["a program that leaves the foreground and reads"] = (Reader + "in_terminal '$LOCK timeout 600 ./job'", "State:\tT"),
+        ["the same under a shell with job control"] = (Reader + "in_terminal 'set -m; $LOCK timeout 600 ./job'", "State:\tT"),
+        ["a read outside the foreground"] = (Reader + "in_terminal 'timeout 600 $LOCK ./job'", "State:\tT"),
+        ["a read in the background, whose shell has ended"] = ("""
+            program job 'read x <go; head -1 /dev/tty 2>got; echo >up'; program user 'set -m; ($LOCK ./job &); echo >go; read <up'
+            mkfifo end; read <end | { terminal 'bash user'; echo >end; }; cat got
+            """, "Input/output error"),
+        ["Ctrl-Z where no shell could continue the program"] = ("""
+            program job 'echo >up; read x; exit $x'
+            { read <up; printf '\0326\n'; read <go; } | { terminal '$LOCK ./job; exit $?'; echo $?; echo >go; }
+            """, "6"),
     };
 
     /// <summary>The exceptions, with what flock and quorate print.</summary>
@@ -83,6 +106,23 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
         var (script, prints) = Same[situation];
         var expected = await shell.Run(script, underFlock: true);
         Assert.Contains(prints, expected, StringComparison.Ordinal);
+        Assert.Equal(expected, await shell.Run(script));
+    }
+
+    /// <summary>The native build has caller_signals.c linked in, and hosts/deploy/check tests that. This build preloads it.</summary>
+    [Theory]
+    [InlineData("--ignore-signal=PIPE")]
+    [InlineData("--ignore-signal=FPE,RTMIN,TERM --block-signal=RTMIN,USR1")]
+    [InlineData("--ignore-signal --block-signal")]
+    public async Task The_program_inherits_the_signals_that_dotnet_changes(string signals)
+    {
+        Tools.NeedCCompiler();
+        var script = $"""
+            {Tools.CCompiler} -Wall -Wextra -shared -fPIC -o note.so '{DotnetCommand.Root}/hosts/quorate/jobs/caller_signals.c'
+            env {signals} LD_PRELOAD=$PWD/note.so $LOCK grep -aE '^Sig(Ign|Blk)|CALLER' /proc/self/status /proc/self/environ
+            """;
+        var expected = await shell.Run(script.Replace("LD_PRELOAD=", "UNUSED=", StringComparison.Ordinal), underFlock: true);
+        Assert.Contains("SigIgn", expected, StringComparison.Ordinal);
         Assert.Equal(expected, await shell.Run(script));
     }
 

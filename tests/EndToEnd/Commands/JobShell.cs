@@ -12,6 +12,7 @@ public sealed class JobShell : IAsyncLifetime
         program() { printf '%s\n' "$2" >"$1"; chmod +x "$1"; }
         terminal() { SHELL=/bin/bash script -qec "$1" /dev/null >screen; }
         state() { grep -qs '^State:.[^Z]' /proc/$1/status && echo runs || echo ended; }
+        until_halted() { while grep -qs '^State:.[^TZ]' /proc/$1/status; do sleep 0.05; done; grep -so '^State:.T' /proc/$1/status; }
         until_ended() { while [ $(state $1) = runs ]; do sleep 0.05; done; }
         guard_of() { grep -lx job-guard $(printf '/proc/%s/comm ' $(pgrep -P $1)) | cut -d/ -f3; }
 

@@ -195,8 +195,11 @@ public sealed class JobTests : IAsyncLifetime
         await NextWrites(token, cancel);
     }
 
-    private CommandProcess Start(string command, string? server = null, string program = Program) =>
-        new(command, "/job", "--session-timeout", "4", "--server", server ?? _server.Endpoint, "--", "sh", "-c", program, _ledger);
+    /// <summary>Starts a job without a terminal. At one, a killed guard can make Linux hang up the group of a stopped holder.</summary>
+    private CommandProcess Start(string command, string? server = null, string program = Program) => new(Tools.StartOf(
+        "setsid", Tools.CommandLine(
+            QuorateProcess.CommandFile(),
+            command, "/job", "--session-timeout", "4", "--server", server ?? _server.Endpoint, "--", "sh", "-c", program, _ledger)));
 
     private Task<(int Code, string Output, string Errors)> Run(CancellationToken cancel, params string[] arguments) =>
         QuorateProcess.Run(cancel, [arguments[0], "--server", _server.Endpoint, .. arguments[1..]]);

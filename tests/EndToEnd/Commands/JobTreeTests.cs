@@ -91,6 +91,24 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         Assert.Equal("1\n137\nremoved", output);
     }
 
+    /// <summary>A test cannot give controllers to cgroup v2. So a plain folder has the limits, and the real list of processes.</summary>
+    [Fact]
+    public async Task No_cgroup_hides_a_limit_of_memory_or_processors_from_the_program()
+    {
+        await JobShell.NeedNamespaces();
+        var output = await shell.Run("""
+            cat >limited <<'END'
+            own=$(sed -n 's/^0:://p' /proc/self/cgroup); mkdir -p real
+            mount -t cgroup2 none real && mount -t tmpfs none /sys/fs/cgroup || exit
+            mkdir -p /sys/fs/cgroup$own; ln -s $PWD/real$own/cgroup.procs /sys/fs/cgroup$own; cd /sys/fs/cgroup$own
+            echo max >memory.max; echo max 100000 >cpu.max; echo $2 $3 >$1; $LOCK ls | grep -c quorate-job
+            END
+            for limit in 'pids.max 100' 'memory.max 536870912' 'cpu.max 50000 100000'; do unshare --mount sh limited $limit; done
+            """);
+        Assert.SkipWhen(output.Contains("mount:", StringComparison.Ordinal), "requires cgroup v2");
+        Assert.Equal("1\n0\n0", output);
+    }
+
     [Theory]
     [InlineData("($LOCK sh -c 'sleep 600 & exit 3'; echo $? >up) & exec sleep 600")]
     [InlineData("exec $LOCK sh -c 'sleep 600 & echo 3 >up'")]

@@ -75,9 +75,15 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
     public async Task The_identity_is_used_and_a_killed_quorate_takes_its_program_and_its_instance_along()
     {
         await _client.AddAuthAsync("digest", "app:secret"u8.ToArray(), Cancel);
-        if (await _client.ExistsAsync("/services", Cancel) is null)
-            await _client.CreateAsync("/services", default, cancellationToken: Cancel);
-        await _client.CreateAsync($"/services/{_service}", default, acl: AclRule.Creator, cancellationToken: Cancel);
+        while (await _client.ExistsAsync($"/services/{_service}", Cancel) is null)
+            try
+            {
+                await _client.CreateAsync($"/services/{_service}", default, acl: AclRule.Creator, cancellationToken: Cancel);
+            }
+            catch (NoNodeException)   // another test may have made it as a container, which the servers remove at any time
+            {
+                await _client.CreateAsync("/services", default, cancellationToken: Cancel);
+            }
         using var listener = Listen();
         using var stranger = Start("exec sleep 600");
         Assert.Equal(125, await stranger.Exit(TestContext.Current.CancellationToken));
@@ -105,6 +111,26 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
             until [ $(listed) = 1 ]; do sleep 0.1; done; {{stop}}; echo "listed $(cat go)"
             """).WaitAsync(TestContext.Current.CancellationToken);
         Assert.Contains("listed 0", output, StringComparison.Ordinal);
+    }
+
+    /// <summary>The program is a script that waits for its child, so Ctrl-C has to reach both.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task In_a_terminal_the_program_reads_obeys_Ctrl_Z_and_gets_Ctrl_C_after_its_removal()
+    {
+        using var listener = Listen();
+        Assert.Equal("yes\nState:\tT\nlisted 0, drained 1", await shell.Run($$"""
+            listed() { $QUORATE ls /services/{{_service}} 2>/dev/null | grep -c .; }; export -f listed
+            program note 'drained=$(($(date +%s%N) - $(cat sent) >= 1000000000)); echo listed $(listed), drained $drained >>got'
+            program job 'trap "bash note; exit" INT; head -1 >got; echo $$ >up; while :; do sleep 0.05; done'
+            program user 'set -m; $QUORATE register {{_service}} http://127.0.0.1:{{_port}} --session-timeout 60 --drain 1 -- \
+                bash -c "bash job; exit"; read <go; fg'
+            mkfifo end
+            {
+                echo yes; read job <up; until [ $(listed) = 1 ]; do sleep 0.1; done
+                printf '\32'; until_halted $job >>got; echo >go; while grep -q '^State:.T' /proc/$job/status; do sleep 0.05; done
+                date +%s%N >sent; printf '\3'; read <end
+            } | { terminal 'bash user'; echo >end; }; cat got
+            """).WaitAsync(TestContext.Current.CancellationToken));
     }
 
     private static async Task Until(Func<bool> holds)

@@ -12,7 +12,10 @@ public sealed class SupervisorTests
         (4, Gen.OneOf(Gen.Const(Happening.Turn), Gen.Const(Happening.Lease), Gen.Const(Happening.Healthy))),
         (1, Gen.Const(Happening.Withdrawn)), (5, Gen.Enum<Happening>()));
 
-    private enum Happening { Turn, Lease, Healthy, Unhealthy, Reload, Stop, StopOfGroup, Withdrawn, ProgramEnds, TreeEnds, HolderEnds }
+    private enum Happening
+    {
+        Turn, Lease, Healthy, Unhealthy, Reload, Stop, StopOfGroup, StopOfOtherGroup, Withdrawn, ProgramEnds, TreeEnds, HolderEnds,
+    }
 
     [Fact]
     public void Each_decision_has_its_cause_and_comes_in_time()
@@ -67,7 +70,7 @@ public sealed class SupervisorTests
 
         private readonly Supervisor _supervisor = new();
         private readonly Dictionary<JobAction, TimeSpan> _first = [];
-        private readonly List<int> _unpassed = [];
+        private readonly List<(JobAction Pass, int Signal)> _unpassed = [];
         private TimeSpan _now = TimeSpan.FromHours(1), _leaseEnd = Supervisor.Never, _killDue = Supervisor.Never, _drainedAt;
         private JobAction? _listing;
         private bool _hasTurn, _isHealthy, _isStopAsked, _hasProgramEnded, _hasTreeEnded, _hasHolderEnded, _wasLeaseShort;
@@ -110,14 +113,16 @@ public sealed class SupervisorTests
                 case Happening.Healthy or Happening.Unhealthy:
                     _supervisor.Checked(_isHealthy = happening == Happening.Healthy);
                     break;
-                case Happening.Reload or Happening.Stop:
-                    _isStopAsked |= happening == Happening.Stop;
-                    _unpassed.Add(happening == Happening.Stop ? Supervisor.Terminate : Hangup);
-                    _supervisor.Signalled(_unpassed[^1], hasArrived: false);
+                case Happening.Reload or Happening.Stop or Happening.StopOfOtherGroup:
+                    _isStopAsked |= happening != Happening.Reload;
+                    _unpassed.Add((
+                        happening == Happening.StopOfOtherGroup ? JobAction.PassToGroup : JobAction.Pass,
+                        happening == Happening.Reload ? Hangup : Supervisor.Terminate));
+                    _supervisor.Signalled(_unpassed[^1].Signal, _unpassed[^1].Pass);
                     break;
                 case Happening.StopOfGroup when Runs:
                     (_isStopAsked, _killDue) = (true, Min(_killDue, _now + times.KillAfter));
-                    _supervisor.Signalled(Supervisor.Terminate, hasArrived: true);
+                    _supervisor.Signalled(Supervisor.Terminate, pass: null);
                     break;
                 case Happening.Withdrawn when _listing == JobAction.Withdraw:
                     _drainedAt = Min(_drainedAt, _now + times.Drain);
@@ -163,7 +168,7 @@ public sealed class SupervisorTests
         private bool IsAllowed(JobAction action, int signal) => action switch
         {
             JobAction.Start => _hasTurn && !MustEnd && !_first.ContainsKey(action),
-            JobAction.Pass => Runs && _unpassed.Remove(signal) && (signal == Hangup || IsDrained),
+            JobAction.Pass or JobAction.PassToGroup => Runs && _unpassed.Remove((action, signal)) && (signal == Hangup || IsDrained),
             JobAction.Terminate => Runs && MustEnd && !_first.ContainsKey(action),
             JobAction.Kill => Runs && (IsKillDue || _first.ContainsKey(action)),
             JobAction.Warn => Runs && _now >= _first[JobAction.Kill] + Supervisor.WarnAfter && !_first.ContainsKey(action),
@@ -186,7 +191,7 @@ public sealed class SupervisorTests
             if (Runs && !MustEnd && !_isStopAsked)
                 Assert.Equal(_isHealthy, _listing == JobAction.List);
             if (Runs)
-                Assert.DoesNotContain(_unpassed, signal => signal == Hangup || _now >= _drainedAt);
+                Assert.DoesNotContain(_unpassed, sent => sent.Signal == Hangup || _now >= _drainedAt);
         }
 
         private void Due(JobAction action, bool isDue) => Assert.True(!isDue || _first.ContainsKey(action), $"{action} is overdue");
