@@ -76,7 +76,7 @@ internal sealed class SessionOrder(CommittedHistory history) : CommittedHistoryC
             return;
         var track = HistoryOf(operation.Session);
         var connection = track.Connections.FindLast(candidate => candidate.Ordinal == operation.Connection)!;
-        if (operation.Request is Request.Reconfig && answer.Error is ErrorCode.ReconfigDisabled or ErrorCode.MarshallingError)
+        if (operation.Request is Request.Reconfig && answer.Error == ErrorCode.ReconfigDisabled)
             connection.Writes.Remove(operation);   // refused before it got a number
         else if (CommittedHistory.Find(answer.Zxid) is { TookEffect: true } entry && entry.Session == operation.Session)
             Match(track, connection, operation, entry);
