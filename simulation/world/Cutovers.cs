@@ -31,9 +31,9 @@ internal sealed class Cutovers(World world) : IEventTarget
         if (backup.Stage is not (BackupStage.Ready or BackupStage.Failed) || _copied.GetValueOrDefault(server) == backup.Begun)
             return;
         _copied[server] = backup.Begun;
-        var name = new DiskFile(DiskFileKind.Snapshot, backup.Snapshot);
         if (backup.Stage == BackupStage.Ready && !member.Disk.HasFailed)
-            _backup = [.. backup.HeaderBytes, .. member.Disk.Files.First(file => file.Name == name).Flushed()];
+            _backup = [.. backup.HeaderBytes,
+                .. member.Disk.Files.First(it => it.Name == new DiskFile(DiskFileKind.Snapshot, backup.Snapshot)).Flushed()];
         member.Ask(OperatorRequest.EndBackup);
     }
 
