@@ -10,41 +10,17 @@ namespace Quorate.Simulation.Actors;
 /// Deletes znodes of other clients without notice: sometimes the first in a queue, which mostly holds the lock, or an instance of a
 /// service.
 /// </summary>
-internal sealed class Evictor(ClientPlan plan, IActorPorts ports, LockHistory locks, ClientSettings settings) : ClientActor(ports)
+internal sealed class Evictor(ClientPlan plan, IActorPorts ports, LockHistory locks, ClientSettings settings)
+    : PeriodicClient(plan, ports, settings)
 {
     /// <summary>The name of the workload.</summary>
     public const string Name = "evictor";
 
     private static readonly string[] Queues = [.. LockWorkload.All.Select(static workload => workload.Queue), Registrant.Service];
 
-    private Instant _nextStep;
+    protected override TimeSpan NextInterval() => Ports.Random.Between(TimeSpan.Zero, 2 * Plan.ThinkTime);
 
-    public override Instant NextDeadline => Instant.Earlier(Driver.NextDeadline, IsFinishing ? Instant.Never : _nextStep);
-
-    public override bool IsFinished => IsFinishing && Unanswered == 0;
-
-    public override void Start()
-    {
-        Driver.Begin(settings);
-        Wait();
-    }
-
-    public override void Tick()
-    {
-        Driver.Tick();
-        if (_nextStep <= Now && !IsFinishing)
-        {
-            Wait();
-            Ask(new Request.Read(OpCode.GetChildren, Queues[(int)Ports.Random.Below((ulong)Queues.Length)]));
-        }
-        Continue();
-    }
-
-    protected override void Continue()
-    {
-        if (Driver.IsOver)
-            Driver.Begin(settings);
-    }
+    protected override void Step() => Ask(new Request.Read(OpCode.GetChildren, RequestGenerator.Any(Ports.Random, Queues)));
 
     protected override void Answered(Request request, ClientNotification notification)
     {
@@ -58,8 +34,6 @@ internal sealed class Evictor(ClientPlan plan, IActorPorts ports, LockHistory lo
             Ask(new Request.Delete($"{read.Path}/{first}", -1));
         }
     }
-
-    private void Wait() => _nextStep = Now + Ports.Random.Between(TimeSpan.Zero, 2 * plan.ThinkTime);
 
     /// <summary>Returns the child with the lowest sequence number.</summary>
     private static string? FirstOf(byte[] body)

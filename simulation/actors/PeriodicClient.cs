@@ -2,7 +2,7 @@ using Quorate.Kernel.Clients;
 
 namespace Quorate.Simulation.Actors;
 
-/// <summary>A client program that takes a step at equal intervals, in one session after the other.</summary>
+/// <summary>A client program that takes a step at intervals, in one session after the other.</summary>
 internal abstract class PeriodicClient(ClientPlan plan, IActorPorts ports, ClientSettings settings) : ClientActor(ports)
 {
     private Instant _nextStep;
@@ -25,7 +25,7 @@ internal abstract class PeriodicClient(ClientPlan plan, IActorPorts ports, Clien
         Continue();
         if (IsFinishing || _nextStep > Now)
             return;
-        _nextStep = Now + plan.ThinkTime;
+        _nextStep = Now + NextInterval();
         Step();
     }
 
@@ -34,6 +34,9 @@ internal abstract class PeriodicClient(ClientPlan plan, IActorPorts ports, Clien
         if (Driver.IsOver)
             Driver.Begin(settings);
     }
+
+    /// <summary>Returns the time until the next step.</summary>
+    protected virtual TimeSpan NextInterval() => plan.ThinkTime;
 
     /// <summary>Does the work of one interval.</summary>
     protected abstract void Step();
