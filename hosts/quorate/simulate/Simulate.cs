@@ -35,7 +35,7 @@ internal static class Simulate
         var members = ValueOption.Of<int?>("--members", "N", "Number of voting members, instead of the seed's.");
         var replay = new Option<string[]>("--replay")
         {
-            Description = "Runs a scenario from a file instead of seeds, or recordings and their redacted copies: files or folders.",
+            Description = "Runs scenarios from files instead of seeds, or recordings and their redacted copies: files or folders.",
             AllowMultipleArgumentsPerToken = true,
             HelpName = "FILE",
         };
@@ -89,12 +89,14 @@ internal static class Simulate
                 parsed.GetValue(draw),
                 parsed.GetValue(drawFrom) is { } from ? ScenarioText.ParseTime(from) : null,
                 parsed.GetValue(log)).Validated();
-            if (files.Length > 1)
-                throw new StartRefusedException("--replay runs one scenario at a time. Name one file, or only recordings.");
-            if (files is [var file])
+            if (Array.Exists(files, Recordings.IsRecording))
+                throw new StartRefusedException("--replay cannot mix scenarios and recordings. Name only one of the two kinds.");
+            if (files.Length > 0)
             {
                 Refuse(parsed, "--replay takes its settings from the file", seed, seeds, shard, members);
-                return RunOne(() => ScenarioText.Parse(File.ReadAllText(file)), ReplayCommand(file), plan, options, plan.Minutes ?? 0.5);
+                return files.Select(file =>
+                    RunOne(() => ScenarioText.Parse(File.ReadAllText(file)), ReplayCommand(file), plan, options, plan.Minutes ?? 0.5))
+                    .FirstOrDefault(static code => code != 0);
             }
             if (plan.Minutes is null && plan.Count == 1)
                 return RunOne(() => Swarm.Expand(plan.First, plan.Members), plan.RepeatCommand(plan.First), plan, options);
