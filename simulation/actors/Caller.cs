@@ -26,7 +26,7 @@ internal sealed class Caller : PeriodicClient
 
     private const int CallsOutstanding = 2;
 
-    private readonly Func<int, bool> _call;
+    private readonly Func<int, CallOutcome> _call;
     private readonly InstanceTable<int> _table;
     private readonly Balancer<int> _balancer;
     private readonly CallContinuity _checker;
@@ -40,8 +40,8 @@ internal sealed class Caller : PeriodicClient
     /// <param name="ports">The ports of the program.</param>
     /// <param name="settings">The settings of the real client.</param>
     /// <param name="checkers">The checkers of the run.</param>
-    /// <param name="call">Calls the client with a number, and returns whether it answers.</param>
-    public Caller(ClientPlan plan, IActorPorts ports, ClientSettings settings, Checkers checkers, Func<int, bool> call)
+    /// <param name="call">Calls the client with a number.</param>
+    public Caller(ClientPlan plan, IActorPorts ports, ClientSettings settings, Checkers checkers, Func<int, CallOutcome> call)
         : base(plan, ports, settings)
     {
         // A call in 400 ms gives the times that ship. A faster caller gets shorter ones, so that they end within a run.
@@ -54,7 +54,9 @@ internal sealed class Caller : PeriodicClient
         };
         (_call, _table) = (call, new(discovery));
         _balancer = new(_table, discovery, ports.Random.Split());
-        _checker = new(discovery, call, text => checkers.Report(nameof(CallContinuity), $"Client {plan.Number} {text}"));
+        _checker = new(
+            discovery, number => call(number) == CallOutcome.Succeeded,
+            text => checkers.Report(nameof(CallContinuity), $"Client {plan.Number} {text}"));
     }
 
     public override ActorStatus StatusAt(Instant now) => new(IsConnected ? Activity.Working : Activity.Connecting)
@@ -74,9 +76,10 @@ internal sealed class Caller : PeriodicClient
         while (!isAnswered && _balancer.Begin(Now, number => !tried.Contains(number), static _ => true) is { } call)
         {
             tried.Add(NumberOf(call.Callee));
-            isAnswered = _call(tried[^1]);
+            var outcome = _call(tried[^1]);
+            isAnswered = outcome != CallOutcome.Unreachable;
             _calls.Add(new(Ports.TrueNow, tried[^1], isAnswered));
-            _balancer.Report(call, isAnswered ? CallOutcome.Succeeded : CallOutcome.Unreachable, Now);
+            _balancer.Report(call, outcome, Now);
             _outstanding.Enqueue(call);
             if (_outstanding.Count > CallsOutstanding)
                 _balancer.End(_outstanding.Dequeue());

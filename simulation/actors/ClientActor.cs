@@ -77,6 +77,9 @@ internal abstract class ClientActor : IActor
         Driver.Ask(_lastTicket, request.Op, _record.Written);
     }
 
+    /// <summary>Cancels the newest request, if it is still outstanding.</summary>
+    protected void CancelNewest() => Driver.Cancel(_lastTicket);
+
     /// <summary>Forgets all outstanding requests.</summary>
     protected void Forget() => _outstanding.Clear();
 

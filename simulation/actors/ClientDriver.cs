@@ -89,6 +89,9 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
     public void Ask(ulong ticket, OpCode op, ReadOnlySpan<byte> record) =>
         Step(new() { Now = Now, Kind = ClientInputKind.Request, Subject = ticket, Op = op, Bytes = record });
 
+    /// <summary>Stops waiting for a request, if it is still outstanding.</summary>
+    public void Cancel(ulong ticket) => Step(new() { Now = Now, Kind = ClientInputKind.Cancel, Subject = ticket });
+
     /// <summary>Drops the connection. The client then connects to the next server.</summary>
     public void Disconnect()
     {

@@ -27,6 +27,9 @@ internal sealed class Registrant : ClientActor
     /// <summary>The name of the workload that registers there too, and now and then changes its status, or drains and returns.</summary>
     public const string ChangingName = "deployed";
 
+    /// <summary>The name of the workload that registers there too, and answers each call with an error.</summary>
+    public const string FailingName = "failing";
+
     private readonly RegistrationConsistency _registrations;
     private readonly ClientSettings _settings;
     private readonly ClientPlan _plan;
@@ -40,7 +43,7 @@ internal sealed class Registrant : ClientActor
         : base(ports)
     {
         (_plan, _registrations, _settings) = (plan, registrations, settings);
-        _service = plan.Workload is SteadyName or ChangingName ? Caller.Service : Service;
+        _service = plan.Workload is SteadyName or ChangingName or FailingName ? Caller.Service : Service;
         _path = $"{_service}/{plan.Number}";
         _data = _service == Service ? Encoding.UTF8.GetBytes(_path) : [(byte)ServiceStatus.Ready];
     }

@@ -156,11 +156,11 @@ internal sealed partial class RequestGenerator
     /// <summary>Draws the next request of a cycle that creates large znodes, keeps them for a while, and deletes most.</summary>
     private Request BulkRequest(SeededRandom random)
     {
-        const int Znodes = 24;
-        var (round, number) = Math.DivRem(_bulkRequests++, Znodes);
+        var (round, number) = Math.DivRem(_bulkRequests++, 8 * _workload.KnownNames);
         var path = $"/bulk-{_client}-{number}";
         if (round % 4 != 0)
-            return round % 4 == 3 && number > 4 ? new Request.Delete(path) : new Request.Read(OpCode.Exists, path);
+            return round % 4 == 3 && (number < 24 ? number > 4 : number % 7 > 0)
+                ? new Request.Delete(path) : new Request.Read(OpCode.Exists, path);
         var data = new byte[BulkBytes];
         random.Fill(data);
         return new Request.Create(OpCode.Create, path, data, Acl.Open);

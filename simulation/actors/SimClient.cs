@@ -87,6 +87,8 @@ internal sealed class SimClient : ClientActor
             Ask(new Request.Plain(OpCode.CloseSession));
         else if (what < _workload.Reconnects + _workload.Closes + _workload.Vanishings)
             Vanish(random);
+        else if (what >= 1000 - _workload.Cancels)
+            CancelNewest();
         else
             Ask(_requests.Draw(random, _progress.Step));
         _progress.Step++;

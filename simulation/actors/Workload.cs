@@ -78,12 +78,15 @@ internal sealed record Workload
     /// <summary>How often the client disconnects without closing its session, until it must have expired.</summary>
     public int Vanishings { get; init; } = 1;
 
+    /// <summary>How often the client cancels its newest request.</summary>
+    public int Cancels { get; init; }
+
     /// <summary>The workloads that the swarm draws from.</summary>
     public static IReadOnlyList<string> Names { get; } = ["mixed", "islands", "watchers", "churn", "pipeline"];
 
     /// <summary>Workloads for a single purpose.</summary>
     public static IReadOnlyList<string> Special { get; } =
-        ["readers", "syncers", "sleepers", "listers", "hoarders", "acls", "quotas", "extremes", "bulk", "registers"];
+        ["readers", "syncers", "sleepers", "listers", "hoarders", "acls", "quotas", "extremes", "bulk", "registers", "impatient"];
 
     /// <summary>The factor by which the clients that only wait for watch events are slower than others.</summary>
     private const int SleepFactor = 50;
@@ -106,6 +109,7 @@ internal sealed record Workload
             "watchers" => workload with { Islands = 1, Containers = false, Acls = false, Reconnects = 30, MaxOutstandingRequests = 8 },
             "churn" => workload with { Reconnects = 60, Closes = 30, Vanishings = 10 },
             "pipeline" => workload with { Burst = 32, MaxOutstandingRequests = 64, Reconnects = 10, Closes = 0, Vanishings = 0 },
+            "impatient" => workload with { Cancels = 200, Reconnects = 30, Burst = 4 },
             "readers" => workload with { OnlyReads = true, Reconnects = 0, Closes = 0, Vanishings = 0 },
             "syncers" => workload with { OnlyReads = true, Syncs = true, Watches = false, Reconnects = 0, Closes = 0, Vanishings = 0 },
             "sleepers" => workload with

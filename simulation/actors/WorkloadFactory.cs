@@ -13,7 +13,7 @@ internal static class WorkloadFactory
         Registrant.Name, Evictor.Name, TimeoutNegotiator.Name, SlowReaderClient.Name, ReadOnlyClient.Name,
         .. LockWorkload.Special.Select(static workload => workload.Name), Registrant.SteadyName, Caller.Name, NaiveJob.Name, Writer.Name,
         LatePinger.Name, Flooder.Name, TtlRenewer.Name, Intruder.Name, Registrant.LeavingName, Registrant.ChangingName,
-        FleetClient.Provider, FleetClient.Consumer, FleetClient.Waiter,
+        FleetClient.Provider, FleetClient.Consumer, FleetClient.Waiter, ScriptedClient.Name, Registrant.FailingName,
     ];
 
     /// <summary>Creates the program of a client, with the progress that it had before its computer crashed.</summary>
@@ -25,20 +25,21 @@ internal static class WorkloadFactory
                 instant => world.Actors[plan.Number - 1].Clock.When(instant));
         return plan.Workload switch
         {
-            Registrant.Name or Registrant.SteadyName or Registrant.LeavingName or Registrant.ChangingName =>
+            Registrant.Name or Registrant.SteadyName or Registrant.LeavingName or Registrant.ChangingName or Registrant.FailingName =>
                 new Registrant(plan, ports, world.HistoryCheckers.Registry, SettingsOf(plan, world)),
             _ when FleetClient.Runs(plan) => new FleetClient(plan, ports),
             LatePinger.Name => new LatePinger(plan, ports),
             Flooder.Name => new Flooder(plan, ports, world),
             TtlRenewer.Name => new TtlRenewer(plan, ports),
             Intruder.Name => new Intruder(plan, ports, world.HistoryCheckers.Expiry),
-            Caller.Name => new Caller(plan, ports, SettingsOf(plan, world), world.Checkers, callee => Answers(world, plan.Number, callee)),
+            Caller.Name => new Caller(plan, ports, SettingsOf(plan, world), world.Checkers, callee => Call(world, plan.Number, callee)),
             NaiveJob.Name => new NaiveJob(plan, ports, SettingsOf(plan, world), world.LockHistory.Unprotected),
             Writer.Name => new Writer(plan, ports, SettingsOf(plan, world), progress),
             Evictor.Name => new Evictor(plan, ports, world.LockHistory, SettingsOf(plan, world)),
             TimeoutNegotiator.Name => new TimeoutNegotiator(plan, ports),
             SlowReaderClient.Name => new SlowReaderClient(plan, ports, world.Scenario.Limits.RequestsPerConnection),
             ReadOnlyClient.Name => new ReadOnlyClient(plan, ports),
+            ScriptedClient.Name => new ScriptedClient(plan, ports, progress, world.Checkers),
             "probe" => new Probe(plan, ports, world.Checkers),
             Obstructor.Name => new Obstructor(plan, ports, SettingsOf(plan, world)),
             RawClient.Name => new RawClient(plan, ports, world.Scenario, world.Checkers),
@@ -61,9 +62,10 @@ internal static class WorkloadFactory
         MaxOutstandingRequests = plan.MaxOutstandingRequests,
     };
 
-    private static bool Answers(World world, int caller, int callee) =>
-        world.Actors[callee - 1] is { IsUp: true } called && called.PausedUntil <= world.Now
-            && world.Network.IsClear(world.Actors[caller - 1].Node, called.Node);
+    private static CallOutcome Call(World world, int caller, int callee) =>
+        world.Actors[callee - 1] is not { IsUp: true } called || called.PausedUntil > world.Now
+            || !world.Network.IsClear(world.Actors[caller - 1].Node, called.Node) ? CallOutcome.Unreachable
+        : world.Scenario.Clients[callee - 1].Workload == Registrant.FailingName ? CallOutcome.Failed : CallOutcome.Succeeded;
 
     private static Instant? ClockOf(ClientPlan plan, World world, TrueTime now) =>
         world.Actors[plan.Number - 1] is { IsUp: true, Clock: var clock } ? clock.Read(now).Instant : null;

@@ -70,6 +70,10 @@ internal enum FaultKind
     Downgrade,
     /// <summary>Makes a member ask the others for their releases, and commit the newest format version at the end.</summary>
     Commit,
+    /// <summary>Cuts a file short, deletes it, clears a part, flips a bit near its start, or puts another file in its place.</summary>
+    Tamper,
+    /// <summary>Gives a member any request of an operator, with the amount as its argument.</summary>
+    Ask,
 }
 
 /// <summary>The flush that a crash or a kill waits for after its start time.</summary>
@@ -176,6 +180,9 @@ internal sealed record Fault
     /// <summary>The duration, or zero for faults without one.</summary>
     public TimeSpan Duration { get; init; }
 
+    /// <summary>The time after which the fault begins again until the storm ends, or zero.</summary>
+    public TimeSpan Period { get; init; }
+
     /// <summary>The kind of fault.</summary>
     public required FaultKind Kind { get; init; }
 
@@ -206,6 +213,9 @@ internal sealed record Fault
     /// <summary>The kind of frames that are dropped or delayed.</summary>
     internal PeerKind FrameKind { get; init; } = PeerKind.Append;
 
+    /// <summary>What the operator asks for.</summary>
+    internal OperatorRequest Request { get; init; } = OperatorRequest.AskMembers;
+
     /// <summary>The branch that is enabled.</summary>
     internal Failpoint Branch { get; init; }
 
@@ -216,7 +226,8 @@ internal sealed record Fault
     internal bool IsAtEnd { get; init; }
 
     /// <summary>Whether the fault can destroy data that a member has acknowledged.</summary>
-    public bool IsDamage => Kind is FaultKind.Rot or FaultKind.Misdirect or FaultKind.Lie or FaultKind.Wipe or FaultKind.Revert;
+    public bool IsDamage =>
+        Kind is FaultKind.Rot or FaultKind.Misdirect or FaultKind.Lie or FaultKind.Wipe or FaultKind.Revert or FaultKind.Tamper;
 
     /// <summary>
     /// Whether it is known at the start of the fault which data it destroys. Such a fault may affect any member, as long as the data stays
@@ -237,7 +248,7 @@ internal sealed record Fault
     /// <summary>Whether the fault has a duration.</summary>
     public bool Lasts =>
         Kind is not (FaultKind.Restart or FaultKind.Jump or FaultKind.Rot or FaultKind.Misdirect or FaultKind.Snapshot or FaultKind.Transfer
-        or FaultKind.Reconfig or FaultKind.Restore or FaultKind.Backup or FaultKind.Import);
+        or FaultKind.Reconfig or FaultKind.Restore or FaultKind.Backup or FaultKind.Import or FaultKind.Tamper or FaultKind.Ask);
 
     /// <summary>Returns the line of the fault in a scenario.</summary>
     public override string ToString() => FaultText.Print(this);

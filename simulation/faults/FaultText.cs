@@ -31,7 +31,9 @@ internal static class FaultText
                 " " + ScenarioValueText.PerMillion(fault.Amount),
             FaultKind.Jump or FaultKind.Lookup => " by " + ScenarioValueText.Span(TimeSpan.FromMilliseconds(fault.Amount)),
             FaultKind.Crash => " " + ScenarioValueText.Name(fault.Mode),
-            FaultKind.Rot or FaultKind.Misdirect => " " + ScenarioValueText.Name(fault.FileKind) + (fault.IsAtEnd ? " end" : ""),
+            FaultKind.Ask => string.Create(CultureInfo.InvariantCulture, $" {ScenarioValueText.Name(fault.Request)} {fault.Amount}"),
+            FaultKind.Rot or FaultKind.Misdirect or FaultKind.Tamper =>
+                " " + ScenarioValueText.Name(fault.FileKind) + (fault.IsAtEnd ? " end" : ""),
             FaultKind.Reconfig => " " + ScenarioValueText.Name(fault.Change),
             FaultKind.Enable => " " + ScenarioValueText.Name(fault.Branch),
             _ => "",
@@ -40,6 +42,8 @@ internal static class FaultText
             text.Append(CultureInfo.InvariantCulture, $" {ScenarioValueText.Name(fault.Cue)} {ScenarioValueText.Name(fault.FileKind)}");
         if (fault.Trigger is { } trigger)
             text.Append(" on ").Append(ScenarioValueText.Name(trigger));
+        if (fault.Period > TimeSpan.Zero)
+            text.Append(" every ").Append(ScenarioValueText.Span(fault.Period));
         return text.ToString();
     }
 
@@ -68,6 +72,8 @@ internal static class FaultText
             fault = Detail(fault, words, ref at);
         if (fault.Lasts && fault.Duration <= TimeSpan.Zero)
             throw new FormatException($"a {words[2]} needs a duration, as in: for 2s");
+        if (fault.Period != TimeSpan.Zero && (fault.Period <= fault.Duration || fault.Cue != FaultCue.None || fault.Trigger is not null))
+            throw new FormatException("a fault that repeats must end before it begins again, and cannot wait for a flush or a failpoint");
         return fault;
     }
 
@@ -78,6 +84,8 @@ internal static class FaultText
         {
             case "for" when fault.Lasts:
                 return fault with { Duration = ScenarioValueText.ParseSpan(Next(words, ref at)) };
+            case "every":
+                return fault with { Period = ScenarioValueText.ParseSpan(Next(words, ref at)) };
             case "by" when fault.Kind is FaultKind.Jump or FaultKind.Lookup:
                 return fault with { Amount = (int)ScenarioValueText.ParseSpan(Next(words, ref at)).TotalMilliseconds };
             case "end" when fault.Kind == FaultKind.Rot:
@@ -98,7 +106,9 @@ internal static class FaultText
                 fault with { Amount = ScenarioValueText.ParsePerMillion(word) },
             FaultKind.Crash => fault with { Mode = ScenarioValueText.ParseName<CrashMode>(word, "mode of a crash") },
             FaultKind.Reconfig => fault with { Change = ScenarioValueText.ParseName<MemberChange>(word, "change of a member") },
-            FaultKind.Rot or FaultKind.Misdirect =>
+            FaultKind.Ask when !char.IsAsciiLetter(word[0]) => fault with { Amount = ScenarioValueText.ParseInt(word) },
+            FaultKind.Ask => fault with { Request = ScenarioValueText.ParseName<OperatorRequest>(word, "request of an operator") },
+            FaultKind.Rot or FaultKind.Misdirect or FaultKind.Tamper =>
                 fault with { FileKind = ScenarioValueText.ParseName<DiskFileKind>(word, "kind of file") },
             FaultKind.Enable when ScenarioValueText.ParseName<Failpoint>(word, "failpoint") is < Failpoints.FirstMoment and var branch =>
                 fault with { Branch = branch },

@@ -75,6 +75,8 @@ internal sealed class Nemesis : IEventTarget
     private void Begin(int number)
     {
         var fault = _world.Scenario.Faults[number];
+        if (fault.Period > TimeSpan.Zero)
+            _world.Events.Add(_world.Now + fault.Period, this, Begins, (ulong)number);
         var targets = _triggeredBy[number] is { } trigger ? [trigger] : TargetsOf(fault);
         if (fault.IsDamage)
             targets.RemoveAll(node => _world.Computers[node] is MemberComputer member && !_world.FaultAtlas.MayDamage(fault, member));
@@ -85,7 +87,7 @@ internal sealed class Nemesis : IEventTarget
             AwaitCue(number, targets);
             return;
         }
-        if (fault.Kind == FaultKind.Crash && fault.Mode != CrashMode.Keep && _triggeredBy[number] is null
+        if (fault.Kind == FaultKind.Crash && fault.Mode != CrashMode.Keep && _triggeredBy[number] is null && fault.Period == TimeSpan.Zero
             && WaitsForWrites(number, targets))
             return;
         _world.Checkers.Write(FaultText.Print(fault));
@@ -171,7 +173,7 @@ internal sealed class Nemesis : IEventTarget
         FaultKind.FailWrites => _world.Counts[FaultClass.FailedWrite],
         FaultKind.FailFlushes => _world.Counts[FaultClass.FailedFlush],
         FaultKind.FailReads => _world.Counts[FaultClass.FailedRead],
-        FaultKind.Rot => _world.Counts[FaultClass.BitRot],
+        FaultKind.Rot or FaultKind.Tamper => _world.Counts[FaultClass.BitRot],
         FaultKind.Misdirect => _world.Counts[FaultClass.Misdirection],
         FaultKind.Lie => _world.Counts[FaultClass.Lie],
         FaultKind.Wipe or FaultKind.Revert => _world.Counts[FaultClass.Wipe],
@@ -253,6 +255,13 @@ internal sealed class Nemesis : IEventTarget
                 _operatorRequests += member.IsUp ? 1 : 0;
                 member.Ask(fault.Kind == FaultKind.Snapshot ? OperatorRequest.Snapshot
                     : fault.Kind == FaultKind.Backup ? OperatorRequest.Backup : OperatorRequest.AskMembers);
+                break;
+            case FaultKind.Ask:
+                _operatorRequests += member.IsUp ? 1 : 0;
+                member.Ask(fault.Request, (byte)fault.Amount);
+                break;
+            case FaultKind.Tamper:
+                member.Disk.Damage.Tamper(member.Disk.Files, fault.FileKind, _world.Members.SelectMany(static any => any.Disk.Files));
                 break;
             case FaultKind.Restore:
                 _world.Cutovers.Restore(member);

@@ -40,6 +40,9 @@ internal sealed record Scenario
     /// <summary>The priorities of the servers, in the order of their ids. Further servers have 0.</summary>
     public IReadOnlyList<int> Priorities { get; init; } = [];
 
+    /// <summary>The server lines that differ from the usual addresses, each in the configuration of one member.</summary>
+    public IReadOnlyList<(ServerId Reader, EnsembleMember Line)> Lines { get; init; } = [];
+
     /// <summary>The limits of all members.</summary>
     public Limits Limits { get; init; } = SmallLimits;
 
@@ -175,6 +178,11 @@ internal sealed record Scenario
     /// <summary>Returns the zone of a node of the network.</summary>
     public int ZoneOf(int node) => node >= Servers ? Clients[node - Servers].Zone : node < Zones.Count ? Zones[node] : 1;
 
+    /// <summary>Returns the address of the client at a node, and the identities that a host verifies for it.</summary>
+    public (string Address, Checking.ProvenIdentity[] Verified) OriginOf(int node) => (
+        Clients[node - Servers].Address ?? string.Create(CultureInfo.InvariantCulture, $"10.1.0.{node}"),
+        Clients[node - Servers].Identity.Split(':', 2) is [var scheme, var id] ? [new(scheme, id)] : []);
+
     /// <summary>Returns why the scenario cannot run, or null if it can.</summary>
     public string? Check()
     {
@@ -219,8 +227,8 @@ internal sealed record Scenario
             if (!Expectation.Names.Contains(expectation.What))
                 return $"unknown expectation {expectation.What}. Known ones: {string.Join(", ", Expectation.Names)}";
         if ((Faults.Any(static fault => fault.Kind == FaultKind.Reconfig) || Spares > 0)
-            && !(ChangesMembers && Settings.ReconfigEnabled && Members > 1))
-            return "spares and reconfigs need several members, a client with workload=operator, and settings reconfig=yes";
+            && !(ChangesMembers && Settings.ReconfigEnabled && Servers > 1))
+            return "spares and reconfigs need several servers, a client with workload=operator, and settings reconfig=yes";
         try
         {
             _ = (Limits.Validated(), NextLimits?.Validated());
@@ -242,14 +250,16 @@ internal sealed record Scenario
         Id = id,
         Priority = Priorities.ElementAtOrDefault(id.Value - 1),
         SuperDigest = ChangesMembers ? Operator.SuperDigest : Settings.SuperDigest,
-        Ensemble = Members + Observers == 1
+        Ensemble = Servers == 1
             ? []
-            : [.. Ids.Where(one => one == id || one.Value <= Members + Observers).Select(one => new EnsembleMember(
-                one,
-                string.Create(CultureInfo.InvariantCulture, $"10.0.0.{one}:2888:3888"),
-                string.Create(CultureInfo.InvariantCulture, $"10.0.0.{one}:2181"),
-                one.Value > Members && one.Value <= Members + Observers))],
+            : [.. Ids.Where(one => one == id || one.Value <= Members + Observers).Select(one => LineOf(id, one) with
+            {
+                IsObserver = one.Value > Members && one.Value <= Members + Observers,
+            })],
     };
+
+    private EnsembleMember LineOf(ServerId reader, ServerId id) =>
+        Lines.FirstOrDefault(it => it.Reader == reader && it.Line.Id == id).Line ?? new(id, $"10.0.0.{id}:2888:3888", $"10.0.0.{id}:2181");
 }
 
 /// <summary>The state of the members outside the core in the calm phase.</summary>
@@ -278,6 +288,16 @@ internal sealed record ClientPlan
 
     /// <summary>The zone of the client's computer.</summary>
     public int Zone { get; init; } = 1;
+
+    /// <summary>The IP address of the client's computer, or null for one in 10.1.0.0/24.</summary>
+    public string? Address { get; init; }
+
+    /// <summary>The identity that hosts verify, as in x509:CN=bob; empty for none.</summary>
+    public string Identity { get; init; } = "";
+
+    /// <summary>The requests of the workload script.</summary>
+    public IReadOnlyList<ScriptedRequest> Script { get; init; } = [];
+
     /// <summary>The number of processes. Several are a fleet: they share their links, and a fault hits them all.</summary>
     public int Count { get; init; } = 1;
 

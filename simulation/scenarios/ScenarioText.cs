@@ -49,8 +49,14 @@ internal static class ScenarioText
         foreach (var link in scenario.Links)
             Line($"link {link.A} {link.B}{Values(Knobs.Link, link.Plan, scenario.Network)}");
         Group("disk", Knobs.Disk, scenario.Disk, Plain.Disk);
+        foreach (var (reader, line) in scenario.Lines)
+            Line($"line {reader} {line.Id}={line.PeerAddress};{line.ClientAddress}");
         foreach (var client in scenario.Clients)
+        {
             Line($"client {client.Number}{Values(Knobs.Client, client, new() { Number = client.Number })}");
+            foreach (var request in client.Script)
+                Line($"send {request.Text}");
+        }
         Line($"warm-up {ScenarioValueText.Span(scenario.WarmUp)}");
         if (!scenario.HasPrograms)
         {
@@ -134,7 +140,9 @@ internal static class ScenarioText
                 "zones" => _scenario with { Zones = [.. Only(rest).Split(',').Select(ScenarioValueText.ParseInt)] },
                 "link" => _scenario with { Links = [.. _scenario.Links, Link(rest)] },
                 "disk" => _scenario with { Disk = Set(Knobs.Disk, _scenario.Disk, rest) },
+                "line" => _scenario with { Lines = [.. _scenario.Lines, ServerLine(rest)] },
                 "client" => Client(rest),
+                "send" => Send(rest),
                 "warm-up" => _scenario with { WarmUp = ScenarioValueText.ParseSpan(Only(rest)) },
                 "storm" => _scenario with { Storm = ScenarioValueText.ParseSpan(Only(rest)) },
                 "calm" => Calm(rest),
@@ -161,6 +169,21 @@ internal static class ScenarioText
             return _scenario;
         }
 
+        private Scenario Send(ReadOnlySpan<string> words)
+        {
+            if (_clients is not [.., { Workload: Actors.ScriptedClient.Name } client])
+                throw new FormatException("a request must follow a client with workload=script");
+            _clients[^1] = client with { Script = [.. client.Script, ScriptedRequest.Parse(words)] };
+            return _scenario;
+        }
+
+        private static (ServerId, EnsembleMember) ServerLine(ReadOnlySpan<string> words) =>
+            words is [var reader, var line] && line.Split('=', ';') is [var id, var peer, var client]
+                ? (Id(reader), new(Id(id), peer, client))
+                : throw new FormatException("a line needs the member that reads it, an id and addresses: line 1 2=b:2888:3888;b:2181");
+
+        private static ServerId Id(string text) => new(checked((byte)ScenarioValueText.ParseInt(text)));
+
         private ZoneLink Link(ReadOnlySpan<string> words) => words is [var a, var b, .. var values]
             ? new(ScenarioValueText.ParseInt(a), ScenarioValueText.ParseInt(b), Set(Knobs.Link, _scenario.Network, values))
             : throw new FormatException("a link needs two zones, as in: link 1 2 floor=30ms");
@@ -171,11 +194,7 @@ internal static class ScenarioText
             foreach (var word in words[1..])
                 scenario = word.Split('=', 2) switch
                 {
-                    ["core", var ids] =>
-                        scenario with
-                        {
-                            Core = [.. ids.Split(',').Select(static id => new ServerId(checked((byte)ScenarioValueText.ParseInt(id))))],
-                        },
+                    ["core", var ids] => scenario with { Core = [.. ids.Split(',').Select(Id)] },
                     ["others", var fate] => scenario with { Others = ScenarioValueText.ParseName<OthersState>(fate, "state of others") },
                     _ => throw new FormatException($"'{word}' is neither core= nor others="),
                 };

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
@@ -221,15 +220,17 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     }
 
     /// <summary>Sends an operator's request to the server.</summary>
-    public void Ask(OperatorRequest request)
+    public void Ask(OperatorRequest request, params ReadOnlySpan<byte> argument)
     {
-        Post(new((int)InputKind.Operator, (ulong)request, default, default));
+        Post(new((int)InputKind.Operator, (ulong)request, default, argument.IsEmpty ? default : World.Pool.Copy(argument)));
         Wake();
     }
 
     public void Send(ServerId to, ReadOnlySpan<byte> frame)
     {
         World.Digest.Add(Node, (int)EffectKind.Send, to.Value, 0, frame);
+        if (to.Value > World.Members.Length)
+            return;   // a reconfig may name a server that does not exist
         World.Load.Sent(frame.Length);
         World.Liveness.Sends(this, frame);
         World.DiskFirst?.Sends(Id, to, frame);
@@ -323,9 +324,10 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     {
         _connections.Add(link.Id.Value, link);
         _origin.Clear();
-        var address = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"10.1.0.{link.Client.Node}"));
-        var endpoint = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"10.1.0.{link.Client.Node}:{link.Id}"));
-        ClientOrigin.Write(_origin, endpoint, address);
+        var (address, verified) = World.Scenario.OriginOf(link.Client.Node);
+        ClientOrigin.Write(_origin, Encoding.ASCII.GetBytes($"{address}:{link.Id}"), Encoding.ASCII.GetBytes(address));
+        foreach (var identity in verified)
+            ClientOrigin.WriteIdentity(_origin, Encoding.UTF8.GetBytes(identity.Scheme), Encoding.UTF8.GetBytes(identity.Id));
         Post(new((int)InputKind.ClientOpened, link.Id.Value, default, World.Pool.Copy(_origin.Written)));
     }
 
@@ -496,6 +498,14 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     bool ITrace.SeesEntries => true;
 
     bool ITrace.SeesCommits => true;
+
+    bool ITrace.SeesRequests => World.Seed % 4 == 1;
+
+    void ITrace.Requested(in AuditedRequest request)
+    {
+        if (AccessRules.PasswordOrHash().IsMatch(request.User))
+            World.Checkers.Report("AuditSecrecy", $"Member {Id} reports a password or its hash for the audit log: {request.User}");
+    }
 
     void ITrace.Note(NoteLevel level, ulong subject, string text) => World.Checkers.Noted(Id, level, text);
 

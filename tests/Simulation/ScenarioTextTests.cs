@@ -28,6 +28,8 @@ public class ScenarioTextTests
         from file in Gen.Enum<DiskFileKind>()
         from cue in Gen.Enum<FaultCue>()
         from frames in Gen.Enum<PeerKind>()
+        from request in Gen.Enum<OperatorRequest>()
+        from repeats in Gen.Bool
         select Meant(new()
         {
             Kind = kind,
@@ -41,6 +43,8 @@ public class ScenarioTextTests
             FileKind = file,
             Cue = cue,
             FrameKind = frames,
+            Request = request,
+            Period = repeats ? lasts + at : default,
         });
 
     private static readonly Gen<Expectation> GenExpectation =
@@ -99,6 +103,27 @@ public class ScenarioTextTests
     }, iter: 100);
 
     [Fact]
+    public void Scripts_and_server_lines_are_printed_as_they_were_parsed()
+    {
+        const string Lines = "line 1 1=;b:2181\nclient 1 workload=script identity=x509:CN=bob\nsend 1s setData \"7\" a*2 -1 2L yes -> ok\n";
+        var scenario = ScenarioText.Parse(Lines);
+        Assert.Contains(Lines, ScenarioText.Print(scenario), StringComparison.Ordinal);
+        Assert.Equal("0000000137" + "000000026161" + "FFFFFFFF" + "0000000000000002" + "01",
+            Convert.ToHexString(scenario.Clients[0].Script[0].Record));
+    }
+
+    [Fact]
+    public void A_scripted_request_with_another_result_fails_the_run()
+    {
+        var outcome = Outcome.Of(ScenarioText.Parse("members 1\nclient 1 workload=script\nsend 1s delete /a -1 -> ok\nstorm 1s"));
+        Assert.Equal("Client 1 got NoNode for: send 1s delete /a -1 -> ok", outcome.Violation?.Text);
+    }
+
+    [Fact]
+    public void A_fault_repeats_until_the_storm_ends() => Assert.Equal(
+        4, Outcome.Of(ScenarioText.Parse("members 1\nstorm 4s\nat 3.5s pause 1 for 10ms every 1s")).Faults[FaultClass.Pause]);
+
+    [Fact]
     public void A_scenario_run_from_its_text_has_the_digest_of_the_seed()
     {
         var scenario = Swarm.Expand(7, members: 1);
@@ -122,6 +147,13 @@ public class ScenarioTextTests
     [InlineData("at 1s cut 1 for 2s", "line 1: a cut needs two sides, as in: cut 1,2 -> 3 or cut 1 | 2,3")]
     [InlineData("at 1s pause 1", "line 1: a pause needs a duration, as in: for 2s")]
     [InlineData("at 1s pause 1 for 2s tear", "line 1: 'tear' is not valid for a pause")]
+    [InlineData("at 1s pause 1 for 2s every 2s", "line 1: a fault that repeats must end before it begins again")]
+    [InlineData("at 1s restart 1 on elected every 2s", "line 1: a fault that repeats must end before it begins again")]
+    [InlineData("at 1s tamper 1 journal", "members of the core can only be damaged by rot of journals")]
+    [InlineData("line 1 2=b:1:2", "line 1: a line needs the member that reads it")]
+    [InlineData("client 1\nsend 1s delete /a -1", "line 2: a request must follow a client with workload=script")]
+    [InlineData("client 1 workload=script\nsend 1s", "line 2: a request needs a time and an operation")]
+    [InlineData("client 1 workload=script\nsend 1s delete /a -1 -> fine", "line 2: 'fine' is not a result")]
     [InlineData("at 1s pause 4 for 2s", "4 does not exist: at 1s pause 4 for 2s")]
     [InlineData("at 1s pause c1 for 2s", "c1 does not exist: at 1s pause c1 for 2s")]
     [InlineData("calm 10s core=1", "the core 1 is not a majority of 3 members")]
@@ -159,14 +191,17 @@ public class ScenarioTextTests
         Receivers = fault.HasTwoSides ? fault.Receivers : [],
         BothWays = fault.HasTwoSides && fault.BothWays,
         Amount = fault.Kind is FaultKind.Slow or FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes or FaultKind.Jump
-            or FaultKind.FailReads or FaultKind.Lookup
+            or FaultKind.FailReads or FaultKind.Lookup or FaultKind.Ask
             ? fault.Amount
             : 0,
         Mode = fault.Kind == FaultKind.Crash ? fault.Mode : default,
-        FileKind = fault.Kind is FaultKind.Rot or FaultKind.Misdirect || (fault.StopsProcess && fault.Cue != FaultCue.None)
+        FileKind = fault.Kind is FaultKind.Rot or FaultKind.Misdirect or FaultKind.Tamper
+            || (fault.StopsProcess && fault.Cue != FaultCue.None)
             ? fault.FileKind
             : DiskFileKind.Journal,
         Cue = fault.StopsProcess ? fault.Cue : default,
+        Period = fault.StopsProcess && fault.Cue != FaultCue.None ? default : fault.Period,
+        Request = fault.Kind == FaultKind.Ask ? fault.Request : OperatorRequest.AskMembers,
         FrameKind = fault.AffectsFrames ? fault.FrameKind : PeerKind.Append,
     };
 }

@@ -80,6 +80,10 @@ internal static partial class AccessRules
         _ => proofs.Contains(new ProvenIdentity(item.Scheme, item.Id!)),
     };
 
+    /// <summary>Matches the password of simulated users, and the hash in the id of a digest.</summary>
+    [GeneratedRegex(":secret|:[A-Za-z0-9+/]{27}=")]
+    public static partial Regex PasswordOrHash();
+
     [GeneratedRegex("^[^/@]*(/[^/@]*)?@[^/@]*$", RegexOptions.Singleline)]
     private static partial Regex Principal();
 

@@ -17,7 +17,7 @@ internal sealed class ConnectionIdentities(ServiceRules rules)
 
     public ProvenIdentity[] Of(int client, int connection) => _identities.TryGetValue((client, connection), out var proofs)
         ? proofs
-        : _identities[(client, connection)] = [new("ip", rules.AddressOf(client))];
+        : _identities[(client, connection)] = Initial(rules.OriginOf(client));
 
     /// <summary>Applies an answered request.</summary>
     /// <returns>
@@ -28,20 +28,28 @@ internal sealed class ConnectionIdentities(ServiceRules rules)
         Request.Auth auth => Authenticate(operation, auth),
         Request.Sasl sasl => Exchange(operation, sasl.Token),
         { Op: OpCode.Auth or OpCode.Sasl } => ErrorCode.ConnectionLoss,
+        _ when LacksVerified(operation) => ErrorCode.SessionClosedRequireSaslAuth,
         _ when rules.Settings.RequiredSchemes.Count == 0 => null,
         _ when Of(operation.Client, operation.Connection).Any(proof => rules.Settings.RequiredSchemes.Contains(proof.Scheme)) => null,
         _ => ErrorCode.SessionClosedRequireSaslAuth,
     };
 
+    private ProvenIdentity[] Initial((string Address, ProvenIdentity[] Verified) origin) =>
+        [.. origin.Verified.SelectMany(it => it.Id == rules.Settings.SuperX509 ? [it, Super] : new[] { it }), new("ip", origin.Address)];
+
+    private bool LacksVerified(Operation operation) => rules.Settings.RequiresVerifiedIdentity
+        && !Of(operation.Client, operation.Connection).Any(static proof => proof.Scheme is "x509" or "sasl" or "super");
+
     private ErrorCode Authenticate(Operation operation, Request.Auth auth) => auth.Scheme switch
     {
         "ip" => ErrorCode.Ok,
+        "x509" when Of(operation.Client, operation.Connection).Any(static proof => proof.Scheme == "x509") => ErrorCode.Ok,
         "ensemble" when rules.Settings.EnsembleNames is { } names =>
             auth.Credentials.Length == 0 || names.Count == 0 || names.Contains(RequestReader.Text(auth.Credentials))
                 ? ErrorCode.Ok
                 : ErrorCode.ConnectionLoss,
         "digest" when AccessRules.Digest(auth.Credentials, rules.Settings.DigestAlgorithm) is var proof
-            && TryAdd(operation, proof, proof.Id == rules.Settings.SuperDigest) => ErrorCode.Ok,
+            && TryAdd(operation, proof, proof.Id == rules.Settings.SuperDigest) && !LacksVerified(operation) => ErrorCode.Ok,
         _ => ErrorCode.AuthFailed,
     };
 

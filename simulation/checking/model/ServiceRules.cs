@@ -1,4 +1,3 @@
-using System.Globalization;
 using Quorate.Kernel;
 using Quorate.Simulation.Actors;
 
@@ -9,8 +8,8 @@ internal sealed record ServiceRules(Settings Settings, Limits Limits)
 {
     public static readonly ServiceRules Default = new(new(), new());
 
-    /// <summary>Returns the address of a client.</summary>
-    public Func<int, string> AddressOf { get; init; } = static _ => "127.0.0.1";
+    /// <summary>Returns the address of a client, and the identities that the host has verified.</summary>
+    public Func<int, (string Address, ProvenIdentity[] Verified)> OriginOf { get; init; } = static _ => ("127.0.0.1", []);
 
     /// <summary>Returns whether a client sets its watches again on each new connection.</summary>
     public Func<int, bool> RestoresWatches { get; init; } = static _ => true;
@@ -22,8 +21,8 @@ internal sealed record ServiceRules(Settings Settings, Limits Limits)
     {
         return new(scenario.SettingsOf(new(1)), scenario.Limits)
         {
-            AddressOf = client => string.Create(CultureInfo.InvariantCulture, $"10.1.0.{scenario.Servers + IndexOf(client)}"),
-            RestoresWatches = client => scenario.Clients[IndexOf(client)].Workload != RawClient.Name,
+            OriginOf = client => scenario.OriginOf(scenario.Servers + IndexOf(client)),
+            RestoresWatches = client => scenario.Clients[IndexOf(client)].Workload is not (RawClient.Name or ScriptedClient.Name),
             UsesOlderSetWatches = client => FleetClient.Runs(scenario.Clients[IndexOf(client)]),
         };
 

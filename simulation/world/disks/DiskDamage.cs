@@ -59,6 +59,28 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
         Happened(FaultClass.BitRot, kind);
     }
 
+    /// <summary>Damages a whole file of a kind, as a broken file system or a careless operator does.</summary>
+    /// <param name="files">The files of the disk.</param>
+    /// <param name="kind">The kind of file.</param>
+    /// <param name="all">The files of all disks, of which one may take its place.</param>
+    public void Tamper(IEnumerable<SimFile> files, DiskFileKind kind, IEnumerable<SimFile> all)
+    {
+        if (files.Where(IsCandidate).ToArray() is not [.., var newest] own)
+            return;
+        var file = Swarm.Pick(ref _chance, newest, Swarm.Pick(ref _chance, own));
+        var (bytes, at) = (file.Flushed(), _chance.Below(Swarm.Pick(ref _chance, Math.Min(64, file.Length), file.Length)));
+        var sector = at - at % SimFile.SectorBytes;
+        byte[] damaged = Swarm.Pick<byte[]>(
+            ref _chance, [], bytes[..at], [.. bytes[..at], (byte)(bytes[at] ^ 1), .. bytes[(at + 1)..]],
+            [.. bytes[..sector], .. new byte[bytes.Length - sector]], Swarm.Pick(ref _chance, all.Where(IsCandidate).ToArray()).Flushed());
+        file.Release();
+        file.Write(0, damaged);
+        file.Flush();
+        Happened(FaultClass.BitRot, kind);
+
+        bool IsCandidate(SimFile one) => one.Name.Kind == kind && one is { Length: > 0, Unflushed: 0 };
+    }
+
     private (SimFile File, int Sector) AnySector(List<SimFile> files)
     {
         var (at, sector) = (0, _chance.Below(files.Sum(static file => file.Length / SimFile.SectorBytes)));

@@ -1,0 +1,41 @@
+using Quorate.Kernel.Wire;
+using Quorate.Simulation.Times;
+
+namespace Quorate.Simulation.Actors;
+
+/// <summary>A client that sends the requests of its plan one by one. It repeats one whose expected result is lost.</summary>
+internal sealed class ScriptedClient(ClientPlan plan, IActorPorts ports, WorkloadProgress progress, Checkers checkers)
+    : ProtocolClient(plan, ports)
+{
+    /// <summary>The name of the workload.</summary>
+    public const string Name = "script";
+
+    private ScriptedRequest? _awaited;
+
+    public override bool IsFinished => base.IsFinished && Next is null;
+
+    private ScriptedRequest? Next => Plan.Script.ElementAtOrDefault(progress.Step);
+
+    protected override void Act()
+    {
+        if (Unanswered == 0 && Next is { } next && Ports.TrueNow >= TrueTime.Start + next.At)
+        {
+            SendRequest(next.Op, next.Record);
+            _awaited = next;
+            progress.Step += next.Expected is null ? 1 : 0;
+        }
+        Ping(Plan.ThinkTime);
+    }
+
+    protected override void Answered(ReadOnlySpan<byte> frame)
+    {
+        base.Answered(frame);
+        var reader = new JuteReader(frame);
+        var (xid, _, error) = (reader.Int(), reader.Long(), (ErrorCode)reader.Int());
+        if (xid < 0 || _awaited?.Expected is not { } expected)
+            return;
+        progress.Step++;
+        if (error != expected)
+            checkers.Report(nameof(Checking.Expectations), $"Client {Plan.Number} got {error} for: send {_awaited.Text}");
+    }
+}
