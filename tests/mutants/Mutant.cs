@@ -628,6 +628,40 @@ internal enum Mutants
     LargeReportsRepeated,
     [Planted("Fleets", 3, "The leader confirms a whole touch report, but touches only its first 16 sessions.")]
     LargeReportsTruncated,
+    [Planted("Catching up", 3, "A follower declines a snapshot if its log has any entry at that index, and commits up to it.")]
+    SnapshotMatchedByIndexAlone,
+    [Planted("Slow machines", 3, "A follower takes the election timeout from a heartbeat only if it is longer than before.")]
+    FollowerKeepsLongestTimeout,
+    [Planted("Reconfigurations", 3, "After a restart, a membership in the last entry of the log is not in force.")]
+    RestartSkipsLastMembership,
+    [Planted("Silence in the log", 3, "The answer to a touch report does not wait for the entry that ends a session's silence.")]
+    ReportAnsweredBeforeSilenceEnds,
+    [Planted("Forwarded proposals", 3, "A former leader does not take back its own proposal from the last truncated entry.")]
+    LastTruncatedProposalNotTakenBack,
+    [Planted("Catching up", 3, "Each transfer of a snapshot to a member but the first ends as soon as it has begun.")]
+    SnapshotEndFlagSticks,
+    [Planted("Format versions", 3, "An empty server joins with the newest format version of its program, not that of the ensemble.")]
+    JoinerUsesOwnNewestFormat,
+    [Planted("Fault model", 1, "Recovery keeps what it has loaded of a snapshot that turns out to be damaged.")]
+    HalfLoadedStateKept,
+    [Planted("Replaced journals", 3, "If recovery finds no segment that counts, it numbers new segments from 1.")]
+    SegmentNumbersRestartAfterInstall,
+    [Planted("Torn tail or damage", 1, "Damage in exactly the last flushed entry is cut as a torn tail.")]
+    LastWitnessedEntryCutAsTorn,
+    [Planted("Fair queueing", 3, "If the leader's own clients wait when its term ends, they get no turn in its later terms.")]
+    OwnTurnFlagSurvivesClear,
+    [Planted("The scheduler of clients", 1, "A paused connection stays paused if the other queues are full when its own empties.")]
+    PausedUntilTotalIsLow,
+    [Planted("Late hosts", 1, "After a backlog, the leader checks sessions only up to the time of that backlog.")]
+    BacklogHorizonSticks,
+    [Planted("Large replies", 1, "A cached list of children is used until the length of the list or the data change.")]
+    ListCacheVersionedByMzxid,
+    [Planted("Watch events", 1, "A client that reconnects gets no event for a child watch on a znode that was deleted in between.")]
+    ReplayKeepsChildWatchOfDeletedZnode,
+    [Planted("The fence", 1, "After a handshake, a client counts its fence from the response instead of the request.")]
+    AttachFenceFromResponse,
+    [Planted("Recipes", 1, "For a semaphore, a predecessor that excludes it merely uses up one permit.")]
+    SemaphoreCountsExcluderAsPermit,
 }
 
 /// <summary>The description of a planted bug.</summary>
