@@ -15,9 +15,6 @@ internal sealed class ElectionSafety : Checker
     private readonly Dictionary<ServerId, Term> _terms = [];   // since the last start
     private readonly Dictionary<ServerId, Term> _led = [];
 
-    /// <summary>The number of terms with a leader.</summary>
-    public int Elections => _leaders.Count;
-
     /// <inheritdoc/>
     public override void Became(ServerId member, Role role, Term term, ServerId leader)
     {

@@ -4,16 +4,17 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of format versions. An ensemble takes the newest only at its start or by a commit, after each member has run the newest
-/// release. The previous release never uses it. A member writes its journal in it only when its superblock keeps that release out.
+/// The checker of format versions. An ensemble takes the newest only at its start or on a member that was asked to commit, after each
+/// member has run the newest release. The previous release never uses it. A member writes its journal in it only when its superblock keeps
+/// that release out.
 /// </summary>
 internal sealed class FormatRule(World world) : Checker
 {
     private readonly (bool HasRunNewest, bool KeepsPreviousOut)[] _members = new (bool, bool)[world.Scenario.Servers];
     private bool _isFounded;
 
-    /// <summary>Whether an operator has asked for a commit.</summary>
-    public bool IsCommitted { private get; set; }
+    /// <summary>The members that an operator has asked for a commit.</summary>
+    public HashSet<ServerId> AskedToCommit { get; } = [];
 
     /// <summary>Whether a member has used the newest version. The previous release cannot work with it any more.</summary>
     public bool IsUpgraded { get; private set; }
@@ -38,13 +39,12 @@ internal sealed class FormatRule(World world) : Checker
     /// <inheritdoc/>
     public override void CutOver(LogIndex start, bool losesWrites) => (_isFounded, IsUpgraded) = (false, false);
 
-    /// <summary>Checks a disk request.</summary>
-    public void Asked(MemberComputer member, in Effect request)
+    /// <summary>Checks a member at a disk request, and without one after each batch.</summary>
+    public void Check(MemberComputer member, in Effect request = default)
     {
         if (member.Server!.Identity.Format != FormatVersion.Newest)
             return;
-        var isEarly = !world.Scenario.ChangesMembers && Array.Exists(_members, static it => !it.HasRunNewest);
-        if (member.RunsPreviousRelease || (!IsUpgraded && (isEarly || (_isFounded && !IsCommitted))))
+        if (member.RunsPreviousRelease || (!IsUpgraded && (HasOldMember(member) || (_isFounded && !AskedToCommit.Contains(member.Id)))))
             Report($"Member {member.Id} uses format version {FormatVersion.Newest} before all members could follow a commit.");
         if (!IsUpgraded && _isFounded)
             world.Counts.Fired(FaultClass.Upgrade);
@@ -54,4 +54,7 @@ internal sealed class FormatRule(World world) : Checker
             && !(isKeptOut = isKeptOut || KeepsPreviousOut(member, isDurable: true)))
             Report($"Member {member.Id} writes its journal in format version {FormatVersion.Newest}, which its superblock lacks.");
     }
+
+    private bool HasOldMember(MemberComputer member) => world.Members.Any(it => !_members[it.Node].HasRunNewest
+        && (!world.Scenario.ChangesMembers || member.Server!.Raft.Membership.Find(it.Id) is not null));
 }

@@ -24,7 +24,7 @@ internal sealed class Liveness(World world) : Checker
     private readonly LastSeen[] _last = new LastSeen[world.Scenario.Servers];
     private readonly TrueTime[] _raisedUntil = new TrueTime[Doublings];
     private (Term Term, TrueTime At) _firstElection;
-    private TrueTime _roleChangedAt, _disturbedAt, _obstructedAt, _ledAt, _normalAt, _stalledSince = TrueTime.Never;
+    private TrueTime _roleChangedAt, _installedAt, _disturbedAt, _obstructedAt, _ledAt, _normalAt, _stalledSince = TrueTime.Never;
     private LogIndex _committed;
     private long _lostFrames, _load, _demand;
 
@@ -108,6 +108,18 @@ internal sealed class Liveness(World world) : Checker
             Justify(OnAnyClock(4 * silence) - 3 * member.Settings.HeartbeatInterval);
     }
 
+    /// <summary>Checks a connection that its server closes. A server that goes on serving first answers a close that took effect.</summary>
+    public void HangsUp(ClientLink link)
+    {
+        var member = link.Member;
+        if (link.AwaitsOnlyClose && world.HistoryCheckers.Expiry.IsClosedByClient(link.Session) && !world.Scenario.ChangesMembers
+            && member is { Server.State: ServerState.Serving, Disk.HasFailed: false }
+            && TrueTime.Later(_roleChangedAt, _installedAt) < world.Now
+            && member.Limits is { WatchBytes: > 1 << 20, NotificationsPerTransaction: > 1000 }
+                and { NotificationBytesPerTransaction: > 1000, AclEntriesPerTransaction: > 1000 })   // smaller ones close connections
+            world.Checkers.Report("CloseReply", $"Member {member.Id} drops {link.Client.Name} without the reply to its closeSession.");
+    }
+
     /// <summary>Records that a member has ended a batch.</summary>
     public void Ran(MemberComputer member)
     {
@@ -146,7 +158,11 @@ internal sealed class Liveness(World world) : Checker
     public override void Started(ServerId member) => _last[world.NodeOf(member)] = new(world.Now, world.Now, world.Now);
 
     /// <inheritdoc/>
-    public override void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest) => Justify(_settings.ElectionTimeoutMax);
+    public override void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest)
+    {
+        _installedAt = world.Now;
+        Justify(_settings.ElectionTimeoutMax);
+    }
 
     /// <inheritdoc/>
     public override void Committed(ServerId member, LogIndex index, Term term, ulong chain)

@@ -19,8 +19,8 @@ internal sealed class PriorityRule(World world) : Checker
     {
         if (!text.Contains("has a higher priority", StringComparison.Ordinal))
             return;
-        var leader = world.MemberAt(world.NodeOf(member));
-        var successor = world.MemberAt(world.NodeOf(leader.Server!.Raft.TransferTo));
+        var leader = world.Members[world.NodeOf(member)];
+        var successor = world.Members[world.NodeOf(leader.Server!.Raft.TransferTo)];
         var from = Instant.Later(_probationFrom[(member, default)], _probationFrom.GetValueOrDefault((member, successor.Id)));
         if (successor.Settings.Priority <= leader.Settings.Priority)
             Report($"Member {member} hands over to member {successor.Id}, whose priority is not higher.");
@@ -29,5 +29,5 @@ internal sealed class PriorityRule(World world) : Checker
         _probationFrom[(member, successor.Id)] = ClockOf(member);
     }
 
-    private Instant ClockOf(ServerId member) => world.MemberAt(world.NodeOf(member)).Clock.Read(world.Now).Instant;
+    private Instant ClockOf(ServerId member) => world.Members[world.NodeOf(member)].Clock.Read(world.Now).Instant;
 }

@@ -125,6 +125,9 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     /// <summary>Returns whether a session is open in the committed log.</summary>
     public bool IsOpen(SessionId session) => _sessions.TryGetValue(session, out var watched) && watched.IsOpen;
 
+    /// <summary>Returns whether a closeSession has ended a session.</summary>
+    public bool IsClosedByClient(SessionId session) => !IsOpen(session) && _sessions.GetValueOrDefault(session)?.Expired == TrueTime.Never;
+
     /// <summary>Returns whether an open session has been silent for longer than its timeout, so that it should expire soon.</summary>
     public bool AnyIsDead(TrueTime now) => _open.Exists(watched => watched.IsOpen && now - watched.LastTouched > watched.Timeout);
 

@@ -348,7 +348,7 @@ internal sealed class Nemesis : IEventTarget
                 member.Downgrade(isOn: false);
                 break;
             case FaultKind.Commit when computer is MemberComputer member:
-                _world.FormatRule.IsCommitted = true;
+                _world.FormatRule.AskedToCommit.Add(member.Id);
                 member.Ask(OperatorRequest.CommitUpgrade);
                 break;
             case FaultKind.Enable when computer is MemberComputer member:

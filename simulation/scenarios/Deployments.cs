@@ -97,9 +97,10 @@ internal static class Deployments
     private static Scenario WithUpgrade(Scenario scenario)
     {
         var chance = scenario.Choice("swarm upgrade");
-        if (chance.Below(8) > 0)
+        var newSpares = scenario.Choice("swarm new spares").Below(6) == 0 ? scenario.Spares : 0;   // they join with the newest release
+        if (chance.Below(8) > 0 && newSpares == 0)
             return scenario;
-        List<string> faults = [.. scenario.Ids.Select(id => $"at 0s downgrade {id} for {During(scenario, ref chance)}ms")];
+        var faults = scenario.Ids.SkipLast(newSpares).Select(id => $"at 0s downgrade {id} for {During(scenario, ref chance)}ms").ToList();
         scenario = scenario with { Storm = scenario.Storm + TimeSpan.FromSeconds(5) };
         for (var at = During(scenario, ref chance) / 2; at < (scenario.WarmUp + scenario.Storm).TotalMilliseconds; at += 1500)
         {

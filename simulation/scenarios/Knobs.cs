@@ -85,6 +85,8 @@ internal static class Knobs
         Knob<Limits>.Of("requestBytes", l => l.RequestBytesPerConnection, (l, v) => l with { RequestBytesPerConnection = v }),
         Knob<Limits>.Of("requestBuffers", l => l.RequestBufferBytes, (l, v) => l with { RequestBufferBytes = v }),
         Knob<Limits>.Of("queuedRequests", l => l.QueuedRequestBytes, (l, v) => l with { QueuedRequestBytes = v }),
+        Knob<Limits>.Of("readWindow", l => l.ReadWindowMax, (l, v) => l with { ReadWindowMax = v }),
+        Knob<Limits>.Of("batchEntries", l => l.EntriesPerBatch, (l, v) => l with { EntriesPerBatch = v }),
         Knob<Limits>.Of("batchWork", l => l.WorkPerBatch, (l, v) => l with { WorkPerBatch = v }),
         Knob<Limits>.Of("sessions", l => l.Sessions, (l, v) => l with { Sessions = v }),
         Knob<Limits>.Of("ephemerals", l => l.EphemeralsPerSession, (l, v) => l with { EphemeralsPerSession = v }),

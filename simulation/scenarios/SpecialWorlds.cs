@@ -21,7 +21,9 @@ internal static class SpecialWorlds
         >= 2950 when scenario.Members <= 3 => WithBacklog(Quiet(scenario)),
         >= 2300 and < 2400 => Deployments.WithCutovers(scenario),
         >= 2940 and < 2950 => WithManyStarts(Quiet(scenario)),
+        _ when scenario.Choice("swarm overloaded").Below(32) == 0 => WithOverload(Quiet(scenario)),
         _ when scenario.Members < 3 => null,
+        _ when scenario.Choice("swarm installs").Below(64) == 0 => WithRestartAtInstall(Quiet(scenario)),
         <= 75 => WithRevertedDisk(Quiet(scenario)),
         <= 100 => WithRepairByObserver(Quiet(scenario)),
         <= 115 => WithOnlyHeartbeats(Quiet(scenario)),
@@ -120,6 +122,22 @@ internal static class SpecialWorlds
             Limits = scenario.Limits with { LogRingEntries = 16, ZxidCounter = uint.MaxValue, RequestsPerConnection = 16 },
             Faults = [.. faults.OrderBy(static fault => fault.At)],
         };
+    }
+
+    /// <summary>Ends terms while all queues are full, so often that former leaders lead again. No client may be left waiting.</summary>
+    private static Scenario WithOverload(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm overload");
+        string[] endings = ["transfer leader", "transfer leader", "cut leader | others for 400ms", "pause leader for 400ms"];
+        return WithClients(scenario with
+        {
+            Settings = new() { ElectionTimeout = TimeSpan.FromMilliseconds(150), HeartbeatInterval = TimeSpan.FromMilliseconds(50) },
+            Disk = new() { Flush = TimeSpan.FromMilliseconds(20), Stalls = 0 },
+            Limits = Pick(ref chance, Scenario.SmallLimits, Scenario.SmallLimits, WithSmallBuffers(scenario).Limits)
+                with { LogRingEntries = 16, RequestsPerConnection = 8, RequestsOutstanding = Pick(ref chance, 24, 1000) },
+            Clients = Crowd(12, Flooder.Name, TimeSpan.FromMilliseconds(200)),
+            Faults = [.. Enumerable.Range(0, 7).Select(turn => Parse($"at {2300 + 500 * turn}ms {Pick(ref chance, endings)}"))],
+        }, "churn", 3);
     }
 
     /// <summary>Makes the members late for every batch. The session of a client that stops must expire in time all the same.</summary>
@@ -358,6 +376,15 @@ internal static class SpecialWorlds
                 .Select(static plan => plan.Number > 3 ? plan : plan with { Workload = "watchers" }),
         ],
         Faults = [.. Enumerable.Range(1, 3).Select(static id => Parse($"at {1500 + id * 1500}ms cut {id} | others for 1s"))],
+    };
+
+    /// <summary>Restarts a member while it replaces its journal by a snapshot, or before it has begun the next journal.</summary>
+    private static Scenario WithRestartAtInstall(Scenario scenario) => scenario with
+    {
+        Settings = scenario.Settings with { SnapshotsKept = 1, SegmentBytes = 4096 },
+        Limits = scenario.Limits with { LogRingEntries = 16 },
+        Faults = [Parse("at 2s kill follower for 1s"), Parse("at 2.8s snapshot others"),
+            Parse($"at 3s crash others for 9ms on {(scenario.Seed % 3 == 0 ? "snapshotReceived" : "snapshotInstalled")}")],
     };
 
     /// <summary>Cuts off members so briefly that they still hold events when their snapshot arrives.</summary>

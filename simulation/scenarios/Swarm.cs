@@ -24,6 +24,7 @@ internal static class Swarm
         if (scenario.Members > 1 && scenario.Choice("swarm priorities") is var priorities && priorities.Below(3) == 0)
             regular = regular with { Priorities = [.. regular.Ids.Select(_ => priorities.Below(3))] };
         var varied = scenario.Choice("swarm regular").Below(16) == 0 ? regular : SwarmWorlds.Vary(regular);
+        varied = scenario.Choice("swarm buffers").Below(6) == 0 ? SwarmWorlds.WithSmallBuffers(varied) : varied;
         return Deployments.Vary(SwarmWorlds.WithWitnesses(varied));
     }
 

@@ -68,6 +68,25 @@ internal static class SwarmWorlds
         };
     }
 
+    /// <summary>Lowers about half of the limits that delay work and refuse none, so far that ordinary clients reach them.</summary>
+    public static Scenario WithSmallBuffers(Scenario scenario)
+    {
+        var (chance, limits) = (scenario.Choice("swarm small buffers"), scenario.Limits);
+        return scenario with
+        {
+            Limits = limits with
+            {
+                QueuedRequestBytes = Pick(ref chance, 1, 1000, limits.QueuedRequestBytes),
+                RequestsOutstanding = Pick(ref chance, limits.RequestsPerConnection, limits.RequestsOutstanding),
+                ReadWindowMax = Pick(ref chance, 2, limits.ReadWindowMax),
+                EntriesPerBatch = Pick(ref chance, 2, limits.EntriesPerBatch),
+                WorkPerBatch = Pick(ref chance, 20, limits.WorkPerBatch),
+                UncommittedBytes = Pick(ref chance, 1000, limits.UncommittedBytes),
+                InflightBytes = Pick(ref chance, 1000, limits.InflightBytes),
+            },
+        };
+    }
+
     /// <summary>Slows down the busiest clients. They take most of a campaign's time, and hide timeouts behind their own traffic.</summary>
     public static Scenario WithModerateLoad(Scenario scenario) => scenario with
     {

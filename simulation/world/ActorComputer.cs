@@ -171,7 +171,7 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
     {
         link.Processed(bytes.Length);
         _tap.Received(bytes);
-        link.Session = _tap.Session;
+        (link.Session, World.Network.NewestOfSession[_tap.Session]) = (_tap.Session, link);
         if (_tap.ProtocolError is { } fault)
             World.Checkers.Report("Protocol", $"{Name} got {fault}.");
         _actor!.Received(bytes);

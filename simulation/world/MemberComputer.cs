@@ -258,6 +258,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         if (!_connections.TryGetValue(connection.Value, out var link))
             return;
         World.HistoryCheckers.Expiry.HungUp(link.Session, connection);
+        World.Liveness.HangsUp(link);
         link.HangUp(BeforeBatch.Zxid);
         _scheduler!.HungUp(link);
     }
@@ -297,7 +298,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.Load.Flushes += request.Kind == EffectKind.DiskFlush ? 1 : 0;
         World.DiagramData?.Asked(Node, request);
         World.DiskFirst?.Asked(Id, request, bytes);
-        World.FormatRule.Asked(this, request);
+        World.FormatRule.Check(this, request);
         World.LastCopy?.Asked(this, request);
         World.Liveness.CountLoad();
         Disk.Take(request, bytes, after: Processor.Spent);
@@ -377,6 +378,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         CheckIdling(server, now, inputs + frames);
         World.Cutovers.Collect(this, server);
         World.Liveness.Ran(this);
+        World.FormatRule.Check(this);
         if (server.State is ServerState.Failed or ServerState.Stopped)
             ServerEnded(server);
         else if (server.State is not ServerState.Recovering && !_hasRecovered)

@@ -33,6 +33,7 @@ internal sealed class World : IEventTarget
     private readonly Nemesis _nemesis;
     private readonly Fleets _fleets;
     private readonly LogAgreement _logAgreement = new();
+    private readonly TreeAgreement _treeAgreement = new();
     private readonly WallTime _wallStart;
     private MemberComputer? _elected;
     private int _calmChecks;
@@ -170,9 +171,6 @@ internal sealed class World : IEventTarget
     public IReadOnlyList<ServerId> MemberIds { get; }
 
     public MemberComputer[] Members => _members;
-
-    /// <summary>Returns the member at a node of the network.</summary>
-    public MemberComputer MemberAt(int node) => _members[node];
 
     /// <summary>The clients, in the order of <see cref="Scenario.Processes"/>.</summary>
     public IReadOnlyList<ClientComputer> Actors => _actors;
@@ -452,25 +450,19 @@ internal sealed class World : IEventTarget
     /// Returns since when a healthy server connected to a leader has held back the newest connection of a session. Returns null if it does
     /// not, or has done so for longer than it reports touches for the session, by the fastest clock.
     /// </summary>
-    private TrueTime? HeldSince(SessionId session)
-    {
-        ClientLink? newest = null;
-        foreach (var link in Network.Clients)
-            if (link.Session == session)
-                newest = link;
-        return newest is { IsKeptAlive: true } && Leader is { } leader && QuorumHealth.IsInMajority(leader)
-            && QuorumHealth.IsInMajority(newest.Member)
+    private TrueTime? HeldSince(SessionId session) =>
+        Network.NewestOfSession.GetValueOrDefault(session) is { IsKeptAlive: true } newest && Leader is { } leader
+            && QuorumHealth.IsInMajority(leader) && QuorumHealth.IsInMajority(newest.Member)
             && (Now - newest.HeldSince) * (1 + Scenario.Drift / 1e6) <= newest.Member.Settings.MaxSessionTimeout
             ? TrueTime.Later(newest.HeldSince, TrueTime.Later(QuorumHealth.Since, QuorumHealth.ElectedAt)) + 4 * Liveness.Hop
             : null;
-    }
 
     private List<Checker> StandardCheckers() =>
     [
-        new ElectionSafety(), new CommitRule(), _logAgreement, new TreeAgreement(), new ZxidOrder(Scenario.Limits.ZxidCounter),
+        new ElectionSafety(), new CommitRule(), _logAgreement, _treeAgreement, new ZxidOrder(Scenario.Limits.ZxidCounter),
         new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), DiskFirst!, Liveness,
         QuorumRule!, RecoveryRule!, LastCopy!, new Rest(this), FormatRule, new RestoreOrder(),
-        new PriorityRule(this),
+        new PriorityRule(this), new TrialRecovery(this, _treeAgreement),
         .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, _fleets, new Expectations(this), new FinalTree(this), EventDelay!,
     ];
 
@@ -497,7 +489,7 @@ internal sealed class World : IEventTarget
     }
 
     /// <summary>Returns the top frames of the stack trace, innermost first.</summary>
-    private static string StackText(Exception e)
+    public static string StackText(Exception e)
     {
         var frames = (e.StackTrace ?? "").Split('\n');
         return string.Concat(frames.Skip(1).Take(5).Select(frame => "; " + frame.Trim().Split('(')[0]));

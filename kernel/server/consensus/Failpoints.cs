@@ -70,6 +70,8 @@ internal enum Failpoint : byte
     SilenceEnded,
     /// <summary>The leader has appended the expiry of a session.</summary>
     ExpiryAppended,
+    /// <summary>The member has installed a received snapshot, and has no journal.</summary>
+    SnapshotInstalled,
 }
 
 /// <summary>The failpoints of a server, as sets with a bit for each. Only the simulator creates them.</summary>

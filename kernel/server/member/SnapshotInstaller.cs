@@ -177,6 +177,7 @@ internal sealed class SnapshotInstaller(
             $"{machine.Sessions.Count} sessions, up to entry {pointer.Position.Index}.");
         Answer(_source.From, _source.Number, 0, PortionAnswer.Done, effects);
         (_receiver, _loading) = (null, null);
+        _raft.Failpoints?.Pass(Failpoint.SnapshotInstalled);
     }
 
     private void Answer(ServerId to, ulong snapshot, long wanted, PortionAnswer answer, Effects effects)

@@ -30,7 +30,8 @@ internal sealed class DurableLog
         ReadJournal(disk, superblock, without);
         var marks = disk.Files.Where(static file => file.Name.Kind == DiskFileKind.TailMark)
             .SelectMany(static file => DataFolderReport.TailMark(file.Flushed()));
-        if (marks.Where(static slot => slot.Condition == BlockCondition.Valid).MaxBy(static slot => slot.Sequence) is { } mark)
+        if (marks.Where(static slot => slot.Condition == BlockCondition.Valid).MaxBy(static slot => slot.Sequence) is { } mark
+            && mark.Segment >= superblock.FirstSegment)   // an older mark belongs to a journal that a snapshot has replaced
             Witness(mark.Position.Index);
     }
 

@@ -187,15 +187,24 @@ internal sealed class SimDisk(
         Damage.Wiped();
     }
 
-    /// <summary>Copies the data that the disk would have after a loss of power.</summary>
-    public void Copy() => _copy = [.. Files.Select(static file => (file.Name, file.Flushed()))];
+    /// <summary>Returns the data that the disk would have after a loss of power.</summary>
+    public (DiskFile Name, byte[] Bytes)[] Flushed() => [.. Files.Select(static file => (file.Name, file.Flushed()))];
+
+    /// <summary>Copies these data.</summary>
+    public void Copy() => _copy = Flushed();
 
     /// <summary>Restores the copied data. This counts as a reason for a server to stop.</summary>
     public void Revert()
     {
-        Wipe();
+        Load(_copy);
         _hasFailed = true;
-        foreach (var (name, bytes) in _copy)
+    }
+
+    /// <summary>Replaces all data.</summary>
+    public void Load((DiskFile Name, byte[] Bytes)[] files)
+    {
+        Wipe();
+        foreach (var (name, bytes) in files)
         {
             var file = Create(name);
             file.Write(0, bytes);

@@ -50,6 +50,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private uint _processNumber;
     private Zxid _appliedAtHangUp;
     private int _unanswered;
+    private int? _closeXid;   // of the first closeSession, until it is answered
 
     public ClientComputer Client => client;
 
@@ -66,6 +67,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     /// <summary>The session of the connection, as soon as the client knows it.</summary>
     public SessionId Session { get; set; }
+
+    /// <summary>Whether the client is connected, and waits for nothing but the reply to its closeSession.</summary>
+    public bool AwaitsOnlyClose => _open[0] && _open[1] && _unanswered == 1 && _closeXid is not null;
 
     /// <summary>Whether the server holds the open connection, and so touches its session itself.</summary>
     public bool IsKeptAlive => IsHeld && _open[1];
@@ -85,8 +89,10 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>When the client last got a reply other than a pong, caught up with its replies, or began to wait.</summary>
     public TrueTime ServedAt { get; private set; }
 
-    /// <summary>Since when requests have waited without any reply but pongs, or never if none waits or the client does not read.</summary>
-    public TrueTime WaitsSince => _unanswered > 0 && !_stalls ? ServedAt : TrueTime.Never;
+    /// <summary>Since when requests, read or not, have had no reply but pongs. Never if none waits or the client does not read.</summary>
+    public TrueTime WaitsSince => HasRequests && !_stalls ? ServedAt : TrueTime.Never;
+
+    private bool HasRequests => _unanswered > 0 || (_isPaused && _unreadLength > 0);
 
     /// <summary>Whether the member has answered the ConnectRequest as a read-only server.</summary>
     public bool IsReadOnly { get; private set; }
@@ -320,6 +326,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>Adds received bytes and splits them into frames.</summary>
     private void Take(PooledBytes bytes)
     {
+        ServedAt = HasRequests || !_isPaused ? ServedAt : world.Now;
         if (_unread.Length - _unreadLength < bytes.Length)
         {
             var larger = world.Pool.Rent(_unreadLength + bytes.Length);
@@ -353,8 +360,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
             var frame = _unread.AsSpan(done + start, length);
             // A client that has closed its session cannot keep it open, however long the close takes to be committed.
-            _hasClosedSession |= frame.Length >= 2 * sizeof(int)
-                && BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]) == (int)OpCode.CloseSession;
+            if (!_hasClosedSession && frame.Length >= 2 * sizeof(int)
+                && BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]) == (int)OpCode.CloseSession)
+                (_hasClosedSession, _closeXid) = (true, XidOf(frame));
             if (XidOf(frame) == PingXid && !_hasClosedSession)
                 world.Liveness.PingArrived(this);
             ServedAt = _unanswered++ == 0 ? world.Now : ServedAt;
@@ -373,7 +381,10 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         const int ReadOnlyAt = 4 * sizeof(int) + sizeof(long) + ConnectResponse.PasswordLength;
         IsReadOnly |= !HasReply && frames.Length > ReadOnlyAt && frames[ReadOnlyAt] == 1;
         for (var reader = new JuteReader(frames); XidOf(reader.Buffer(out _)) is { } xid;)
+        {
             (_unanswered, ServedAt) = (_unanswered - (xid == EventXid ? 0 : 1), xid is EventXid or PingXid ? ServedAt : world.Now);
+            _closeXid = xid == _closeXid ? null : _closeXid;
+        }
     }
 
     private void CloseServer()

@@ -46,6 +46,9 @@ internal sealed class Network
     /// <summary>The connections that are open on at least one side.</summary>
     public IEnumerable<ClientLink> Clients => _clients;
 
+    /// <summary>The connection on which the client of each session has last received data.</summary>
+    public Dictionary<SessionId, ClientLink> NewestOfSession { get; } = [];
+
     /// <summary>The longest time that data was in transit, apart from faults.</summary>
     public TimeSpan LongestTransit { get; private set; }
 
@@ -94,7 +97,7 @@ internal sealed class Network
         direction.LineFreeAt = sent;
         if (isShared)
             _zoneLinks[zones] = (plan, sent);
-        var work = from < _members ? _world.MemberAt(from).Processor.Spent : TimeSpan.Zero;
+        var work = from < _members ? _world.Members[from].Processor.Spent : TimeSpan.Zero;
         var at = sent + work + plan.Floor + direction.Chance.Exponential(plan.Tail);
         LongestTransit = new(Math.Max(LongestTransit.Ticks, (at - _world.Now).Ticks));
         if (at >= direction.ClogUntil)

@@ -299,7 +299,7 @@ internal sealed class PeerLink : IEventTarget, ILink
 
     private int Side(int node) => node == _nodes[0] ? 0 : 1;
 
-    private MemberComputer Member(int side) => _world.MemberAt(_nodes[side]);
+    private MemberComputer Member(int side) => _world.Members[_nodes[side]];
 
     private TimeSpan DetectionDelay(int from) => _network.Between(_nodes[from], _nodes[1 - from], DetectionDelayMin, DetectionDelayMax);
 }

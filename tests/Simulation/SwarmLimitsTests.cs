@@ -1,0 +1,29 @@
+using Quorate.Kernel;
+using Quorate.Simulation;
+
+namespace Quorate.Tests.Simulation;
+
+/// <summary>The code behind a limit runs only if some seed lowers the limit. So a limit is drawn, or named here with a reason.</summary>
+public sealed class SwarmLimitsTests
+{
+    private static readonly string[] NotDrawn =
+    [
+        // Only the TCP host enforces these.
+        nameof(Limits.ConnectionsPerAddress), nameof(Limits.TlsHandshakes), nameof(Limits.PeerHandshakes), nameof(Limits.SaslExchanges),
+        nameof(Limits.HttpConnections), nameof(Limits.ReservedDescriptors), nameof(Limits.PartialRequestBytes),
+        nameof(Limits.UnreadBytesPerConnection), nameof(Limits.UnreadBytes),
+        // No simulated client sends four-letter words, and the guarantees assume forceSync.
+        nameof(Limits.ListingLines), nameof(Limits.ListingBytes), nameof(Limits.UnflushedBytes),
+        // These cannot be smaller than a frame, which the requests of a simulated client rarely fill.
+        nameof(Limits.RequestBytesPerConnection), nameof(Limits.RequestBufferBytes),
+    ];
+
+    [Fact]
+    public void Some_seed_lowers_each_limit()
+    {
+        var drawn = Enumerable.Range(1, 2000).Select(static seed => Swarm.Expand((ulong)seed).Limits).ToList();
+        var constant = typeof(Limits).GetProperties().Where(limit => !drawn.Exists(it =>
+            Comparer<object>.Default.Compare(limit.GetValue(it), limit.GetValue(Scenario.SmallLimits)) < 0));
+        Assert.Empty(constant.Select(static limit => limit.Name).Except(NotDrawn));
+    }
+}
