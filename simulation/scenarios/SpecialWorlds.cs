@@ -134,7 +134,8 @@ internal static class SpecialWorlds
             Settings = new() { ElectionTimeout = TimeSpan.FromMilliseconds(150), HeartbeatInterval = TimeSpan.FromMilliseconds(50) },
             Disk = new() { Flush = TimeSpan.FromMilliseconds(20), Stalls = 0 },
             Limits = Pick(ref chance, Scenario.SmallLimits, Scenario.SmallLimits, WithSmallBuffers(scenario).Limits)
-                with { LogRingEntries = 16, RequestsPerConnection = 8, RequestsOutstanding = Pick(ref chance, 24, 1000) },
+                with
+            { LogRingEntries = 16, RequestsPerConnection = 8, RequestsOutstanding = Pick(ref chance, 24, 1000) },
             Clients = Crowd(12, Flooder.Name, TimeSpan.FromMilliseconds(200)),
             Faults = [.. Enumerable.Range(0, 7).Select(turn => Parse($"at {2300 + 500 * turn}ms {Pick(ref chance, endings)}"))],
         }, "churn", 3);

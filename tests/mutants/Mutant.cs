@@ -662,6 +662,8 @@ internal enum Mutants
     AttachFenceFromResponse,
     [Planted("Recipes", 1, "For a semaphore, a predecessor that excludes it merely uses up one permit.")]
     SemaphoreCountsExcluderAsPermit,
+    [Planted("Touches at append", 3, "A follower drops the reply to a closeSession if the leader refuses the session's touch first.")]
+    CloseReplyDropped,
 }
 
 /// <summary>The description of a planted bug.</summary>
