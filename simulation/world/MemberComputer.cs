@@ -376,9 +376,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         var time = Processor.EndBatch();
         Check(work, input: null);
         CheckIdling(server, now, inputs + frames);
+        World.FormatRule.Check(this);
         World.Cutovers.Collect(this, server);
         World.Liveness.Ran(this);
-        World.FormatRule.Check(this);
         if (server.State is ServerState.Failed or ServerState.Stopped)
             ServerEnded(server);
         else if (server.State is not ServerState.Recovering && !_hasRecovered)
