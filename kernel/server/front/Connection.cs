@@ -99,7 +99,10 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
     /// <summary>Whether the ConnectRequest had the optional last byte.</summary>
     public bool HasReadOnly { get; set; }
 
-    /// <summary>Whether the leader has refused its touch. It stays open only for the reply to its closeSession, and gets no pong.</summary>
+    /// <summary>Whether its closeSession is proposed. Then no earlier request waits for a confirmation.</summary>
+    public bool HasProposedClose => Proposed > 0 && Requests[Proposed - 1].Op == OpCode.CloseSession;
+
+    /// <summary>Whether the leader has refused its touch. It stays open for the replies up to its closeSession, and gets no pong.</summary>
     public bool IsRefused { get; set; }
 
     /// <summary>Whether the client accepts a read-only server.</summary>

@@ -323,7 +323,7 @@ internal sealed class Front
         if (_connections.FindBySession(session) is not { } connection || !TouchReports.IsReported(connection))
             return;
         // The leader also refuses a session whose own close it has applied. That refusal can arrive before this member applies it.
-        if (connection.Requests.Count == 1 && connection.Requests[0].Op == OpCode.CloseSession)
+        if (connection.HasProposedClose)
             connection.IsRefused = true;
         else
             _connections.HangUp(connection, effects);

@@ -33,8 +33,9 @@ public class FarZoneTests
         Assert.InRange(longest.TotalMilliseconds, milliseconds, milliseconds + 11);   // each of two members may collect for 5 ms
     }
 
-    [Fact]
-    public void A_close_is_answered_although_the_refusal_of_its_touch_arrives_before_its_entry()
+    [Theory]
+    [InlineData(0), InlineData(1), InlineData(3)]
+    public void A_close_is_answered_although_the_refusal_of_its_touch_arrives_before_its_entry(int writesBefore)
     {
         var (zones, replies) = (LedBy(1), new List<string>());
         zones.World.Connect("closer", 3);
@@ -45,11 +46,17 @@ public class FarZoneTests
         zones.World.Client("closer").Get("/");
         zones.Run(Second / 1000);
         zones.World.Client("closer").Get("/");
+        for (var i = 0; i < writesBefore; i++)
+        {
+            zones.World.Client("closer").Create($"/last-{i}", "");
+            zones.World.Client("closer").Get($"/last-{i}");
+        }
         zones.World.Client("closer").CloseSession();
         zones.Run(0.4 * Second);
         zones.Fate = static (_, _) => TimeSpan.Zero;
         zones.Run(3 * Second);
         Assert.Contains(replies, static line => line.StartsWith("closer <- close / Ok", StringComparison.Ordinal));
+        Assert.Equal(2 * writesBefore, replies.Count(static line => line.Contains(" /last-", StringComparison.Ordinal)));
     }
 
     [Fact]
