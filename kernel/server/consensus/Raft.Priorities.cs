@@ -8,6 +8,7 @@ internal sealed partial class Raft
     private static readonly TimeSpan MoveHold = TimeSpan.FromMinutes(10);
 
     private Instant _moveHoldsUntil;
+    private Term _moveTerm;   // the move does not hold if this member loses the leadership and is elected again
 
     /// <summary>Whether the server is about to stop. It neither asks for the leadership nor hands it over by priority.</summary>
     public bool IsStopping { get; set; }
@@ -33,7 +34,7 @@ internal sealed partial class Raft
     public void Move(ServerId to, ClockReading now, Effects effects)
     {
         if (to == Self)
-            _moveHoldsUntil = now.Instant + MoveHold;
+            (_moveHoldsUntil, _moveTerm) = (now.Instant + MoveHold, Role == Role.Leader ? Term : Term.Next);
         else if (IsEstablishedLeader && Transfer(now, to: to))
             Send(_transferTo, PeerKind.MoveLeadership, [_transferTo.Value], effects);
     }
@@ -51,7 +52,7 @@ internal sealed partial class Raft
             if (peer.ProbationEnd <= now.Instant + Probation / 2 && peer.Priority > (best?.Priority ?? settings.Priority))
                 best = peer;
         }
-        if (best is null || now.Instant < best.ProbationEnd || now.Instant < _moveHoldsUntil
+        if (best is null || now.Instant < best.ProbationEnd || (now.Instant < _moveHoldsUntil && Term <= _moveTerm)
             || !IsEstablishedLeader || IsTransferring || IsChanging || IsStopping || !Transfer(now, to: best.Id))
             return;
         (best.HandedOver, best.ProbationEnd) = ((Math.Min(best.HandedOver.Count + 1, DoublingsMax), now.Instant), Instant.Never);

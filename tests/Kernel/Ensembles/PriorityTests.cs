@@ -160,6 +160,24 @@ public class PriorityTests
     }
 
     [Fact]
+    public void A_move_holds_no_longer_when_its_member_is_elected_again()
+    {
+        var zones = new Zones([1, 0, 0]);
+        zones.World[3].Step(InputKind.Operator, (ulong)OperatorRequest.MoveLeadership, [2]);
+        zones.Until(() => zones.Leader == 2);
+        zones.Run(Second);
+        zones.World[2].Step(InputKind.Operator, (ulong)OperatorRequest.MoveLeadership, [3]);
+        zones.Until(() => zones.Leader == 3);
+        zones.Run(Second);
+        zones.Fate = static (flight, kind) => flight.From.Value == 1 && kind is PeerKind.Vote or PeerKind.PreVote ? null : TimeSpan.Zero;
+        zones.World.End(3, keeps: null);
+        zones.Until(() => zones.Leader == 2);
+        zones.Fate = static (_, _) => TimeSpan.Zero;
+        zones.Run(7 * Second);
+        Assert.Equal([2, 3, 2, 1], zones.Leaders);
+    }
+
+    [Fact]
     public void A_leader_that_stops_hands_over_by_priority_and_does_not_get_the_leadership_back()
     {
         var zones = new Zones([3, 0, 1]);
