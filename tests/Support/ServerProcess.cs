@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests;
 
@@ -30,7 +31,7 @@ internal abstract class ServerProcess : IAsyncDisposable
         Config = Path.Combine(Folder, "zoo.cfg");
         File.WriteAllLines(Config,
         [
-            $"dataDir={Path.Combine(Folder, "data")}",
+            $"dataDir={PropertiesFile.Quote(Data)}",
             $"clientPort={Port}",
             $"clientPortAddress={Address}",
             .. settings.Select(setting => $"{setting.Key}={setting.Value}"),

@@ -60,8 +60,8 @@ internal sealed class LocalMember(byte id, string folder)
         FileSync.CreateFolder(data);
         FileSync.WriteText(Path.Combine(data, "myid"), $"{id}\n");
         FileSync.WriteText(Config, $"# Member {id} of an experimental ensemble, created by quorate ensemble.\n"
-            + $"tickTime=2000\ndataDir={data}\n4lw.commands.whitelist=*\n"
-            + $"quorate.peerSecretFile={secretFile}\n{servers}");
+            + $"tickTime=2000\ndataDir={PropertiesFile.Quote(data)}\n4lw.commands.whitelist=*\n"
+            + $"quorate.peerSecretFile={PropertiesFile.Quote(secretFile)}\n{servers}");
     }
 
     /// <summary>Returns the port for clients from the configuration.</summary>

@@ -35,6 +35,9 @@ internal static partial class PropertiesFile
         return pairs;
     }
 
+    /// <summary>Returns a path as a value. Paths on Windows have backslashes, which would begin escapes.</summary>
+    public static string Quote(string path) => path.Replace(@"\", @"\\", StringComparison.Ordinal);
+
     private static bool Continues(string line)
     {
         var backslashes = line.Length - line.TrimEnd('\\').Length;
@@ -47,7 +50,7 @@ internal static partial class PropertiesFile
         "n" => "\n",
         "r" => "\r",
         "f" => "\f",
-        "u" => throw new FormatException($"line {line}: \\u must be followed by four hexadecimal digits"),
+        "u" => throw new FormatException($@"line {line}: \u must be followed by four hexadecimal digits. In a path, write / or \\"),
         ['u', .. var digits] => $"{(char)Convert.ToUInt16(digits, 16)}",
         var other => other,
     });

@@ -58,6 +58,16 @@ public sealed partial class EnsembleCommandTests : IDisposable
         Assert.Equal(0, await Stop(second));
     }
 
+    [Fact]
+    public async Task A_folder_may_have_backslashes_as_on_Windows()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "there are no signals here");
+        var process = StartIn(_folder[@"\users\new"], "--members", "1");
+        await Until(process, line => line.Contains("Ctrl-C", StringComparison.Ordinal));
+        Assert.Equal(0, await Stop(process));
+        Assert.Single(Directory.GetFileSystemEntries(_folder.Path));
+    }
+
     [Theory]
     [InlineData("--members 10", "--members 10 is not allowed: 1 to 9.")]
     [InlineData("--members 0", "--members 0 is not allowed: 1 to 9.")]
@@ -80,10 +90,12 @@ public sealed partial class EnsembleCommandTests : IDisposable
         Assert.Contains("holds an ensemble of 1", await process.StandardError.ReadToEndAsync(Cancel), StringComparison.Ordinal);
     }
 
-    private Process Start(params string[] arguments)
+    private Process Start(params string[] arguments) => StartIn(_folder.Path, arguments);
+
+    private Process StartIn(string folder, params string[] arguments)
     {
         var process = Process.Start(new ProcessStartInfo(
-            Tools.Dotnet, [QuorateProcess.CommandFile(), "ensemble", "--dir", _folder.Path, .. arguments])
+            Tools.Dotnet, [QuorateProcess.CommandFile(), "ensemble", "--dir", folder, .. arguments])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
