@@ -21,11 +21,16 @@ public class TransportTests
         using var server = await listener.AcceptSocketAsync(Cancel);
         await owner.Opened.Task.WaitAsync(TestTimeout, Cancel);
         link.Send(new byte[32 << 20]);   // more than the buffers of both sockets hold
+        link.Send(new byte[32 << 20]);   // Windows accepts a first send of any size
         link.Close();
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
         timeout.CancelAfter(TestTimeout);
-        while (!server.Poll(TimeSpan.Zero, SelectMode.SelectError))
-            await Task.Delay(20, timeout.Token);
+        // An empty send transmits nothing, and fails after a reset. A poll for errors would see the reset only on Unix.
+        await Assert.ThrowsAsync<SocketException>(async () =>
+        {
+            while (server.Send(ReadOnlySpan<byte>.Empty) == 0)
+                await Task.Delay(20, timeout.Token);
+        });
     }
 
     [Fact]
