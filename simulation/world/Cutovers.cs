@@ -34,7 +34,7 @@ internal sealed class Cutovers(World world) : IEventTarget
         if (backup.Stage == BackupStage.Ready && !member.Disk.HasFailed)
             _backup = [.. backup.HeaderBytes,
                 .. member.Disk.Files.First(it => it.Name == new DiskFile(DiskFileKind.Snapshot, backup.Snapshot)).Flushed()];
-        member.Ask(OperatorRequest.EndBackup);
+        member.Post(new((int)InputKind.Operator, (ulong)OperatorRequest.EndBackup, default, default));   // Ask would nest a batch
     }
 
     /// <summary>Restores the newest backup, unless its member took it without a leader.</summary>
