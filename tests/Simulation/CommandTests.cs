@@ -112,6 +112,17 @@ public sealed partial class CommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Several_scenarios_run_in_order_until_one_fails()
+    {
+        var passes = _folder.Write("passes.scenario", Impossible.Replace("expect elections 100", "", StringComparison.Ordinal));
+        var fails = _folder.Write("fails.scenario", Impossible);
+        var (code, output, errors) = await Simulate("--replay", passes, passes, fails, passes);
+        Assert.True(code == Violated, output + errors);
+        Assert.Equal(2, output.Split('\n').Count(static line => line.TrimEnd() == NothingBroken));
+        Assert.Equal($"quorate simulate --replay {fails}", Last(output));
+    }
+
+    [Fact]
     public async Task A_violation_that_cannot_be_saved_is_still_reported()
     {
         var file = _folder.Write("impossible.scenario", Impossible);
