@@ -135,6 +135,8 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
         foreach (var snapshot in _folder.Snapshots)
             if (snapshot.Zxid > Last && snapshot.Zxid < next)
                 Interruption = $"ZooKeeper has received {snapshot.Name} in place of its log";
+        if (_folder.Snapshots is [.., var oldest] && oldest.Zxid >= next)
+            Interruption = $"ZooKeeper has purged the snapshots that would show whether {next} continues {Last}";
         return Interruption is null;
     }
 }

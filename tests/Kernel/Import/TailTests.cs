@@ -23,6 +23,11 @@ public class TailTests
         Steps(Step.ReceiveSnapshot).Sample(static steps => Follow(steps), iter: 150);
 
     [Fact]
+    public void A_received_snapshot_that_is_purged_before_the_follower_looks_starts_the_import_again() => Assert.Equal(1, Follow([
+        (Step.Write, 0), (Step.Write, 8), (Step.Read, 0), (Step.ReceiveSnapshot, 1), (Step.Write, 16), (Step.Snapshot, 0), (Step.Purge, 0),
+    ]));
+
+    [Fact]
     public void Writes_snapshots_and_elections_need_no_second_import() =>
         Steps(Step.Restart).Sample(static steps => Assert.Equal(0, Follow(steps)), iter: 60);
 
