@@ -372,7 +372,7 @@ internal sealed class JournalRecovery(ulong birth, IRecoverySink sink)
         if (_mode == Mode.Follow && _local.Index == Last.Index)
             (_stopSegment, _stopOffset, _stopIsTorn) = (_segment, scan.Offset, false);
         var (least, flushed) = _headless;
-        if (least <= Last.Index && flushed >= least && _segment!.First == LogIndex.Max)
+        if (Last != _from && least <= Last.Index && flushed >= least && _segment!.First == LogIndex.Max)
             _contradiction ??= RecoveryText.HeaderAmbiguous(_segment.Number, least);
     }
 

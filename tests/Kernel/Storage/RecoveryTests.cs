@@ -423,6 +423,17 @@ public class RecoveryTests
         Assert.Empty(next.Recovery.Folder!.Notes);
     }
 
+    [Theory, InlineData(0), InlineData(2)]
+    public void A_damaged_header_of_a_segment_that_the_snapshot_includes_is_no_loss(int restartsBeforeWrite)
+    {
+        var folder = StorageHarness.Founded().Append(1, "a").Settle().Append(1, "b").Rest();
+        folder.TakeSnapshot(1, "ab");
+        folder.Disk.Flip(DiskFileKind.Journal, 1, 0);
+        for (var i = 0; i < restartsBeforeWrite; i++)
+            Assert.Empty((folder = folder.Restarted()).Bodies);
+        Assert.Equal(["c"], folder.Restarted().Append(1, "c").Rest().Restarted().Bodies);
+    }
+
     [Fact]
     public void An_entry_that_contains_the_bytes_of_a_record_is_not_taken_for_one()
     {
