@@ -73,7 +73,6 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
         Release();
     }
 
-    /// <summary>Returns the task for the caller.</summary>
     public ValueTask<T> AsTask(ZooClient client, CancellationToken cancel)
     {
         var task = new ValueTask<T>(this, _core.Version);

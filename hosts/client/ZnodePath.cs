@@ -52,10 +52,8 @@ internal static class ZnodePath
     /// <summary>Returns the path of the parent; for the root, the root.</summary>
     public static string Parent(string path) => path[..Math.Max(1, path.LastIndexOf('/'))];
 
-    /// <summary>Returns the last name in a path.</summary>
     public static string Name(string path) => path[(path.LastIndexOf('/') + 1)..];
 
-    /// <summary>Returns the path of a child.</summary>
     public static string Child(string path, string name) => path == "/" ? path + name : $"{path}/{name}";
 
     /// <summary>Writes a path with its chroot and its length.</summary>

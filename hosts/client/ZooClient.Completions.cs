@@ -29,7 +29,6 @@ public sealed partial class ZooClient : ICompletionOwner
             RunCompletion(next);
     }
 
-    /// <summary>Queues a completion.</summary>
     internal void Deliver(ICompletion what)
     {
         _completions.Enqueue(what);

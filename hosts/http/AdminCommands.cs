@@ -44,7 +44,6 @@ internal sealed class AdminCommands
     private readonly ServerOptions _options;
     private readonly Command[] _all;
 
-    /// <summary>Creates the commands of a server with these options.</summary>
     public AdminCommands(ServerOptions options)
     {
         _options = options;

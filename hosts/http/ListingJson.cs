@@ -70,11 +70,9 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
         name, _sessions.GroupBy(static item => item.Deadline.Ticks / TimeSpan.TicksPerMillisecond, static item => item.Session),
         WriteSession);
 
-    /// <summary>Writes the paths of each session.</summary>
     public void WritePathsBySession(string name) =>
         WriteGroups(name, _paths.GroupBy(static item => item.Session, static item => item.Text), json.WriteStringValue);
 
-    /// <summary>Writes the sessions of each path.</summary>
     public void WriteSessionsByPath(string name) =>
         WriteGroups(name, _paths.GroupBy(static item => item.Text, static item => item.Session), WriteSession);
 

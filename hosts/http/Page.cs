@@ -17,7 +17,6 @@ internal sealed record Page(int Status, string Type, ReadOnlyMemory<byte> Body)
     /// <summary>Creates a page of plain text with the status 200.</summary>
     public static Page Text(string text) => Text(StatusCodes.Status200OK, text);
 
-    /// <summary>Creates a page of plain text.</summary>
     public static Page Text(int status, string text) => new(status, "text/plain; charset=utf-8", Encoding.UTF8.GetBytes(text + "\n"));
 
     /// <summary>Creates a page with a JSON object.</summary>

@@ -47,7 +47,6 @@ internal sealed class MemoryDisk
         }
     }
 
-    /// <summary>Deletes all files.</summary>
     internal void Wipe() => _files.Clear();
 
     /// <summary>Replaces the files by copies of those on another disk.</summary>

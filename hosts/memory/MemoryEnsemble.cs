@@ -88,7 +88,6 @@ public sealed class MemoryEnsemble : IDisposable
         }
     }
 
-    /// <summary>The state of the first member.</summary>
     internal ServerState State => _members[0].State;
 
     /// <summary>The time of the members and their clients.</summary>
@@ -236,7 +235,6 @@ public sealed class MemoryEnsemble : IDisposable
             _transports.Add(transport);
     }
 
-    /// <summary>Sends a frame from one member to another.</summary>
     internal void SendFrame(ServerId from, ServerId to, ReadOnlySpan<byte> frame)
     {
         if (!_cut.Contains((from.Value, to.Value)))

@@ -144,7 +144,6 @@ public sealed class MemoryMember
         _disk.Wipe();
     }
 
-    /// <summary>Returns a copy of the disk in its current state.</summary>
     internal MemoryDisk CopyDisk() => _ensemble.Settled(() =>
     {
         var copy = new MemoryDisk();

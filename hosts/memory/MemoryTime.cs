@@ -9,7 +9,6 @@ public abstract class MemoryTime
     /// <summary>The system's clock.</summary>
     public static MemoryTime Real { get; } = new RealTime();
 
-    /// <summary>The current reading.</summary>
     internal abstract ClockReading Now { get; }
 
     /// <summary>The same clock, with timers, for clients and other programs.</summary>

@@ -10,7 +10,6 @@ internal static class ValueOption
     public static Option<T> Of<T>(string name, string valueName, string description, Func<T>? byDefault = null) =>
         new(name) { HelpName = valueName, Description = description, DefaultValueFactory = byDefault is null ? null : _ => byDefault() };
 
-    /// <summary>Creates the required option --to.</summary>
     public static Option<string> To(string valueName, string description) =>
         new("--to") { HelpName = valueName, Description = description, Required = true };
 

@@ -87,7 +87,6 @@ public sealed class Effects
     public ReadOnlySpan<byte> Bytes(in Effect effect) =>
         effect.Body == 0 ? Arena[effect.Bytes] : _bodies[effect.Body - 1].Within(Arena[effect.Bytes]);
 
-    /// <summary>Sends a frame to another member.</summary>
     internal void Send(ServerId to, ReadOnlySpan<byte> frame) => Add(EffectKind.Send, to.Value, Arena.Append(frame));
 
     /// <summary>Sends bytes that are already in the arena. Several members may share them.</summary>
@@ -145,14 +144,12 @@ public sealed class Effects
     /// <summary>Makes all earlier writes to a file durable.</summary>
     internal void DiskFlush(DiskTicket ticket, DiskFile file) => Add(EffectKind.DiskFlush, ticket.Value, default, new(file, 0, 0), ticket);
 
-    /// <summary>Deletes a file.</summary>
     internal void DiskDrop(DiskTicket ticket, DiskFile file) => Add(EffectKind.DiskDrop, ticket.Value, default, new(file, 0, 0), ticket);
 
     /// <summary>Sets a copy of a file aside.</summary>
     internal void DiskSetAside(DiskTicket ticket, DiskFile file) =>
         Add(EffectKind.DiskSetAside, ticket.Value, default, new(file, 0, 0), ticket);
 
-    /// <summary>Lists the files.</summary>
     internal void DiskList(DiskTicket ticket) => Add(EffectKind.DiskList, ticket.Value, default, default, ticket);
 
     /// <summary>Removes all effects after they have been performed.</summary>

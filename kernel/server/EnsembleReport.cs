@@ -5,13 +5,11 @@ namespace Quorate.Kernel;
 /// <summary>What a server knows about its ensemble, for operators.</summary>
 internal sealed class EnsembleReport
 {
-    /// <summary>The id of the server.</summary>
     public ServerId Id { get; internal init; }
 
     /// <summary>The leader; 0 if the server knows none.</summary>
     public ServerId Leader { get; internal init; }
 
-    /// <summary>The current term.</summary>
     public Term Term { get; internal init; }
 
     /// <summary>The members that are missing for a majority, as a sentence; null if that is not why the server has no leader.</summary>

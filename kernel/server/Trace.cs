@@ -79,7 +79,6 @@ public readonly ref struct AppliedEntry
     /// <summary>The leader's clock when it appended the entry; the source of ctime and mtime.</summary>
     public required WallTime Time { get; init; }
 
-    /// <summary>The command.</summary>
     internal Command Command { get; init; }
 
     /// <summary>The result; null if the command was out of sequence and changed nothing.</summary>

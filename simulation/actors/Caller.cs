@@ -18,7 +18,6 @@ internal readonly record struct PastCall(TrueTime At, int Callee, bool IsAnswere
 /// </summary>
 internal sealed class Caller : PeriodicClient
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "caller";
 
     /// <summary>The path under which the instances are registered.</summary>

@@ -80,7 +80,6 @@ internal abstract class ClientActor : IActor
     /// <summary>Cancels the newest request, if it is still outstanding.</summary>
     protected void CancelNewest() => Driver.Cancel(_lastTicket);
 
-    /// <summary>Forgets all outstanding requests.</summary>
     protected void Forget() => _outstanding.Clear();
 
     private void Process(ClientNotification notification)

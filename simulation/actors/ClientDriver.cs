@@ -37,12 +37,10 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
     /// <summary>When the client needs the next tick.</summary>
     public Instant NextDeadline => Client?.NextDeadline ?? Instant.Never;
 
-    /// <summary>Whether the session has expired or was closed.</summary>
     public bool IsOver => Client is { State: SessionState.Expired or SessionState.Closed or SessionState.AuthFailed };
 
     private Instant Now => ports.Now.Instant;
 
-    /// <summary>Starts a new session.</summary>
     public void Begin(ClientSettings settings)
     {
         (_link, _assumedDrift) = (0, settings.ClockDrift);
@@ -85,7 +83,6 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
             Step(new() { Now = Now, Kind = ClientInputKind.Tick });
     }
 
-    /// <summary>Sends a request.</summary>
     public void Ask(ulong ticket, OpCode op, ReadOnlySpan<byte> record) =>
         Step(new() { Now = Now, Kind = ClientInputKind.Request, Subject = ticket, Op = op, Bytes = record });
 

@@ -13,7 +13,6 @@ namespace Quorate.Simulation.Actors;
 internal sealed class Evictor(ClientPlan plan, IActorPorts ports, LockHistory locks, ClientSettings settings)
     : PeriodicClient(plan, ports, settings)
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "evictor";
 
     private static readonly string[] Queues = [.. LockWorkload.All.Select(static workload => workload.Queue), Registrant.Service];

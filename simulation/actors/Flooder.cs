@@ -5,7 +5,6 @@ namespace Quorate.Simulation.Actors;
 /// <summary>A client that keeps as many small writes outstanding during the storm as a server accepts from a connection.</summary>
 internal sealed class Flooder(ClientPlan plan, IActorPorts ports, World world) : ProtocolClient(plan, ports)
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "flooder";
 
     private int _sent;

@@ -6,7 +6,6 @@ namespace Quorate.Simulation.Actors;
 /// <summary>A client that opens a session, and then asks for it with a wrong password until it has expired.</summary>
 internal sealed class Intruder(ClientPlan plan, IActorPorts ports, SessionExpiry expiry) : IActor
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "intruder";
 
     private readonly ProtocolSession _session = new(ports, plan);

@@ -8,7 +8,6 @@ namespace Quorate.Simulation.Actors;
 /// </summary>
 internal sealed class LatePinger(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "latePinger";
 
     protected override TimeSpan ServerTimeout => IsFinishing ? base.ServerTimeout : Timeout * 3 / 2;

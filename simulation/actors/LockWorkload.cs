@@ -8,7 +8,6 @@ internal sealed record LockWorkload
 {
     private static readonly LockMode Reader = LockMode.Read(LeaseLayout.Kazoo);
 
-    /// <summary>The name of the workload.</summary>
     public required string Name { get; init; }
 
     /// <summary>The path of the lock.</summary>
@@ -23,7 +22,6 @@ internal sealed record LockWorkload
     /// <summary>Whether the lock admits only one writer at a time.</summary>
     public bool HasOneWriter => Modes.All(static pair => pair.Grip != LockSharing.Counted);
 
-    /// <summary>Whether the lock protects a resource.</summary>
     public bool HasResource => Acts > 0;
 
     /// <summary>How often a holder acts on the resource immediately after it checked that it may.</summary>
@@ -132,7 +130,6 @@ internal sealed record LockWorkload
         },
     ];
 
-    /// <summary>The names of the lock workloads.</summary>
     public static IReadOnlyList<string> Names { get; } = [.. All.Select(static workload => workload.Name)];
 
     /// <summary>Returns the lock workload with the given name, or null.</summary>

@@ -14,7 +14,6 @@ namespace Quorate.Simulation.Actors;
 internal sealed class NaiveJob(ClientPlan plan, IActorPorts ports, ClientSettings settings, FencedResource ledger)
     : PeriodicClient(plan, ports, settings)
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "naive";
 
     /// <summary>The znode of the leader.</summary>

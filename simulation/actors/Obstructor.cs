@@ -12,7 +12,6 @@ namespace Quorate.Simulation.Actors;
 /// </summary>
 internal sealed class Obstructor(ClientPlan plan, IActorPorts ports, ClientSettings settings) : PeriodicClient(plan, ports, settings)
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "obstructor";
 
     private bool _hasZnodes;

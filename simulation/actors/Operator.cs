@@ -12,7 +12,6 @@ namespace Quorate.Simulation.Actors;
 internal sealed class Operator(ClientPlan plan, IActorPorts ports, ReconfigQueue reconfigs, Checkers checkers)
     : ProtocolClient(plan, ports)
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "operator";
 
     /// <summary>The digest of the super user on all servers with an operator. The credentials are super:secret.</summary>

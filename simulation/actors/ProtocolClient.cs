@@ -25,7 +25,6 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
 
     public virtual bool IsFinished => IsFinishing && IsUp && Unanswered == 0;
 
-    /// <summary>Whether the client accepts a read-only server.</summary>
     protected virtual bool AcceptsReadOnly => false;
 
     protected ClientPlan Plan => plan;
@@ -146,7 +145,6 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     /// <summary>Sends an exists request for the root.</summary>
     protected void SendExists() => SendRequest(new Request.Read(OpCode.Exists, "/"));
 
-    /// <summary>Sends a well-formed request.</summary>
     protected void SendRequest(Request request, int? xid = null)
     {
         _record.Clear();

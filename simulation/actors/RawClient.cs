@@ -15,7 +15,6 @@ namespace Quorate.Simulation.Actors;
 /// </summary>
 internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario scenario, Checkers checkers) : ProtocolClient(plan, ports)
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "raw";
 
     private const int UnanswerableXid = int.MaxValue, UnansweredMax = 4;

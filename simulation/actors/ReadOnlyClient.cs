@@ -6,7 +6,6 @@ namespace Quorate.Simulation.Actors;
 /// </summary>
 internal sealed class ReadOnlyClient(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "readonly";
 
     protected override bool AcceptsReadOnly => true;

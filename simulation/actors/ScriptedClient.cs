@@ -7,7 +7,6 @@ namespace Quorate.Simulation.Actors;
 internal sealed class ScriptedClient(ClientPlan plan, IActorPorts ports, WorkloadProgress progress, Checkers checkers)
     : ProtocolClient(plan, ports)
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "script";
 
     private ScriptedRequest? _awaited;

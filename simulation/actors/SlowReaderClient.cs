@@ -6,7 +6,6 @@ namespace Quorate.Simulation.Actors;
 /// </summary>
 internal sealed class SlowReaderClient : ProtocolClient
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "slowreader";
 
     /// <summary>

@@ -7,7 +7,6 @@ namespace Quorate.Simulation.Actors;
 /// </summary>
 internal sealed class TimeoutNegotiator(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "renegotiator";
 
     private const int LongPauseMax = 1000, ShortPauseMax = 40;

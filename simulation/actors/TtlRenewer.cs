@@ -5,7 +5,6 @@ namespace Quorate.Simulation.Actors;
 /// <summary>A client that renews a TTL znode just too late, so that its writes race with the leader's deletion.</summary>
 internal sealed class TtlRenewer(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "renewer";
 
     private const string Path = "/renewed";

@@ -15,7 +15,6 @@ internal sealed record Workload
     /// <summary>The average number of steps between two pauses.</summary>
     public int Burst { get; init; } = 2;
 
-    /// <summary>The maximum number of outstanding requests.</summary>
     public int MaxOutstandingRequests { get; init; } = 4;
 
     /// <summary>The number of subtrees: /i0, /i1, …, or /isle0, /isle1, … if each client keeps to one of them.</summary>
@@ -24,13 +23,11 @@ internal sealed record Workload
     /// <summary>The number of names for the children of a znode.</summary>
     public int KnownNames { get; init; } = 3;
 
-    /// <summary>Whether the client only reads.</summary>
     public bool OnlyReads { get; init; }
 
     /// <summary>Whether half of the requests are syncs.</summary>
     public bool Syncs { get; init; }
 
-    /// <summary>Whether each read sets a watch.</summary>
     public bool WatchesReads { get; init; }
 
     /// <summary>Whether the client adds ephemeral znodes to one directory and watches its list, as clients of a registry do.</summary>

@@ -6,7 +6,6 @@ namespace Quorate.Simulation.Actors;
 /// <summary>Creates the program of a client.</summary>
 internal static class WorkloadFactory
 {
-    /// <summary>The names of all workloads.</summary>
     public static IReadOnlyList<string> Workloads { get; } =
     [
         "probe", RawClient.Name, Obstructor.Name, Operator.Name, .. Workload.Names, .. Workload.Special, .. LockWorkload.Names,

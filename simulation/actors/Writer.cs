@@ -9,7 +9,6 @@ namespace Quorate.Simulation.Actors;
 internal sealed class Writer(ClientPlan plan, IActorPorts ports, ClientSettings settings, WorkloadProgress progress)
     : PeriodicClient(plan, ports, settings)
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "writer";
 
     /// <summary>The number of steps without a confirmed write after which the writer counts as stalled.</summary>

@@ -82,7 +82,6 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>Returns the name of a computer, given its node in the network.</summary>
     public string NameOf(int node) => _world!.Computers[node].Name;
 
-    /// <summary>The name of the program that runs now.</summary>
     public string CurrentProgram => WorldThread.Current?.Name ?? _queue.Name;
 
     public IEnumerable<ChaosResource> Resources => _resources.Values;

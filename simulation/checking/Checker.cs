@@ -13,7 +13,6 @@ internal sealed record Violation(string Checker, string Text, TrueTime At);
 /// <remarks>The notifications do nothing in the base class. A checker overrides those that it needs.</remarks>
 internal abstract class Checker
 {
-    /// <summary>The name of the checker in reports.</summary>
     public virtual string Name => GetType().Name;
 
     /// <summary>The first violation, without its time, or null.</summary>

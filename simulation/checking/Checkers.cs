@@ -31,7 +31,6 @@ internal sealed class Checkers(EventQueue events)
     /// <summary>Replaces any earlier violation, which this finding makes unreliable.</summary>
     public void ReplaceViolation(string checker, string text) => Violation = new(checker, text, events.Now);
 
-    /// <summary>Adds a line to the log.</summary>
     public void Write(string text, ServerId member = default) => Log.Add(new(events.Now, member, text));
 
     public void Started(ServerId member) => Array.ForEach(_checkers, checker => checker.Started(member));

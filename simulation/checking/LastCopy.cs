@@ -39,7 +39,6 @@ internal sealed class LastCopy(World world, LogAgreement log) : Checker
             Report($"Member {member.Id} has started although it could not read a file.");
     }
 
-    /// <summary>Checks a disk request.</summary>
     public void Asked(MemberComputer member, in Effect request)
     {
         var file = request.Place.File;

@@ -20,7 +20,6 @@ internal sealed class QuorumHealth(World world)
     /// <summary>The time since which the same majority has been healthy, or never if there is none.</summary>
     public TrueTime Since { get; private set; } = TrueTime.Never;
 
-    /// <summary>The time of the last election.</summary>
     public TrueTime ElectedAt { get; set; }
 
     /// <summary>The time at which the members that a working leader can reach have last changed.</summary>

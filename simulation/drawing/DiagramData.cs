@@ -53,7 +53,6 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
     /// <summary>Locks and leaderships held by clients.</summary>
     public IReadOnlyList<LockSpan> Locks => _locks;
 
-    /// <summary>The start times of the phases.</summary>
     public IReadOnlyList<(TrueTime At, Phase Phase)> Phases => _phases;
 
     /// <summary>The recorded world, available when the run has started.</summary>
@@ -66,7 +65,6 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
         TrueTime.Later(TrueTime.Later(from, _messages.Since), TrueTime.Later(_diskRequests.Since, _commits.Since)),
         TrueTime.Earlier(TrueTime.Earlier(Now, _messages.Until), TrueTime.Earlier(_diskRequests.Until, _commits.Until)));
 
-    /// <summary>Starts to record a world.</summary>
     public void Begin(World world) => World = world;
 
     /// <summary>Creates the recorder for a direction of a link.</summary>
@@ -75,7 +73,6 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
     /// <summary>Receives each sent message, whether or not it is kept.</summary>
     public Action<RecordedMessage>? MessageSent { get; init; }
 
-    /// <summary>Records a sent message.</summary>
     public void Add(RecordedMessage flight)
     {
         MessageSent?.Invoke(flight);
@@ -103,21 +100,18 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
         _activeDiskRequests.RemoveAt(place);
     }
 
-    /// <summary>Records an acquired lock or leadership.</summary>
     public void LockAcquired(int node, HeldLock held)
     {
         if (_locks.Count < LastingMax)
             _locks.Add(new(node, Now, held));
     }
 
-    /// <summary>Records the end of a lock or leadership.</summary>
     public void Ended(HeldLock held)
     {
         if (_locks.FindLast(span => span.Lock == held) is { } ended)
             (ended.Ended, ended.Fence) = (Now, held.Fence());
     }
 
-    /// <summary>Records the start of a fault.</summary>
     public void FaultBegan(int number, Fault fault, IReadOnlyList<int> targets, IReadOnlyList<(int From, int To)> directions)
     {
         var span = new FaultSpan(Now, ScenarioValueText.Name(fault.Kind), FaultText.Print(fault), targets, directions);
@@ -128,7 +122,6 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
             span.Ended = Now;
     }
 
-    /// <summary>Records the end of a fault.</summary>
     public void FaultEnded(int number)
     {
         if (_activeFaults.Remove(number, out var span))

@@ -14,7 +14,6 @@ internal static class PeerText
 {
     private const int EntriesMax = 4;
 
-    /// <summary>Returns the layer and the description of a frame.</summary>
     public static (Layer Layer, string Text) Of(ReadOnlySpan<byte> frame)
     {
         if (!PeerCodec.TryRead(frame, out var message))
@@ -23,7 +22,6 @@ internal static class PeerText
         return (layer, string.Create(CultureInfo.InvariantCulture, $"{words}\nin term {message.Term}, {frame.Length} bytes"));
     }
 
-    /// <summary>Returns the layer of a kind of frames.</summary>
     public static Layer LayerOf(PeerKind kind) => kind switch
     {
         PeerKind.PreVote or PeerKind.Vote or PeerKind.PreVoteAnswer or PeerKind.VoteAnswer or PeerKind.TimeoutNow => Layer.Elections,
@@ -35,7 +33,6 @@ internal static class PeerText
         _ => Layer.Handshakes,
     };
 
-    /// <summary>Describes a command.</summary>
     public static string Of(in Command command)
     {
         var what = command.Kind == CommandKind.Write ? RequestReader.Read(command.Op, command.Body).ToString() : command.Kind.ToString();

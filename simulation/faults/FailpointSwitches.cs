@@ -16,7 +16,6 @@ internal sealed class FailpointSwitches(MemberComputer member)
     /// <summary>When a failpoint last made the member start an election without a pre-vote.</summary>
     public TrueTime ForcedElectionAt { get; private set; }
 
-    /// <summary>Whether a fault has enabled a branch.</summary>
     public bool IsAnyEnabled => _enabled != 0;
 
     /// <summary>Enables a branch from the next batch on.</summary>

@@ -132,28 +132,22 @@ internal enum FaultTargetKind
 /// <param name="Number">The id of the member, or the number of the client or zone.</param>
 internal readonly record struct FaultTarget(FaultTargetKind Kind, int Number = 0)
 {
-    /// <summary>The current leader.</summary>
     public static readonly FaultTarget Leader = new(FaultTargetKind.Leader);
 
     /// <summary>The leader before the current one.</summary>
     public static readonly FaultTarget FormerLeader = new(FaultTargetKind.FormerLeader);
 
-    /// <summary>A follower.</summary>
     public static readonly FaultTarget Follower = new(FaultTargetKind.Follower);
 
-    /// <summary>All other members.</summary>
     public static readonly FaultTarget Others = new(FaultTargetKind.Others);
 
-    /// <summary>All clients.</summary>
     public static readonly FaultTarget Clients = new(FaultTargetKind.Clients);
 
     /// <summary>The client that leads or holds a lock.</summary>
     public static readonly FaultTarget Holder = new(FaultTargetKind.Holder);
 
-    /// <summary>Creates the target for a member.</summary>
     public static FaultTarget Member(ServerId id) => new(FaultTargetKind.Member, id.Value);
 
-    /// <summary>Creates the target for a client.</summary>
     public static FaultTarget Client(int number) => new(FaultTargetKind.Client, number);
 
     /// <summary>Returns the text used in scenarios.</summary>
@@ -183,7 +177,6 @@ internal sealed record Fault
     /// <summary>The time after which the fault begins again until the storm ends, or zero.</summary>
     public TimeSpan Period { get; init; }
 
-    /// <summary>The kind of fault.</summary>
     public required FaultKind Kind { get; init; }
 
     /// <summary>The targets. For faults of links these are the senders.</summary>
@@ -239,13 +232,11 @@ internal sealed record Fault
     /// <summary>Whether the fault has senders and receivers.</summary>
     public bool HasTwoSides => Kind is FaultKind.Cut or FaultKind.Clog || AffectsFrames;
 
-    /// <summary>Whether the fault affects frames of one kind.</summary>
     public bool AffectsFrames => Kind is FaultKind.Drop or FaultKind.Hold;
 
     /// <summary>Whether the fault stops a process, and can wait for a flush.</summary>
     public bool StopsProcess => Kind is FaultKind.Crash or FaultKind.Kill;
 
-    /// <summary>Whether the fault has a duration.</summary>
     public bool Lasts =>
         Kind is not (FaultKind.Restart or FaultKind.Jump or FaultKind.Rot or FaultKind.Misdirect or FaultKind.Snapshot or FaultKind.Transfer
         or FaultKind.Reconfig or FaultKind.Restore or FaultKind.Backup or FaultKind.Import or FaultKind.Tamper or FaultKind.Ask);

@@ -77,17 +77,14 @@ internal sealed class FaultCounts
     private readonly long[] _counts = new long[Enum.GetValues<FaultClass>().Length];
     private readonly long[] _failpoints = new long[Enum.GetValues<Failpoint>().Length];
 
-    /// <summary>The count of a class.</summary>
     public long this[FaultClass fault] => _counts[(int)fault];
 
     /// <summary>The names of the failpoints that have never fired.</summary>
     public IEnumerable<string> UnreachedFailpoints =>
         Enum.GetValues<Failpoint>().Where(point => _failpoints[(int)point] == 0).Select(ScenarioValueText.Name);
 
-    /// <summary>The total of all classes.</summary>
     public long Total => _counts.Sum();
 
-    /// <summary>Adds the counts of another run.</summary>
     public void Add(FaultCounts other)
     {
         for (var i = 0; i < _counts.Length; i++)

@@ -37,7 +37,6 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
     /// <summary>Whether the client believes that it holds the lock.</summary>
     public bool Holds => _releaseAt != Instant.Never;
 
-    /// <summary>The name of the workload.</summary>
     public string Workload => Plan.Workload;
 
     /// <summary>The time until the next ping, or until the release if that is earlier.</summary>

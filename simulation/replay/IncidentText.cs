@@ -8,7 +8,6 @@ internal static class IncidentText
     /// <summary>Returns a time of day in UTC.</summary>
     public static string Time(long microseconds) => At(microseconds).ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture);
 
-    /// <summary>Returns a date and time in UTC.</summary>
     public static string DateAndTime(long microseconds) =>
         At(microseconds).ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 

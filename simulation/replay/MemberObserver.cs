@@ -39,7 +39,6 @@ internal sealed class MemberObserver : ITrace, IPorts
         _deadline = Instant.Never;
     }
 
-    /// <summary>Observes an input.</summary>
     public void Receiving(in Input input)
     {
         _inputs++;
@@ -68,7 +67,6 @@ internal sealed class MemberObserver : ITrace, IPorts
         }
     }
 
-    /// <summary>Observes the end of a batch.</summary>
     public void EndBatch() => (_deadline, _isInBatch) = (_server.NextDeadline, false);
 
     /// <summary>Ends the story. Requests without a reply waited until now.</summary>

@@ -43,7 +43,6 @@ internal sealed class MemberTimeline(ServerId id, IncidentView? view = null)
     /// <summary>Pauses, slow disks, clock jumps and gaps.</summary>
     public List<IncidentSpan> Spans { get; } = [];
 
-    /// <summary>Log messages.</summary>
     public List<IncidentNote> Notes { get; } = [];
 
     /// <summary>Requests that waited long.</summary>

@@ -29,10 +29,8 @@ internal static class PeerNumbers
     /// <summary>Returns what identifies a frame for its sender and its receiver.</summary>
     public static ulong HashOf(ReadOnlySpan<long> frame) => Hash64.Bytes(MemoryMarshal.AsBytes(frame), 0);
 
-    /// <summary>Returns the layer of a frame.</summary>
     public static Layer LayerOf(ReadOnlySpan<long> frame) => PeerText.LayerOf((PeerKind)frame[0]);
 
-    /// <summary>Describes a frame.</summary>
     public static string Describe(ReadOnlySpan<long> frame)
     {
         var (kind, a, b, c, d) = ((PeerKind)frame[0], frame[3], frame[4], frame[5], frame[6]);

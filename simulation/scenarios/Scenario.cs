@@ -22,7 +22,6 @@ internal sealed record Scenario
     /// <summary>The core matters only in the calm phase. By default all members belong to it.</summary>
     private IReadOnlyList<ServerId> _core = [];
 
-    /// <summary>The seed of all random streams.</summary>
     public ulong Seed { get; init; } = 1;
 
     /// <summary>The number of voters. Their ids begin with 1.</summary>
@@ -43,7 +42,6 @@ internal sealed record Scenario
     /// <summary>The server lines that differ from the usual addresses, each in the configuration of one member.</summary>
     public IReadOnlyList<(ServerId Reader, EnsembleMember Line)> Lines { get; init; } = [];
 
-    /// <summary>The limits of all members.</summary>
     public Limits Limits { get; init; } = SmallLimits;
 
     /// <summary>The settings of a member from its first restart on, as in a rolling change; null if they stay.</summary>
@@ -85,7 +83,6 @@ internal sealed record Scenario
     /// <summary>The number of consecutive failed starts after which a member is given up.</summary>
     public int FailedStartsMax { get; init; } = 3;
 
-    /// <summary>The properties of the network.</summary>
     public NetworkPlan Network { get; init; } = new();
 
     /// <summary>The zone of each server, by id. Further servers are in zone 1.</summary>
@@ -97,17 +94,14 @@ internal sealed record Scenario
     /// <summary>The mean latency of the slowest link, in one direction.</summary>
     public TimeSpan Latency => Links.Select(static link => link.Plan).Append(Network).Max(static plan => plan.Floor + plan.Tail);
 
-    /// <summary>The properties of the members' disks.</summary>
     public DiskPlan Disk { get; init; } = new();
 
-    /// <summary>The clients.</summary>
     public IReadOnlyList<ClientPlan> Clients { get; init; } = [];
 
     /// <summary>The clients, then the further processes of fleets. Process i of client n has the number n + i × clients.</summary>
     public IEnumerable<ClientPlan> Processes => Clients.Concat(Clients.SelectMany(fleet =>
         Enumerable.Range(1, fleet.Count - 1).Select(i => fleet with { Number = fleet.Number + i * Clients.Count })));
 
-    /// <summary>The faults.</summary>
     public IReadOnlyList<Fault> Faults { get; init; } = [];
 
     /// <summary>The events that must occur, so that the scenario tests what it was written for.</summary>
@@ -153,7 +147,6 @@ internal sealed record Scenario
     /// <summary>Whether a reconfig may change the membership.</summary>
     public bool ChangesMembers => Clients.Any(static client => client.Workload == Operator.Name);
 
-    /// <summary>The ids of the servers in ascending order.</summary>
     public IEnumerable<ServerId> Ids => Enumerable.Range(1, Servers).Select(static id => new ServerId((byte)id));
 
     /// <summary>Limits that let many worlds fit into one process.</summary>
@@ -286,7 +279,6 @@ internal sealed record ClientPlan
     /// <summary>The name of the workload: probe, or one of <see cref="Actors.Workload.Names"/>.</summary>
     public string Workload { get; init; } = "probe";
 
-    /// <summary>The zone of the client's computer.</summary>
     public int Zone { get; init; } = 1;
 
     /// <summary>The IP address of the client's computer, or null for one in 10.1.0.0/24.</summary>

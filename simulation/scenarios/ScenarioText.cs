@@ -21,7 +21,6 @@ internal static class ScenarioText
 {
     private static readonly Scenario Plain = new();
 
-    /// <summary>Prints a scenario.</summary>
     public static string Print(Scenario scenario)
     {
         var text = new StringBuilder();

@@ -183,7 +183,6 @@ internal static class Swarm
         return ids;
     }
 
-    /// <summary>Returns the settings of a seed.</summary>
     public static Settings DrawSettings(ulong seed)
     {
         var chance = new RandomStream(seed, "swarm settings");
@@ -204,7 +203,6 @@ internal static class Swarm
         };
     }
 
-    /// <summary>Returns the limits of a seed.</summary>
     public static Limits DrawLimits(ulong seed)
     {
         var chance = new RandomStream(seed, "swarm limits");

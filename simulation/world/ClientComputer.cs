@@ -10,7 +10,6 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
 {
     private int _downFaults;
 
-    /// <summary>Whether the client has finished its work.</summary>
     public abstract bool IsFinished { get; }
 
     /// <summary>The member at the other end of the newest connection, or null.</summary>
@@ -65,7 +64,6 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
         Start();
     }
 
-    /// <summary>Turns the computer off.</summary>
     protected void SwitchOff()
     {
         End(powered: false);

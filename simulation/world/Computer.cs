@@ -29,10 +29,8 @@ internal abstract class Computer : IEventTarget
 
     public World World { get; }
 
-    /// <summary>The name of the computer in scenarios.</summary>
     public string Name { get; }
 
-    /// <summary>The node of the computer in the network.</summary>
     public int Node { get; }
 
     public DriftingClock Clock { get; }
@@ -64,7 +62,6 @@ internal abstract class Computer : IEventTarget
     public int InboxCount => _inbox.Count;
     public long InboxBytes { get; private set; }
 
-    /// <summary>Whether the process has work to do.</summary>
     protected virtual bool HasWork => _inbox.Count > 0;
 
     /// <summary>The next deadline of the process, by the computer's clock.</summary>

@@ -12,7 +12,6 @@ internal record struct Load(long Messages, long Bytes, long Flushes, long Work)
     public static Load operator -(Load a, Load b) =>
         new(a.Messages - b.Messages, a.Bytes - b.Bytes, a.Flushes - b.Flushes, a.Work - b.Work);
 
-    /// <summary>Counts a message.</summary>
     public void Sent(int bytes) => (Messages, Bytes) = (Messages + 1, Bytes + bytes);
 
     /// <inheritdoc/>

@@ -9,6 +9,5 @@ namespace Quorate.Simulation;
 /// <param name="Text">What happened.</param>
 internal readonly record struct LogLine(TrueTime At, ServerId Member, string Text)
 {
-    /// <summary>Returns the time and the text.</summary>
     public override string ToString() => $"{At} {Text}";
 }

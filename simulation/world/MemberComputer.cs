@@ -219,7 +219,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         AllowUp();
     }
 
-    /// <summary>Sends an operator's request to the server.</summary>
     public void Ask(OperatorRequest request, params ReadOnlySpan<byte> argument)
     {
         Post(new((int)InputKind.Operator, (ulong)request, default, argument.IsEmpty ? default : World.Pool.Copy(argument)));
@@ -320,7 +319,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         DiskStalledUntil = TrueTime.Later(DiskStalledUntil, World.Now + duration);
     }
 
-    /// <summary>Handles a new client connection.</summary>
     public void Opened(ClientLink link)
     {
         _connections.Add(link.Id.Value, link);

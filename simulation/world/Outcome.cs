@@ -21,6 +21,5 @@ internal sealed record Outcome(
     /// <summary>The load of the storm.</summary>
     public Load StormLoad { get; init; }
 
-    /// <summary>Runs a scenario.</summary>
     public static Outcome Of(Scenario scenario) => new World(scenario).Run();
 }

@@ -24,7 +24,6 @@ internal class PooledArrays<T>(int smallestShift)
         return _free[bucket] > 0 ? _buckets[bucket][--_free[bucket]] : new T[1 << (bucket + smallestShift)];
     }
 
-    /// <summary>Returns an array to the pool.</summary>
     public void Return(T[] array)
     {
         var bucket = BucketOf(array.Length);
@@ -57,7 +56,6 @@ internal sealed class BytePool() : PooledArrays<byte>(smallestShift: 6)
         return new(array, 0, bytes.Length);
     }
 
-    /// <summary>Returns bytes to the pool.</summary>
     public void Return(in PooledBytes bytes)
     {
         if (bytes.Array is { } array)

@@ -19,7 +19,6 @@ internal struct RandomStream
         _state = Scramble(seed + Golden) ^ Scramble(key);
     }
 
-    /// <summary>Returns 64 random bits.</summary>
     public ulong Next() => Scramble(_state += Golden);
 
     /// <summary>Returns a number in [0, <paramref name="bound"/>).</summary>

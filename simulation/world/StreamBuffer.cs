@@ -12,7 +12,6 @@ internal sealed class StreamBuffer
     /// <summary>The bytes in the buffer. The span is valid until more bytes are added.</summary>
     public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(_start, Length);
 
-    /// <summary>Adds bytes at the end.</summary>
     public void Add(ReadOnlySpan<byte> bytes)
     {
         if (_bytes.Length - _end < bytes.Length)

@@ -138,7 +138,6 @@ internal sealed class World : IEventTarget
     /// <summary>Tells when progress is due, and checks it.</summary>
     public Liveness Liveness { get; }
 
-    /// <summary>The checkers of client histories.</summary>
     public HistoryCheckers HistoryCheckers { get; }
 
     /// <summary>The checker that compares disk requests and messages of members, or null if other checkers were given.</summary>
@@ -198,7 +197,6 @@ internal sealed class World : IEventTarget
     /// <summary>The member that led before the current leader, or null.</summary>
     public MemberComputer? FormerLeader { get; private set; }
 
-    /// <summary>Records that a member was elected.</summary>
     public void Elected(MemberComputer member)
     {
         if (_elected is not null && _elected != member)
@@ -208,7 +206,6 @@ internal sealed class World : IEventTarget
         HistoryCheckers.Expiry.LeaderChanged();
     }
 
-    /// <summary>Returns the node of a member.</summary>
     public int NodeOf(ServerId member) => member.Value - 1;
 
     /// <summary>Runs the scenario to its end, or to the first violation.</summary>
@@ -342,7 +339,6 @@ internal sealed class World : IEventTarget
         }
     }
 
-    /// <summary>Enters the next phase of the run.</summary>
     public void Enter(Phase phase)
     {
         Phase = phase;

@@ -10,10 +10,8 @@ internal static class AclText
         ('c', Permissions.Create), ('d', Permissions.Delete), ('r', Permissions.Read), ('w', Permissions.Write), ('a', Permissions.Admin),
     ];
 
-    /// <summary>Writes an entry.</summary>
     public static string Write(AclRule rule) => $"{rule.Scheme}:{rule.Id}:{WritePermissions(rule.Permissions)}";
 
-    /// <summary>Writes permissions as letters.</summary>
     public static string WritePermissions(Permissions permissions) =>
         string.Concat(Letters.Where(each => (permissions & each.Permission) != 0).Select(static each => each.Letter));
 

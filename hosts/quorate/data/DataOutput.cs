@@ -19,7 +19,6 @@ internal sealed class DataOutput(bool isJson) : IDisposable
     /// <summary>Writes a line of text. Control characters are escaped, also line breaks unless the text is JSON.</summary>
     public void Line(string text) => Write(Encoding.UTF8.GetBytes(PrintableText.Escape(text, keepsLines: isJson) + "\n"));
 
-    /// <summary>Clears the terminal.</summary>
     public void Clear() => Write("\e[H\e[J"u8);
 
     /// <summary>Writes rows of text with aligned columns.</summary>
@@ -86,7 +85,6 @@ internal sealed class DataOutput(bool isJson) : IDisposable
             json.WriteBase64String("dataBase64", data);
     }
 
-    /// <summary>Writes a Stat as a JSON member.</summary>
     public static void StatMember(Utf8JsonWriter json, Stat stat)
     {
         json.WriteStartObject("stat");
@@ -105,7 +103,6 @@ internal sealed class DataOutput(bool isJson) : IDisposable
         json.WriteEndObject();
     }
 
-    /// <summary>Writes a Stat as lines of text.</summary>
     public void StatLines(Stat stat)
     {
         Line($"created    {ReportRows.Time(stat.Ctime)}  zxid {stat.Czxid}");

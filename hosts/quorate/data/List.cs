@@ -5,7 +5,6 @@ namespace Quorate.Cli.Data;
 /// <summary>quorate ls: lists the children of a znode.</summary>
 internal static class List
 {
-    /// <summary>The number of znodes that are read at once.</summary>
     private const int ReadsAtOnce = 256;
 
     public static Command Command()

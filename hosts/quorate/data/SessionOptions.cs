@@ -44,7 +44,6 @@ internal sealed class SessionOptions
     /// <summary>The session of quorate shell, in which its commands run; null outside of it.</summary>
     public static ZooClient? Shared { get; set; }
 
-    /// <summary>Adds the options to a command.</summary>
     public SessionOptions(Command command)
     {
         foreach (var option in All)
@@ -72,7 +71,6 @@ internal sealed class SessionOptions
     public ValueTask<ZooClient> ConnectAsync(ParseResult parsed, CancellationToken cancel) =>
         ConnectAsync(parsed, OptionsOf(parsed).SessionTimeout, cancel);
 
-    /// <summary>Opens a session.</summary>
     public async ValueTask<ZooClient> ConnectAsync(ParseResult parsed, TimeSpan timeout, CancellationToken cancel)
     {
         var client = await ZooClient.ConnectAsync(OptionsOf(parsed) with { SessionTimeout = timeout }, cancel);

@@ -84,7 +84,6 @@ internal sealed class BackupFile : IDisk
         }
     }
 
-    /// <summary>Writes the header.</summary>
     public void WriteHeader(ReadOnlySpan<byte> header) => RandomAccess.Write(_handle, header, 0);
 
     /// <summary>Copies an existing snapshot file.</summary>

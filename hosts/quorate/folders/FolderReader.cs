@@ -19,7 +19,6 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     private readonly List<string> _damage = [];
     private readonly List<string> _notes = [];
 
-    /// <summary>Reads the folder.</summary>
     public InspectReport Read()
     {
         var found = files.Found;

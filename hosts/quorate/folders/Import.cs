@@ -170,7 +170,6 @@ internal static class Import
         ReportRows.Write("serve it", config is null ? $"quorate serve --dataDir {to}" : $"quorate serve {config}");
     }
 
-    /// <summary>Prints what was read.</summary>
     public static void PrintSummary(ImportSummary summary)
     {
         ReportRows.Write("snapshot", summary.Snapshot.Length == 0 ? "none" : summary.Snapshot);

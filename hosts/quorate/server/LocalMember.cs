@@ -64,7 +64,6 @@ internal sealed class LocalMember(byte id, string folder)
             + $"quorate.peerSecretFile={PropertiesFile.Quote(secretFile)}\n{servers}");
     }
 
-    /// <summary>Returns the port for clients from the configuration.</summary>
     public string ClientPort()
     {
         var line = File.ReadLines(Config).FirstOrDefault(it => it.StartsWith($"server.{id}=", StringComparison.Ordinal)) ?? "";

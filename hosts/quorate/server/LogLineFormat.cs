@@ -86,7 +86,6 @@ internal static class LogLineFormat
         }
     }
 
-    /// <summary>Returns the name of a level, and its priority in syslog.</summary>
     private static (string Name, int Priority) Describe(LogLevel level) => level switch
     {
         LogLevel.Trace or LogLevel.Debug => ("debug", 7),

@@ -18,7 +18,6 @@ internal sealed class LogOptions
         "The lowest level that is logged: debug, info, warning or error. Without it, QUORATE_LOG_LEVEL counts, then info.",
         static () => Environment.GetEnvironmentVariable("QUORATE_LOG_LEVEL"));
 
-    /// <summary>Adds the options to a command.</summary>
     public LogOptions(Command command)
     {
         Accept(_format, Formats);

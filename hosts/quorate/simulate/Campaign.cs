@@ -30,7 +30,6 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     /// <summary>The sum of the digests of all runs, which does not depend on their order.</summary>
     public UInt128 Digest { get; private set; }
 
-    /// <summary>The excused runs.</summary>
     public List<(ExcuseReason Reason, ulong Seed)> Excused { get; } = [];
 
     /// <summary>Whether all seeds have run, or the time is over.</summary>
@@ -51,7 +50,6 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
                 report(Progress());
     }
 
-    /// <summary>Returns the progress as one line.</summary>
     public string Progress()
     {
         lock (_gate)

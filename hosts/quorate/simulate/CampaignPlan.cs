@@ -16,7 +16,6 @@ internal sealed record CampaignPlan(ulong First, double? Minutes, ulong Count, i
 
     public TimeSpan? Limit => Minutes is { } minutes ? TimeSpan.FromMinutes(minutes) : null;
 
-    /// <summary>The number of seeds in this shard.</summary>
     public ulong SeedCount => Minutes is not null ? ulong.MaxValue : Shard.Index < Count ? (Count - 1 - Shard.Index) / Shard.Of + 1 : 0;
 
     /// <summary>Returns the seed at an index within the shard.</summary>
@@ -34,7 +33,6 @@ internal sealed record CampaignPlan(ulong First, double? Minutes, ulong Count, i
         return $"{range}{shard}, {Jobs} in parallel";
     }
 
-    /// <summary>Returns the command that runs one seed again.</summary>
     public string RepeatCommand(ulong seed) => $"quorate simulate --seed {seed}{MembersOption}";
 
     /// <summary>Returns the command that continues after some of the shard's seeds and some of its time.</summary>

@@ -14,7 +14,6 @@ namespace Quorate.Cli;
 /// <param name="options">What to do with the result.</param>
 internal sealed class Replay(IReadOnlyList<string> paths, ReplayOptions options)
 {
-    /// <summary>The number of clients on a page.</summary>
     private const int ClientsDrawn = 6;
 
     /// <summary>How long before the longest wait the messages begin, besides a fifth of the wait.</summary>

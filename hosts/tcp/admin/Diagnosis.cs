@@ -68,7 +68,6 @@ internal static class Diagnosis
                 + "If no member has the data: hosts/docs/operating/recovery.md, Files set aside.";
     }
 
-    /// <summary>Returns a size as text.</summary>
     public static string Bytes(long bytes) =>
         bytes < 1 << 20 ? string.Create(CultureInfo.InvariantCulture, $"{bytes / 1024.0:0} KiB")
         : bytes < 1 << 30 ? string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1 << 20):0} MiB")

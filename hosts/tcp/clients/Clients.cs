@@ -15,10 +15,8 @@ internal sealed class Clients
     private int _used;
     private ulong _serial;
 
-    /// <summary>The number of connections.</summary>
     public int Count => _used - _free.Count;
 
-    /// <summary>Adds a connection, and returns its id.</summary>
     public ConnectionId Add(ClientSocket client)
     {
         if (!_free.TryPop(out var position))
@@ -40,7 +38,6 @@ internal sealed class Clients
         return position < _used && _table[position] is { } client && client.Id == id ? client : null;
     }
 
-    /// <summary>Removes a connection.</summary>
     public void Remove(ClientSocket client)
     {
         var position = (int)(client.Id.Value & PositionMask);

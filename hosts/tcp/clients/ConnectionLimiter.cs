@@ -9,7 +9,6 @@ internal sealed class ConnectionLimiter(int perAddressMax, int max)
     private readonly Dictionary<IPAddress, int> _byAddress = [];
     private int _count;
 
-    /// <summary>The number of connections.</summary>
     public int Count
     {
         get

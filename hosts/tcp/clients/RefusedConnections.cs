@@ -6,7 +6,6 @@ internal sealed class RefusedConnections(Mailbox<QueuedInput> mailbox)
 {
     private long _count;
 
-    /// <summary>Counts a connection.</summary>
     public void Add()
     {
         if (Interlocked.Increment(ref _count) == 1)

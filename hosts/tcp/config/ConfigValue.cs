@@ -37,10 +37,8 @@ internal sealed record ConfigValue(string Key, string Value, string Origin)
                 CultureInfo.InvariantCulture, $"a number of bytes from {min} to {max}, also hexadecimal as 0x…"));
     }
 
-    /// <summary>Reads true or false.</summary>
     public bool Boolean() => OneOf("true", "false") == 0;
 
-    /// <summary>Reads yes or no.</summary>
     public bool YesOrNo() => OneOf("yes", "no") == 0;
 
     /// <summary>Returns the index of the value in a list of words, ignoring case.</summary>
@@ -105,7 +103,6 @@ internal sealed record ConfigValue(string Key, string Value, string Origin)
     /// <summary>The value for messages; hidden if it is a secret or the key is about a password.</summary>
     public string Shown => IsSecret || Key.Contains("password", StringComparison.OrdinalIgnoreCase) ? "…" : Value;
 
-    /// <summary>Whether the value is a secret.</summary>
     public bool IsSecret =>
         (Key.Contains("password", StringComparison.OrdinalIgnoreCase) && !Key.EndsWith("Path", StringComparison.Ordinal))
         || Key.Contains("superDigest", StringComparison.Ordinal) || Key.EndsWith("Secret", StringComparison.OrdinalIgnoreCase);

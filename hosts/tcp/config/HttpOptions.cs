@@ -9,7 +9,6 @@ internal sealed record HttpOptions
     /// <summary>The address for metrics and health only; null for none.</summary>
     public ListenAddress? Metrics { get; init; }
 
-    /// <summary>The path of the commands.</summary>
     public string CommandPath { get; init; } = "/commands";
 
     /// <summary>Further DNS names under which the page and the commands may be requested.</summary>

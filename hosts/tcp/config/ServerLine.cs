@@ -15,7 +15,6 @@ namespace Quorate.Hosts.Tcp;
 internal sealed record ServerLine(
     ServerId Id, string Host, int PeerPort, int ElectionPort, bool IsObserver, string? ClientHost, int? ClientPort, ConfigValue Source)
 {
-    /// <summary>The prefix of the key.</summary>
     public const string Prefix = "server.";
 
     private const string Form = "host:peerPort:electionPort[:participant or :observer][;[address:]clientPort], as in host1:2888:3888;2181";

@@ -126,7 +126,6 @@ internal sealed class DataFolder : IDisposable
     /// <summary>The folder of the superblock and the snapshots.</summary>
     public string Path { get; }
 
-    /// <summary>The folder of the journal.</summary>
     public string LogPath { get; }
 
     /// <summary>Notes about the folders, such as permissions that were too wide.</summary>

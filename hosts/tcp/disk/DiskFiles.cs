@@ -181,7 +181,6 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         }
     }
 
-    /// <summary>Returns the name of a file in its folder.</summary>
     public static string NameOf(DiskFile file) => file.ToOriginal().Kind switch
     {
         DiskFileKind.Superblock => "superblock",
@@ -335,7 +334,6 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
             Directory.Delete(folder);
     }
 
-    /// <summary>Returns the path of a file.</summary>
     public static string PathOf(DiskFile file, string dataFolder, string logFolder) =>
         Path.Combine(FolderOf(file, dataFolder, logFolder), NameOf(file));
 

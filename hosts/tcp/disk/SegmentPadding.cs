@@ -20,7 +20,6 @@ internal sealed class SegmentPadding(DiskFile file, long segmentBytes)
     private long _length;
     private int _smallWrites;
 
-    /// <summary>The segment.</summary>
     public DiskFile File => file;
 
     /// <summary>Notes a write. Returns the zeros to write directly behind it; mostly none.</summary>

@@ -22,7 +22,6 @@ internal sealed class LoadDetector
     /// <summary>Whether the load is high in this window, or was in the one before.</summary>
     public bool IsHigh => _wasHigh || _requests >= HighRequests;
 
-    /// <summary>Begins a batch.</summary>
     public void BeginBatch(Instant now)
     {
         _isFirstOfBatch = true;
@@ -32,7 +31,6 @@ internal sealed class LoadDetector
         (_requests, _windowEnd) = (0, now + Window);
     }
 
-    /// <summary>Counts a request.</summary>
     public void Count(ConnectionId from)
     {
         if (!_isFirstOfBatch || from != _previous)

@@ -10,7 +10,6 @@ namespace Quorate.Hosts.Tcp;
 /// <remarks>The election port is kept for ZooKeeper's tools. Quorate holds elections over the single link between two members.</remarks>
 internal sealed record PeerAddress(string Host, int Port)
 {
-    /// <summary>Returns host:peerPort.</summary>
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"{(Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]" : Host)}:{Port}");
 

@@ -28,13 +28,11 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
     /// <summary>The id that the peer has sent; authenticated once the handshake has completed.</summary>
     public ServerId Peer { get; private set; }
 
-    /// <summary>The id of the peer's process.</summary>
     public ulong ProcessId { get; private set; }
 
     /// <summary>The id in the last record of the peer, also in a refusal. It is not authenticated.</summary>
     public ServerId Sender => new HandshakeRecord(_record).From;
 
-    /// <summary>Whether the peer refused the link.</summary>
     public bool IsRefusedByPeer { get; private set; }
 
     /// <summary>Whether the secret of the completed handshake is still one of this member's.</summary>

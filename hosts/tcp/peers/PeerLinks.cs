@@ -13,7 +13,6 @@ namespace Quorate.Hosts.Tcp;
 /// </remarks>
 internal sealed class PeerLinks : IDisposable
 {
-    /// <summary>The timeout of a handshake.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>How long the member with the lower id waits for a connection before it connects itself.</summary>
@@ -107,7 +106,6 @@ internal sealed class PeerLinks : IDisposable
         }
     }
 
-    /// <summary>Returns whether there is a link with a server.</summary>
     public bool IsLinked(ServerId id) => SlotOf(id).LinkedAddress is not null;
 
     /// <summary>Returns why the last attempt to connect to a server failed; null if there was a link since.</summary>

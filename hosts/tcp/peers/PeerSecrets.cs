@@ -28,10 +28,8 @@ internal sealed class PeerSecrets
     /// <summary>The secret that this member proves to know; empty if there is none.</summary>
     public byte[] Own => _all[0];
 
-    /// <summary>All secrets that are accepted.</summary>
     public IReadOnlyList<byte[]> Accepted => _all;
 
-    /// <summary>Whether there is a secret.</summary>
     public bool HasSecret => Own.Length > 0;
 
     /// <summary>Whether a text has secrets, and each is long enough.</summary>

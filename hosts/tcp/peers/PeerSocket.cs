@@ -28,16 +28,12 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
     private string? _endReason;
     private int _receiveBytes = ReceiveBytesMin;
 
-    /// <summary>The id of the other member.</summary>
     public ServerId Id => id;
 
-    /// <summary>The id of the other member's process.</summary>
     public ulong ProcessId => processId;
 
-    /// <summary>The peer's address.</summary>
     public string RemoteAddress => remoteAddress;
 
-    /// <summary>The unsent frames.</summary>
     public SocketOutput Output { get; } = new(transport, new(long.MaxValue, services.UnsentBytesMax, long.MaxValue))
     {
         Drained = static () => { },

@@ -52,7 +52,6 @@ internal sealed unsafe class ImageBuffer : IDisposable
         Write(bytes);
     }
 
-    /// <summary>Frees the memory.</summary>
     public void Dispose()
     {
         NativeMemory.Free(_bytes);

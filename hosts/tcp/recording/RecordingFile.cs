@@ -44,7 +44,6 @@ internal sealed class RecordingFile : IDisposable
     /// <summary>The number of bytes that were read.</summary>
     public long Position => _file.Position;
 
-    /// <summary>Whether a file is a recording.</summary>
     public static bool IsRecording(string path)
     {
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);

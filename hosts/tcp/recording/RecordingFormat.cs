@@ -16,7 +16,6 @@ internal static class RecordingFormat
     /// <summary>The first bytes of each file: a name, and the version of the format.</summary>
     public static ReadOnlySpan<byte> Magic => "quorate recording 4\n"u8;
 
-    /// <summary>The build of this program.</summary>
     public static string Build =>
         field ??= typeof(Server).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
 

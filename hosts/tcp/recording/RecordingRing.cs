@@ -23,7 +23,6 @@ internal sealed class RecordingRing(RecordingOptions options, ServerId member, u
     private ulong _number;
     private long _closedBytes, _fileBytes;
 
-    /// <summary>Whether there is a current file.</summary>
     public bool HasFile => _file is not null;
 
     /// <summary>Creates the folder if necessary, finds its files, and checks that the device has room for another.</summary>
@@ -84,7 +83,6 @@ internal sealed class RecordingRing(RecordingOptions options, ServerId member, u
             KeepFree(0);
     }
 
-    /// <summary>Ends the current file.</summary>
     public void CloseFile()
     {
         if (_file is null)

@@ -5,7 +5,6 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>A plain TCP connection.</summary>
 internal class PlainTransport(Socket socket) : Transport
 {
-    /// <summary>The socket.</summary>
     protected Socket Socket { get; } = socket;
 
     public override ValueTask<int> Receive(Memory<byte> buffer) => Socket.ReceiveAsync(buffer, SocketFlags.None);

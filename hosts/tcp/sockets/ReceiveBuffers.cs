@@ -42,7 +42,6 @@ internal static class ReceiveBuffers
         return larger;
     }
 
-    /// <summary>Returns a buffer to the pool.</summary>
     public static void Return(byte[] buffer)
     {
         if (buffer.Length is not (SmallBytes or UsualBytes))

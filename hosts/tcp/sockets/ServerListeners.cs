@@ -77,10 +77,8 @@ internal sealed class ServerListeners : IDisposable
         }
     }
 
-    /// <summary>Begins to accept members.</summary>
     public void AcceptPeers() => _peers?.Run();
 
-    /// <summary>Begins to accept clients.</summary>
     public void AcceptClients()
     {
         _clients?.Run();
@@ -106,7 +104,6 @@ internal sealed class ServerListeners : IDisposable
         }
     }
 
-    /// <summary>Stops accepting clients.</summary>
     public void CloseClients()
     {
         _clients?.Dispose();

@@ -31,7 +31,6 @@ internal static class HostMeters
     /// <summary>The longest time from taking a batch of inputs to flushing its replies, on a server that serves clients.</summary>
     public static TimeSpan LongestStep => new(Interlocked.Read(ref _longestStepTicks));
 
-    /// <summary>The longest pause of the garbage collector.</summary>
     public static TimeSpan LongestPause => new(Interlocked.Read(ref _longestPauseTicks));
 
     /// <summary>Counts a batch on a server that serves clients. Kernel thread only.</summary>

@@ -5,14 +5,12 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The lowest level that the command quorate logs. An operator can change it while the server runs.</summary>
 internal static class LogThreshold
 {
-    /// <summary>The names of the levels.</summary>
     public static readonly string[] Names = ["debug", "info", "warning", "error"];
 
     private static readonly LogLevel[] Levels = [LogLevel.Debug, LogLevel.Information, LogLevel.Warning, LogLevel.Error];
 
     private static volatile LogLevel _level = LogLevel.Information;
 
-    /// <summary>Whether messages of a level are logged.</summary>
     public static bool Includes(LogLevel level) => level >= _level && level != LogLevel.None;
 
     /// <summary>Sets the level by its name; false if there is no such level.</summary>

@@ -22,7 +22,6 @@ internal enum ClientEffectKind : byte
 /// <summary>An effect of a client session. The kind determines which properties are set.</summary>
 internal readonly record struct ClientEffect
 {
-    /// <summary>The kind of effect.</summary>
     public required ClientEffectKind Kind { get; init; }
     /// <summary>The number of the connection or request.</summary>
     public ulong Subject { get; init; }
@@ -32,7 +31,6 @@ internal readonly record struct ClientEffect
     public int Server { get; init; }
     /// <summary>The operation of the completed request.</summary>
     public OpCode Op { get; init; }
-    /// <summary>The outcome of the request.</summary>
     public RequestOutcome Outcome { get; init; }
     /// <summary>The server's error code, or the reason for a missing reply.</summary>
     public ErrorCode Error { get; init; }
@@ -42,7 +40,6 @@ internal readonly record struct ClientEffect
     public WatchEvent Event { get; init; }
     /// <summary>The watches that were triggered. One-shot watches are removed; recursive ones may be on any ancestor.</summary>
     public ClientWatchKinds Watches { get; init; }
-    /// <summary>The new state of the session.</summary>
     public SessionState State { get; init; }
 }
 
@@ -51,10 +48,8 @@ internal sealed class ClientEffects
 {
     private ClientEffect[] _effects = new ClientEffect[16];
 
-    /// <summary>The number of effects.</summary>
     public int Count { get; private set; }
 
-    /// <summary>The effect at a position.</summary>
     public ref readonly ClientEffect this[int position] => ref _effects[position];
 
     /// <summary>The bytes of an effect, valid until the next step.</summary>

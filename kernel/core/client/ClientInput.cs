@@ -41,7 +41,6 @@ internal readonly ref struct ClientInput
     /// (docs/design.md#suspended-computers).
     /// </summary>
     public required Instant Now { get; init; }
-    /// <summary>The kind of input.</summary>
     public required ClientInputKind Kind { get; init; }
     /// <summary>The number of the connection or request.</summary>
     public ulong Subject { get; init; }

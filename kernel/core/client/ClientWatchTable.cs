@@ -40,7 +40,6 @@ internal sealed class ClientWatchTable(ulong hashKey)
     public ClientWatchKinds KindsOf(ReadOnlySpan<byte> path) =>
         Find(path) is var entry && entry == None ? ClientWatchKinds.None : _entries[entry].Kinds;
 
-    /// <summary>Adds a watch.</summary>
     public void Add(ReadOnlySpan<byte> path, ClientWatchKinds kind)
     {
         var number = Find(path);
@@ -52,7 +51,6 @@ internal sealed class ClientWatchTable(ulong hashKey)
         entry.Kinds |= kind;
     }
 
-    /// <summary>Removes watches.</summary>
     public void Remove(ReadOnlySpan<byte> path, ClientWatchKinds kinds)
     {
         var number = Find(path);

@@ -9,7 +9,6 @@ internal struct Request
     public OpCode Op;
     public int Xid;
     public bool IsSent;
-    /// <summary>The length of the record.</summary>
     public int RecordBytes;
     /// <summary>Whether the reply sets or removes a watch.</summary>
     public bool IsAboutWatch;

@@ -35,7 +35,6 @@ internal sealed class Callee<T>(Listing<T> listing)
     /// <summary>The number of calls that have begun and not ended.</summary>
     public int Outstanding { get; set; }
 
-    /// <summary>The number of failures in a row.</summary>
     public int Failures { get; set; }
 
     /// <summary>The number of ejections that have followed each other closely.</summary>
@@ -55,6 +54,5 @@ internal sealed class Callee<T>(Listing<T> listing)
     /// <summary>The number of the newest call that began before the last ejection, or before its end.</summary>
     public long JudgedThrough { get; set; }
 
-    /// <summary>Ends an ejection.</summary>
     public void Restore() => (Failures, IsEjected, JudgedThrough) = (0, false, IsEjected ? LastCall : JudgedThrough);
 }

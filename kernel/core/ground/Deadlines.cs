@@ -51,7 +51,6 @@ internal sealed class Deadlines
         Down(Up(place));
     }
 
-    /// <summary>Removes all deadlines.</summary>
     public void ClearAll()
     {
         Array.Clear(_positions);

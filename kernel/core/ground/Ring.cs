@@ -7,13 +7,11 @@ internal sealed class Ring<T>(int bound)
     private T[] _items = [];
     private int _head;
 
-    /// <summary>The number of items.</summary>
     public int Count { get; private set; }
 
     /// <summary>The number of items that the array can hold.</summary>
     public int Capacity => _items.Length;
 
-    /// <summary>Whether the maximum is reached.</summary>
     public bool IsFull => Count == bound;
 
     /// <summary>The number of item accesses, for the simulator.</summary>

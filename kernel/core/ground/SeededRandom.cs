@@ -19,7 +19,6 @@ internal sealed class SeededRandom
         _d = Scramble(ref seed);
     }
 
-    /// <summary>Returns 64 random bits.</summary>
     public ulong Next()
     {
         var result = BitOperations.RotateLeft(_b * 5, 7) * 9;

@@ -10,7 +10,6 @@ internal sealed class WorkMeter
     /// <summary>The work so far.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Counts bytes.</summary>
     public void Touch(long bytes) => Bytes += bytes;
 
     /// <summary>Counts a visit to an item, and the bytes of it that were touched.</summary>

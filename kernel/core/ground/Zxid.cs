@@ -12,7 +12,6 @@ public readonly record struct Zxid(long Value) : IComparable<Zxid>
     /// <summary>The zxid before the first transaction.</summary>
     public static readonly Zxid Zero;
 
-    /// <summary>Creates a zxid from an epoch and a counter.</summary>
     internal Zxid(Term epoch, uint counter) : this((long)(((ulong)epoch.Value << 32) | counter)) { }
 
     /// <summary>The term of the leader that assigned the zxid.</summary>

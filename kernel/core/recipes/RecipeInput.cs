@@ -27,11 +27,8 @@ internal readonly ref struct RecipeInput
     public required Instant Now { get; init; }
     /// <summary>The session's fence: the instant from which the session may be over.</summary>
     public required Instant FenceAt { get; init; }
-    /// <summary>The session.</summary>
     public required SessionId Session { get; init; }
-    /// <summary>The state of the session.</summary>
     public required SessionState State { get; init; }
-    /// <summary>The kind of input.</summary>
     public required RecipeInputKind Kind { get; init; }
     /// <summary>The recipe's number of the request, for <see cref="RecipeInputKind.Done"/>.</summary>
     public ulong Ticket { get; init; }

@@ -15,13 +15,11 @@ internal ref struct JuteReader(ReadOnlySpan<byte> bytes)
     private readonly ReadOnlySpan<byte> _bytes = bytes;
     private int _at;
 
-    /// <summary>Whether a read has failed.</summary>
     public bool Failed { get; private set; }
 
     /// <summary>The number of bytes read.</summary>
     public readonly int Position => _at;
 
-    /// <summary>The unread bytes.</summary>
     public readonly ReadOnlySpan<byte> Rest => _bytes[_at..];
 
     /// <summary>Marks the reader as failed because a value is invalid.</summary>

@@ -27,10 +27,8 @@ internal readonly ref struct CreateRequest
 {
     /// <summary>The path; empty if <see cref="PathIsNull"/>.</summary>
     public ReadOnlySpan<byte> Path { get; private init; }
-    /// <summary>Whether the path was null.</summary>
     public bool PathIsNull { get; private init; }
     public ReadOnlySpan<byte> Data { get; private init; }
-    /// <summary>Whether the data were null.</summary>
     public bool DataIsNull { get; private init; }
     public AclList Acl { get; private init; }
     /// <summary>The create mode, 0 to 6.</summary>
@@ -57,7 +55,6 @@ internal readonly ref struct PathIntRequest
 {
     /// <summary>The path; empty if <see cref="PathIsNull"/>.</summary>
     public ReadOnlySpan<byte> Path { get; private init; }
-    /// <summary>Whether the path was null.</summary>
     public bool PathIsNull { get; private init; }
     /// <summary>The version, mode or type, depending on the operation.</summary>
     public int Value { get; private init; }
@@ -71,11 +68,8 @@ internal readonly ref struct SetDataRequest
 {
     /// <summary>The path; empty if <see cref="PathIsNull"/>.</summary>
     public ReadOnlySpan<byte> Path { get; private init; }
-    /// <summary>Whether the path was null.</summary>
     public bool PathIsNull { get; private init; }
-    /// <summary>The new data.</summary>
     public ReadOnlySpan<byte> Data { get; private init; }
-    /// <summary>Whether the data were null.</summary>
     public bool DataIsNull { get; private init; }
     /// <summary>The required version of the data; −1 for any.</summary>
     public int Version { get; private init; }
@@ -93,9 +87,7 @@ internal readonly ref struct SetAclRequest
 {
     /// <summary>The path; empty if <see cref="PathIsNull"/>.</summary>
     public ReadOnlySpan<byte> Path { get; private init; }
-    /// <summary>Whether the path was null.</summary>
     public bool PathIsNull { get; private init; }
-    /// <summary>The new list.</summary>
     public AclList Acl { get; private init; }
     /// <summary>The required version of the ACL; −1 for any.</summary>
     public int Version { get; private init; }
@@ -109,7 +101,6 @@ internal readonly ref struct ReadRequest
 {
     /// <summary>The path; empty if <see cref="PathIsNull"/>.</summary>
     public ReadOnlySpan<byte> Path { get; private init; }
-    /// <summary>Whether the path was null.</summary>
     public bool PathIsNull { get; private init; }
     /// <summary>Whether to set a one-shot watch.</summary>
     public bool Watch { get; private init; }
@@ -123,7 +114,6 @@ internal readonly ref struct PathRequest
 {
     /// <summary>The path; empty if <see cref="PathIsNull"/>.</summary>
     public ReadOnlySpan<byte> Path { get; private init; }
-    /// <summary>Whether the path was null.</summary>
     public bool PathIsNull { get; private init; }
 
     public static PathRequest Read(scoped ref JuteReader reader) => new() { Path = reader.Buffer(out var isNull), PathIsNull = isNull };

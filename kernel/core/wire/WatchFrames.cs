@@ -25,11 +25,9 @@ internal static class Notification
 /// <summary>A watch event, as read by the client.</summary>
 internal readonly ref struct NotificationView
 {
-    /// <summary>The change.</summary>
     public WatchEvent Event { get; private init; }
     public ReadOnlySpan<byte> Path { get; private init; }
 
-    /// <summary>Decodes the body of a notification.</summary>
     public static NotificationView Read(scoped ref JuteReader reader)
     {
         var what = (WatchEvent)reader.Int();

@@ -116,7 +116,6 @@ internal ref struct AppendReader
         _last = Header.Previous.Index;
     }
 
-    /// <summary>The header before the entries.</summary>
     public readonly AppendHeader Header { get; }
 
     /// <summary>Reads the next entry, if there is one.</summary>

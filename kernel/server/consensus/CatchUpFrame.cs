@@ -28,7 +28,6 @@ internal sealed class CatchUpFrame(Limits limits)
     /// <summary>The size of the entries in bytes.</summary>
     public int EntryBytes => _entries.Length;
 
-    /// <summary>Removes all entries.</summary>
     public void Clear() => Begin(default);
 
     /// <summary>Begins a new frame after a position.</summary>

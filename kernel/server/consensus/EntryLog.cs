@@ -49,16 +49,13 @@ internal sealed class EntryLog(Limits limits, int more = 0)
     /// <summary>The index of the newest entry; <see cref="Base"/> if there is none.</summary>
     public LogIndex Last { get; private set; }
 
-    /// <summary>The term of the newest entry.</summary>
     public Term LastTerm { get; private set; }
 
     /// <summary>The chain value after the newest entry.</summary>
     public ulong LastChain { get; private set; }
 
-    /// <summary>The time of the newest entry.</summary>
     public WallTime LastTime { get; private set; }
 
-    /// <summary>The position of the newest entry.</summary>
     public LogPosition LastPosition => new(Last, LastTerm, LastChain);
 
     public int Count => (int)(Last.Value - Base.Value);

@@ -38,6 +38,5 @@ internal sealed class Inflights(Limits limits)
         Invariant.Holds(Count > 0 || _bytes == 0);
     }
 
-    /// <summary>Removes all appends.</summary>
     public void Clear() => (_first, Count, _bytes) = (0, 0, 0);
 }

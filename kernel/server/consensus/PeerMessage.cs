@@ -67,7 +67,6 @@ internal readonly record struct PeerIdentity(ulong Ensemble, ulong Birth, uint F
 internal readonly ref struct PeerMessage
 {
     public required PeerKind Kind { get; init; }
-    /// <summary>The identity of the sender.</summary>
     public required PeerIdentity Sender { get; init; }
     /// <summary>The sender's term when it sent the frame.</summary>
     public required Term Term { get; init; }

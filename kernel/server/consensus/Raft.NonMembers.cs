@@ -30,7 +30,6 @@ internal sealed partial class Raft
             SwitchTo(Membership, now);
     }
 
-    /// <summary>Returns the non-member with an id, or null.</summary>
     public Member? FindNonMember(ServerId id)
     {
         foreach (var nonMember in _nonMembers)

@@ -14,7 +14,6 @@ internal struct Adler32()
     /// <summary>The checksum of everything appended so far.</summary>
     public readonly uint Value => (_sumOfSums << 16) | _sum;
 
-    /// <summary>Computes the checksum of a span.</summary>
     public static uint Of(ReadOnlySpan<byte> bytes)
     {
         var adler = new Adler32();

@@ -37,7 +37,6 @@ internal sealed class BootstrapImage
     /// <summary>The error that prevents writing, or null.</summary>
     public string? Failure => _snapshot.Failure ?? _superblock.Failure;
 
-    /// <summary>Begins writing.</summary>
     public void Begin(Effects effects)
     {
         _snapshot.Begin(number: 1, _chain, effects);

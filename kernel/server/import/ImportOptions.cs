@@ -11,7 +11,6 @@ internal sealed record ImportOptions
     /// <summary>Whether to accept a snapshot without logs, because the server had none.</summary>
     public bool TrustSnapshot { get; init; }
 
-    /// <summary>Whether to ignore ZooKeeper's own digests.</summary>
     public bool IgnoreDigests { get; init; }
 
     /// <summary>The limits of the server that gets the data.</summary>

@@ -21,7 +21,6 @@ internal sealed class OfflineSnapshot
         _writer = new(BytesInFlight, tickets);
     }
 
-    /// <summary>The digest of the state.</summary>
     public Digest Digest { get; }
 
     /// <summary>The number and position of the snapshot, after <see cref="Begin"/>.</summary>

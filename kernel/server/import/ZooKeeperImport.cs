@@ -20,7 +20,6 @@ internal sealed class ZooKeeperImport
     private LogPlace? _lastRecord;
     private ImportError? _firstError;
 
-    /// <summary>Begins an import.</summary>
     public ZooKeeperImport(ZooKeeperFolder folder, ImportOptions options)
     {
         (_folder, _options) = (folder, options);

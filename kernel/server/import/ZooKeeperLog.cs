@@ -14,7 +14,6 @@ internal readonly ref struct LogRecord
     public required long Offset { get; init; }
     /// <summary>The number of the record in the file, from 1.</summary>
     public required int Number { get; init; }
-    /// <summary>The header of the transaction.</summary>
     public required TxnHeader Header { get; init; }
     /// <summary>The header, the transaction's own record, and a digest in newer files.</summary>
     public required ReadOnlySpan<byte> Transaction { get; init; }
@@ -51,7 +50,6 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
     private int _number;
     private bool _ended;
 
-    /// <summary>The current record.</summary>
     public LogRecord Current { get; private set; }
 
     /// <summary>The number of bytes up to the end of the current record.</summary>

@@ -63,10 +63,8 @@ internal sealed class ZooKeeperSnapshot
 
     private ZooKeeperSnapshot(string file, ReadOnlyMemory<byte> bytes) => (File, _bytes) = (file, bytes);
 
-    /// <summary>The file's name.</summary>
     public string File { get; }
 
-    /// <summary>The open sessions.</summary>
     public IReadOnlyList<ImportedSession> Sessions => _sessions;
 
     /// <summary>The znodes, in the order of the file.</summary>
@@ -84,7 +82,6 @@ internal sealed class ZooKeeperSnapshot
     /// <summary>Whether a file has the end of a complete snapshot. ZooKeeper uses the same quick test to skip torn snapshots.</summary>
     public static bool LooksComplete(ReadOnlySpan<byte> bytes) => bytes.EndsWith(Ending);
 
-    /// <summary>Reads a file.</summary>
     public static bool TryRead(
         string file, ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out ZooKeeperSnapshot? snapshot,
         [NotNullWhen(false)] out ImportError? flaw)

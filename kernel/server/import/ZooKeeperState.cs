@@ -41,7 +41,6 @@ internal sealed class ZooKeeperState
     /// <summary>The error that prevented loading the snapshot, or null.</summary>
     public ImportError? Flaw { get; }
 
-    /// <summary>The last applied transaction.</summary>
     public Zxid LastZxid { get; private set; }
 
     /// <summary>The last transaction of which the snapshot may contain a part.</summary>
@@ -53,7 +52,6 @@ internal sealed class ZooKeeperState
     /// <summary>The number of applied transactions, including failed ones.</summary>
     public int Applied { get; private set; }
 
-    /// <summary>Whether the snapshot had a list of members.</summary>
     public bool HadMembers { get; private set; }
 
     private Tree Tree => Machine.Tree;

@@ -27,10 +27,8 @@ internal sealed class Changes
 {
     private Change[] _changes = new Change[16];
 
-    /// <summary>The number of changes.</summary>
     public int Count { get; private set; }
 
-    /// <summary>The zxid of the entry.</summary>
     public Zxid Zxid { get; set; }
 
     public ref readonly Change this[int position] => ref _changes[position];

@@ -77,7 +77,6 @@ internal readonly record struct Incarnation(ulong Birth, uint Starts);
 /// </summary>
 internal readonly ref struct Command
 {
-    /// <summary>The kind of the command.</summary>
     public required CommandKind Kind { get; init; }
     /// <summary>The operation of a <see cref="CommandKind.Write"/>.</summary>
     public OpCode Op { get; init; }

@@ -10,7 +10,6 @@ internal sealed class DigestRing
 
     private readonly (LogIndex Index, Digest Digest)[] _noted = new (LogIndex, Digest)[64];
 
-    /// <summary>The newest digest.</summary>
     public (LogIndex Index, Digest Digest) Newest { get; private set; }
 
     /// <summary>Whether to keep the digest of the state after an entry.</summary>

@@ -39,16 +39,12 @@ internal sealed partial class Machine
     /// <summary>The last zxid taken, which reply headers carry.</summary>
     public Zxid Zxid { get; private set; }
 
-    /// <summary>The index of the last applied entry.</summary>
     public LogIndex AppliedIndex { get; private set; }
 
-    /// <summary>The term of the last applied entry.</summary>
     public Term AppliedTerm { get; private set; }
 
-    /// <summary>The time of the last applied entry.</summary>
     public WallTime AppliedTime { get; private set; }
 
-    /// <summary>The current replicated limits.</summary>
     public ReplicatedLimits Limits => _limits;
 
     /// <summary>The limit that has refused the last applied entry; default if none has. No later entry depends on it.</summary>

@@ -22,7 +22,6 @@ internal sealed class ProvenIdentities
     /// <summary>Whether the identities include the super user, for whom lists do not apply.</summary>
     public bool IsSuper { get; private set; }
 
-    /// <summary>The number of identities.</summary>
     public int Count { get; private set; }
 
     /// <summary>The size of the encoded identities, in bytes.</summary>

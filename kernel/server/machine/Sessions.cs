@@ -6,7 +6,6 @@ namespace Quorate.Kernel.Machines;
 internal struct Session
 {
     public SessionId Id;
-    /// <summary>The negotiated timeout in milliseconds.</summary>
     public int TimeoutMilliseconds;
     /// <summary>
     /// The longest timeout that the client may assume, in milliseconds. It is longer than the negotiated one after an attach that shortened

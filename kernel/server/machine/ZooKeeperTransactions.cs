@@ -133,7 +133,6 @@ internal readonly ref struct MultiTxn
         return reader.Failed ? default : new(parts[..(reader.Position - start)], count);
     }
 
-    /// <summary>Enumerates the parts in order.</summary>
     public Enumerator GetEnumerator() => new(_parts, _count);
 
     /// <summary>An enumerator for the parts of a multi.</summary>

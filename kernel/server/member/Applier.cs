@@ -30,7 +30,6 @@ internal sealed class Applier(
     private bool IsBatchFull => _entriesInBatch >= _limits.EntriesPerBatch || _workInBatch / WorkMeter.ItemBytes >= _limits.WorkPerBatch
         || (_entriesInBatch > 0 && _raft.Takes(Failpoint.SlowApply));
 
-    /// <summary>Begins the next batch.</summary>
     public void BeginBatch() => (_entriesInBatch, _workInBatch) = (0, 0);
 
     /// <summary>Applies committed entries, up to the bound of a batch.</summary>

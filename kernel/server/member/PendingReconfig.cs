@@ -38,7 +38,6 @@ internal sealed class PendingReconfig(Settings settings)
     /// <summary>Returns whether the time for the answers to the round is over.</summary>
     public bool IsRoundOverdue(Instant now) => Round != 0 && now >= _roundUntil;
 
-    /// <summary>Ends the wait.</summary>
     public void End() => Command = null;
 
     /// <summary>Returns whether the leader continues to wait for joining servers.</summary>

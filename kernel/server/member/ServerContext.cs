@@ -15,10 +15,8 @@ namespace Quorate.Kernel.Members;
 /// <param name="replica">Receives the requests of consensus.</param>
 internal sealed class ServerContext(Settings settings, Limits limits, SeededRandom random, ITrace trace, IReplica replica)
 {
-    /// <summary>The settings.</summary>
     public Settings Settings { get; } = settings;
 
-    /// <summary>The limits.</summary>
     public Limits Limits { get; } = limits;
 
     /// <summary>The source of all random numbers.</summary>
@@ -39,7 +37,6 @@ internal sealed class ServerContext(Settings settings, Limits limits, SeededRand
     /// <summary>The time of the current input.</summary>
     public ClockReading Now { get; set; }
 
-    /// <summary>The state of the server.</summary>
     public ServerState State { get; set; } = ServerState.Recovering;
 
     /// <summary>Why the server has failed; otherwise null.</summary>
@@ -60,16 +57,13 @@ internal sealed class ServerContext(Settings settings, Limits limits, SeededRand
     /// <summary>The present run of this member. Its proposals carry this number.</summary>
     public Incarnation Incarnation { get; set; }
 
-    /// <summary>The journal.</summary>
     public Journal Journal { get; set; } = null!;
 
-    /// <summary>The snapshot files.</summary>
     public SnapshotFiles SnapshotFiles { get; set; } = null!;
 
     /// <summary>The files that recovery has set aside.</summary>
     public SetAsideFiles SetAside { get; set; } = null!;
 
-    /// <summary>The client connections.</summary>
     public Front Front { get; private set; } = null!;
 
     /// <summary>Deletes empty containers and expired TTL znodes while this member leads.</summary>

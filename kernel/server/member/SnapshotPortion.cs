@@ -20,20 +20,17 @@ internal enum PortionAnswer : byte
 /// <param name="Offset">Where the data belongs.</param>
 internal readonly record struct SnapshotPortion(ulong Snapshot, LogPosition Position, long SnapshotBytes, long Offset)
 {
-    /// <summary>The length of the header in bytes.</summary>
     public const int HeaderBytes = 8 + 20 + 8 + 8;
 
     /// <summary>The number of election timeouts of silence after which either side gives up a snapshot for a repair.</summary>
     public const int RepairElectionTimeouts = 4;
 
-    /// <summary>Reads a header.</summary>
     public static SnapshotPortion Read(ReadOnlySpan<byte> header)
     {
         var fields = new FieldReader(header);
         return new(fields.ULong(), fields.Position(), (long)fields.ULong(), (long)fields.ULong());
     }
 
-    /// <summary>Writes the header and the data.</summary>
     public void Write(Span<byte> into, ReadOnlySpan<byte> data)
     {
         var fields = new FieldWriter(into);
@@ -52,17 +49,14 @@ internal readonly record struct SnapshotPortion(ulong Snapshot, LogPosition Posi
 /// <param name="Answer">What the sender should do.</param>
 internal readonly record struct SnapshotProgressReport(ulong Snapshot, long Wanted, long ChunkOffset, PortionAnswer Answer)
 {
-    /// <summary>The length in bytes.</summary>
     public const int Length = 8 + 8 + 8 + 1;
 
-    /// <summary>Reads a report.</summary>
     public static SnapshotProgressReport Read(ReadOnlySpan<byte> body)
     {
         var fields = new FieldReader(body);
         return new(fields.ULong(), (long)fields.ULong(), (long)fields.ULong(), (PortionAnswer)fields.Byte());
     }
 
-    /// <summary>Writes the report.</summary>
     public void Write(Span<byte> into)
     {
         var fields = new FieldWriter(into);

@@ -11,7 +11,6 @@ internal sealed record BackupHeader
     private const int FixedBytes = 94;
     private const byte ConfirmedFlag = 1, LacksAcknowledgedFlag = 2;
 
-    /// <summary>The id of the ensemble.</summary>
     public required ulong Ensemble { get; init; }
 
     /// <summary>The format version of the ensemble.</summary>
@@ -23,7 +22,6 @@ internal sealed record BackupHeader
     /// <summary>The newest term that this member knew.</summary>
     public required Term Term { get; init; }
 
-    /// <summary>The time of the backup.</summary>
     public required WallTime Taken { get; init; }
 
     /// <summary>
@@ -38,28 +36,23 @@ internal sealed record BackupHeader
     /// <summary>The number and the position of the snapshot.</summary>
     public required SnapshotPointer Snapshot { get; init; }
 
-    /// <summary>The length of the snapshot in bytes.</summary>
     public required long SnapshotBytes { get; init; }
 
     /// <summary>The last zxid in the snapshot.</summary>
     public required Zxid Zxid { get; init; }
 
-    /// <summary>The digest of the state.</summary>
     public required Digest Digest { get; init; }
 
     /// <summary>The number of znodes, including those of the system.</summary>
     public required int Znodes { get; init; }
 
-    /// <summary>The number of ephemeral znodes.</summary>
     public required int Ephemerals { get; init; }
 
-    /// <summary>The number of open sessions.</summary>
     public required int Sessions { get; init; }
 
     /// <summary>The membership, encoded by consensus.</summary>
     public required byte[] Membership { get; init; }
 
-    /// <summary>Returns the encoded header.</summary>
     public byte[] Write()
     {
         var block = new byte[Bytes];

@@ -4,7 +4,6 @@ namespace Quorate.Kernel.Storage;
 /// <remarks>One read is outstanding at a time. The window grows for larger records, but never beyond the rest of the file.</remarks>
 internal sealed class FileScan(DiskTickets tickets)
 {
-    /// <summary>The size of a read in bytes.</summary>
     public const int ReadBytes = 1 << 20;
 
     private byte[] _buffer = [];
@@ -21,7 +20,6 @@ internal sealed class FileScan(DiskTickets tickets)
     /// <summary>The offset of <see cref="Bytes"/> in the file.</summary>
     public long Offset => _readTo - (_end - _start);
 
-    /// <summary>The offset of the next read.</summary>
     public long ReadOffset => _readTo;
 
     /// <summary>Whether the file ends after <see cref="Bytes"/>.</summary>

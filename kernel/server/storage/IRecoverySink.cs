@@ -8,7 +8,6 @@ namespace Quorate.Kernel.Storage;
 /// </remarks>
 internal interface IRecoverySink : ISnapshotContent
 {
-    /// <summary>Receives the contents of the superblock.</summary>
     void Superblock(SuperblockState state);
 
     /// <summary>

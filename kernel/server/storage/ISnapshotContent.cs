@@ -6,7 +6,6 @@ internal interface ISnapshotContent
     /// <summary>Receives the header.</summary>
     void SnapshotHeader(ReadOnlySpan<byte> header);
 
-    /// <summary>Receives one content record.</summary>
     void SnapshotRecord(ReadOnlySpan<byte> record);
 
     /// <summary>Receives the trailer. Returns false if the records do not match it; the snapshot then counts as damaged.</summary>

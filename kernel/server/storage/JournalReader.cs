@@ -43,7 +43,6 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
     private LogIndex _through;       // the last entry that may be delivered
     private int _asked;
 
-    /// <summary>Whether a read is outstanding.</summary>
     public bool IsReading => _ticket != default;
 
     /// <summary>The position before the next entry. Known once a read ended with <see cref="JournalReadResult.Ready"/>.</summary>

@@ -31,7 +31,6 @@ internal readonly record struct JournalEntry(
 /// </remarks>
 internal static class JournalRecord
 {
-    /// <summary>The length of the header in bytes.</summary>
     public const int HeaderBytes = 64;
 
     /// <summary>The alignment of records in bytes.</summary>

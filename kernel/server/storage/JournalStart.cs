@@ -3,7 +3,6 @@ namespace Quorate.Kernel.Storage;
 /// <summary>An existing segment: its number, the position before its first record, and its used size in bytes.</summary>
 internal readonly record struct SegmentSpan(ulong Number, LogPosition Before, long Bytes)
 {
-    /// <summary>The index of the first record.</summary>
     public LogIndex First => Before.Index.Next;
 }
 

@@ -31,10 +31,8 @@ internal readonly record struct SegmentHeader(ulong Number, ulong Birth, LogPosi
     private const ulong Magic = 0x4C4E_524A_524F_5551;   // "QUORJRNL"
     private const int PayloadBytes = 44;
 
-    /// <summary>The index of the first record.</summary>
     public LogIndex First => Before.Index.Next;
 
-    /// <summary>Writes the header.</summary>
     public void Write(Span<byte> sector)
     {
         var fields = new FieldWriter(SealedBlock.Payload(sector));

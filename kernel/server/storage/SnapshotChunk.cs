@@ -35,7 +35,6 @@ internal readonly record struct SnapshotChunk(
     private const int ChecksumAt = 4;
     private const int VersionAt = 8;
 
-    /// <summary>Writes the header.</summary>
     public void Write(Span<byte> header)
     {
         var fields = new FieldWriter(header[..HeaderBytes]);

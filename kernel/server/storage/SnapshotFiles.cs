@@ -35,10 +35,8 @@ internal sealed class SnapshotFiles(DiskTickets tickets, IEnumerable<SnapshotSpa
     /// <summary>Returns the number for a new snapshot.</summary>
     public ulong Begin() => _next++;
 
-    /// <summary>Adds a finished snapshot.</summary>
     public void Add(ulong number, long bytes) => _present.Add(new(number, bytes));
 
-    /// <summary>Returns the size of an existing snapshot.</summary>
     public long BytesOf(ulong number) => _present.Find(snapshot => snapshot.Number == number).Bytes;
 
     /// <summary>Keeps a snapshot for a reader until <see cref="Unpin"/>.</summary>

@@ -42,7 +42,6 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
     private int _corrupted;
     private bool _dropRequested;
 
-    /// <summary>The progress of the snapshot.</summary>
     public SnapshotProgress Progress { get; private set; }
 
     /// <summary>The number of the snapshot on this member, and its position.</summary>

@@ -45,7 +45,6 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
     /// <summary>The number and the position of the snapshot.</summary>
     public SnapshotPointer Pointer => pointer;
 
-    /// <summary>The size of the file.</summary>
     public long Bytes => bytes;
 
     /// <summary>The offset of the last portion.</summary>

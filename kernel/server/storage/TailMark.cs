@@ -18,13 +18,11 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
     /// <summary>The distance between the two slots, so that no page of a disk holds both.</summary>
     public const int SlotDistance = 4096;
 
-    /// <summary>The size of the file in bytes.</summary>
     public const int FileBytes = SlotDistance + SlotBytes;
 
     /// <summary>The offset of this mark in the file.</summary>
     public long Offset => (long)(Sequence & 1) * SlotDistance;
 
-    /// <summary>Writes a slot.</summary>
     public void Write(Span<byte> slot)
     {
         var fields = new FieldWriter(SealedBlock.Payload(slot));
@@ -34,7 +32,6 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
         SealedBlock.Seal(slot, Magic, fields.Length);
     }
 
-    /// <summary>Reads a slot.</summary>
     public static BlockCondition Read(ReadOnlySpan<byte> slot, out TailMarkState state)
     {
         state = default;

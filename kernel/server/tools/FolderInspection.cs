@@ -105,7 +105,6 @@ internal sealed class FolderInspection : IRecoverySink
         PassOn(effects);
     }
 
-    /// <summary>The open sessions.</summary>
     public IReadOnlyList<SessionReport> Sessions
     {
         get
@@ -145,7 +144,6 @@ internal sealed class FolderInspection : IRecoverySink
     /// </summary>
     internal bool IsComplete => !_superblock.IsOutdated && _superblock.RepairTarget.IsNone && IsOnlyMember(Members(out var self), self);
 
-    /// <summary>The newest term that the member knew.</summary>
     internal Term NewestTerm => _superblock.Term;
 
     /// <summary>Whether the member belongs to an ensemble and therefore has a journal.</summary>

@@ -36,7 +36,6 @@ internal sealed class ZnodeHistory(string path)
     private readonly byte[] _path = Encoding.UTF8.GetBytes(path);
     private readonly Dictionary<string, SessionId> _owners = [];
 
-    /// <summary>The events in order.</summary>
     public List<HistoryEvent> Events { get; } = [];
 
     /// <summary>The time from which on the history is complete: that of the oldest snapshot, or of the first entry.</summary>

@@ -36,7 +36,6 @@ internal sealed class AclIndex
         }
     }
 
-    /// <summary>The permissions of every client.</summary>
     public Permissions ForAnyone { get; private set; }
 
     /// <summary>The permissions of all entries with the scheme sasl together.</summary>

@@ -58,7 +58,6 @@ internal sealed class AclTable
     /// <summary>world:anyone with all permissions, encoded.</summary>
     private static ReadOnlySpan<byte> OpenList => "\0\0\0\u0001\0\0\0\u001f\0\0\0\u0005world\0\0\0\u0006anyone"u8;
 
-    /// <summary>An encoded null list.</summary>
     private static ReadOnlySpan<byte> NullList => [0xff, 0xff, 0xff, 0xff];
 
     /// <summary>The key for hashes of lists and identities, which clients do not know.</summary>

@@ -49,7 +49,6 @@ internal sealed class Ephemerals
         _chains = new(_rows);
     }
 
-    /// <summary>The number of ephemerals.</summary>
     public int Count => _places.Live;
 
     /// <summary>The memory of the table, in bytes.</summary>
@@ -61,7 +60,6 @@ internal sealed class Ephemerals
     /// <summary>Returns the next ephemeral of the same session in the order of creation, or <see cref="Tree.None"/>.</summary>
     public int Next(int slot) => _places[PlaceOf(slot)].Next is var next && next == Tree.None ? Tree.None : _places[next].Znode;
 
-    /// <summary>Returns the number of ephemerals of a session.</summary>
     public int CountOf(SessionId session) => Find(session) is var row && row == Tree.None ? 0 : _rows[row].Count;
 
     /// <summary>Returns an ephemeral's ordinal among those of its session.</summary>
@@ -70,7 +68,6 @@ internal sealed class Ephemerals
     /// <summary>A copy of an ephemeral's entry, with which <see cref="Restore"/> can undo <see cref="Remove"/>.</summary>
     public Place this[int slot] => _places[PlaceOf(slot)];
 
-    /// <summary>Returns the sessions that have ephemerals.</summary>
     public SessionId[] Owners()
     {
         var (owners, count) = (new SessionId[_chains.Count], 0);
@@ -102,7 +99,6 @@ internal sealed class Ephemerals
         return last == Tree.None || _places[last].Ordinal < ordinal;
     }
 
-    /// <summary>Removes an ephemeral.</summary>
     public void Remove(int slot)
     {
         var number = PlaceOf(slot);

@@ -44,7 +44,6 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
             Split();
     }
 
-    /// <summary>Removes a slot from its bucket.</summary>
     public void Remove(int slot)
     {
         ref var head = ref Head(BucketOf(slots[slot].Hash));

@@ -8,7 +8,6 @@ internal sealed class PathIndex(Slab<Znode> slots, Blobs blobs, ulong key)
 {
     private readonly HashChains<Znode> _chains = new(slots);
 
-    /// <summary>The number of paths.</summary>
     public int Count => _chains.Count;
 
     /// <summary>The memory of the index, in bytes.</summary>

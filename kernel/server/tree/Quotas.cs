@@ -45,7 +45,6 @@ internal sealed class Quotas
 
     private static ReadOnlySpan<byte> Stats => "/zookeeper_stats"u8;
 
-    /// <summary>The number of active quotas.</summary>
     public int Active { get; private set; }
 
     /// <summary>Whether the nearest quota at or above the path permits this growth, by its hard limits before the transaction.</summary>

@@ -9,7 +9,6 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
 {
     private readonly Slab<ChildList> _lists = new();
 
-    /// <summary>The memory of the lists, in bytes.</summary>
     public long HeldBytes => _lists.HeldBytes;
 
     /// <summary>Returns the oldest child, or <see cref="Tree.None"/>.</summary>
@@ -18,10 +17,8 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
     /// <summary>Returns the newest child, or <see cref="Tree.None"/>.</summary>
     public int LastOf(int parent) => slots[parent].Children is var list && list < 0 ? Tree.None : _lists[list].Last;
 
-    /// <summary>Returns the number of children.</summary>
     public int CountOf(int parent) => slots[parent].Children is var list && list < 0 ? 0 : _lists[list].Count;
 
-    /// <summary>Returns the size of the names of the children.</summary>
     public long NameBytesOf(int parent) => slots[parent].Children is var list && list < 0 ? 0 : _lists[list].NameBytes;
 
     /// <summary>Returns the number of znodes below a znode, at any depth, and the size of their data.</summary>

@@ -45,7 +45,6 @@ internal sealed class Slab<T> where T : struct, ISlot
         return slot;
     }
 
-    /// <summary>Frees a slot.</summary>
     public void Return(int slot)
     {
         Invariant.Holds(Live > 0 && slot < HighWater);

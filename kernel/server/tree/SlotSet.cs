@@ -29,7 +29,6 @@ internal sealed class SlotSet
         return true;
     }
 
-    /// <summary>Removes a slot that is in the set.</summary>
     public void Remove(int slot)
     {
         Invariant.Holds(Contains(slot));

@@ -11,7 +11,6 @@ internal sealed partial class Tree : IBlobOwners
     /// <summary>The value for no slot.</summary>
     public const int None = -1;
 
-    /// <summary>The slot of the root.</summary>
     public const int Root = 0;
 
     private readonly Slab<Znode> _slots = new();
@@ -163,7 +162,6 @@ internal sealed partial class Tree : IBlobOwners
 
     public int EphemeralCount => _ephemerals.Count;
 
-    /// <summary>Returns the sessions that have ephemerals.</summary>
     public IEnumerable<SessionId> EphemeralOwners() => _ephemerals.Owners();
 
     /// <summary>Returns the next container or TTL znode in slot order, or <see cref="None"/>. The container cleaner uses it.</summary>

@@ -38,16 +38,12 @@ internal sealed class UndoLog
     private Entry[] _changes = new Entry[64];
     private Digest _digest;
 
-    /// <summary>Whether a transaction is in progress.</summary>
     public bool IsOpen { get; private set; }
 
-    /// <summary>The number of changes.</summary>
     public int Count { get; private set; }
 
-    /// <summary>A change by its position.</summary>
     public ref readonly Entry this[int position] => ref _changes[position];
 
-    /// <summary>Begins a transaction.</summary>
     public void Begin(Digest digest)
     {
         Invariant.Holds(!IsOpen);

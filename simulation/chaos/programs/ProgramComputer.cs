@@ -96,7 +96,6 @@ internal sealed class ProgramComputer : ClientComputer
         return tap;
     }
 
-    /// <summary>Removes a connection that the program has closed.</summary>
     public void Forget(ProgramLink link) => _links.Remove(link.Number);
 
     /// <summary>Returns an escape if a program waits for something outside the simulation, or null.</summary>

@@ -35,7 +35,6 @@ internal sealed class ProgramRun(ProgramComputer computer, WorldThread stage) : 
         return timer;
     }
 
-    /// <summary>Runs the timers that are due.</summary>
     public void FireDue(Instant now)
     {
         while (NextDeadline <= now)

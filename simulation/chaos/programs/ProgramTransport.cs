@@ -11,7 +11,6 @@ internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun life
 
     public override TimeProvider Time => computer.Time;
 
-    /// <summary>Returns the connection string for all members.</summary>
     public static string ConnectionString(int members) => string.Join(',', Enumerable.Range(1, members).Select(static id =>
         string.Create(CultureInfo.InvariantCulture, $"{Prefix}{id}:2181")));
 

@@ -19,7 +19,6 @@ internal class RunQueue
         _scheduler = new(this);
     }
 
-    /// <summary>The name of the program.</summary>
     public string Name { get; }
 
     public WorldThread WorldThread { get; }

@@ -21,7 +21,6 @@ internal sealed class CommittedHistory : Checker
 
     internal ZnodeModel Model { get; } = new();
 
-    /// <summary>The index of the last entry.</summary>
     public LogIndex Last => new((ulong)_fingerprints.Count);
 
     /// <summary>The last zxid used.</summary>
@@ -61,7 +60,6 @@ internal sealed class CommittedHistory : Checker
 
     internal void Add(CommittedHistoryChecker checker) => _checkers.Add(checker);
 
-    /// <summary>Adds the next entry.</summary>
     internal void Append(CommittedEntry entry)
     {
         if (_fingerprints.Count < (int)entry.Index.Value)

@@ -50,7 +50,6 @@ internal sealed class History(params IReadOnlyList<HistoryChecker> checkers)
             checker.Sent(operation);
     }
 
-    /// <summary>Records the reply to an operation.</summary>
     public void Return(TrueTime now, Operation operation, Answer answer, bool isReadOnly = false)
     {
         Open.Remove(operation);
@@ -69,7 +68,6 @@ internal sealed class History(params IReadOnlyList<HistoryChecker> checkers)
             checker.Returned(operation);
     }
 
-    /// <summary>Records a watch event.</summary>
     public void Observe(ObservedEvent seen)
     {
         _watches.Add(seen);

@@ -58,10 +58,8 @@ internal sealed class HistoryCheckers
         All = [CommittedHistory, .. checkers];
     }
 
-    /// <summary>The committed history.</summary>
     public CommittedHistory CommittedHistory { get; }
 
-    /// <summary>The history that clients record.</summary>
     public History History { get; }
 
     /// <summary>The checker of session expiry, which must be told about leaders and touches.</summary>

@@ -31,7 +31,6 @@ internal sealed class LockHistory : IEventTarget
     /// <summary>The resource of naive jobs. It accepts all actions, and is not checked: these jobs are expected to overlap.</summary>
     public FencedResource Unprotected { get; }
 
-    /// <summary>All resources.</summary>
     public IEnumerable<FencedResource> Resources => _resources.Values.Append(Unprotected);
 
     /// <summary>The checker for two holders of an exclusive lock.</summary>

@@ -29,7 +29,6 @@ internal sealed class Operation
     /// <summary>The number of the client.</summary>
     public int Client { get; }
 
-    /// <summary>The request.</summary>
     public Request Request { get; }
 
     /// <summary>When the client issued the operation.</summary>
@@ -47,7 +46,6 @@ internal sealed class Operation
     /// <summary>The member at the other end of the connection.</summary>
     public ServerId Server { get; internal set; }
 
-    /// <summary>The outcome.</summary>
     public OperationOutcome Outcome { get; internal set; }
 
     /// <summary>The reply, or null unless <see cref="Outcome"/> is <see cref="OperationOutcome.Answered"/>.</summary>
@@ -62,7 +60,6 @@ internal sealed class Operation
     /// <summary>Whether the member answered without a leader, also if the request is a write, a sync or a ping.</summary>
     public bool IsLocal => IsReadOnly || Answer?.Error == ErrorCode.SessionClosedRequireSaslAuth;
 
-    /// <summary>Whether the request was sent.</summary>
     public bool WasSent => Connection != 0;
 
     /// <inheritdoc/>

@@ -9,22 +9,18 @@ internal abstract record Request(OpCode Op, string Path)
     /// <summary>A create, create2, createContainer or createTTL. <paramref name="Ttl"/> is −1 except for createTTL.</summary>
     public sealed record Create(OpCode Op, string Path, byte[]? Data, Acl? Acl, int Flags = 0, long Ttl = -1) : Request(Op, Path);
 
-    /// <summary>A delete.</summary>
     public sealed record Delete(string Path, int Version = -1) : Request(OpCode.Delete, Path);
 
     /// <summary>A deleteContainer, which clients can send, too.</summary>
     public sealed record DeleteContainer(string Path) : Request(OpCode.DeleteContainer, Path);
 
-    /// <summary>A setData.</summary>
     public sealed record SetData(string Path, byte[]? Data, int Version = -1) : Request(OpCode.SetData, Path);
 
-    /// <summary>A setACL.</summary>
     public sealed record SetAcl(string Path, Acl? Acl, int Version = -1) : Request(OpCode.SetAcl, Path);
 
     /// <summary>A check, which is valid only in a multi.</summary>
     public sealed record Check(string Path, int Version) : Request(OpCode.Check, Path);
 
-    /// <summary>A multi.</summary>
     public sealed record Multi(IReadOnlyList<Request> Parts) : Request(OpCode.Multi, "");
 
     /// <summary>
@@ -35,10 +31,8 @@ internal abstract record Request(OpCode Op, string Path)
     /// <summary>A multiRead. Its parts are getData and getChildren.</summary>
     public sealed record MultiRead(IReadOnlyList<Read> Parts) : Request(OpCode.MultiRead, "");
 
-    /// <summary>A sync.</summary>
     public sealed record Sync(string Path) : Request(OpCode.Sync, Path);
 
-    /// <summary>An addWatch.</summary>
     public sealed record AddWatch(string Path, bool Recursive) : Request(OpCode.AddWatch, Path);
 
     /// <summary>
@@ -54,10 +48,8 @@ internal abstract record Request(OpCode Op, string Path)
     /// <summary>An auth. From its reply on, the connection has the identity.</summary>
     public sealed record Auth(string Scheme, byte[] Credentials) : Request(OpCode.Auth, "");
 
-    /// <summary>A sasl packet.</summary>
     public sealed record Sasl(string Token) : Request(OpCode.Sasl, "");
 
-    /// <summary>A reconfig.</summary>
     public sealed record Reconfig(string? Joining, string? Leaving, string? Members, long Version) : Request(OpCode.Reconfig, "");
 
     /// <summary>A request with only an opcode: ping, closeSession, whoAmI, or an unknown type.</summary>
@@ -71,7 +63,6 @@ internal abstract record Request(OpCode Op, string Path)
     /// </summary>
     public bool IsWrite => HasWriteOp && this is not Malformed { TakesZxid: false };
 
-    /// <summary>Whether the opcode is that of a write.</summary>
     public bool HasWriteOp => Op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl or OpCode.Delete
         or OpCode.DeleteContainer or OpCode.SetData or OpCode.SetAcl or OpCode.Multi or OpCode.Reconfig or OpCode.CloseSession;
 

@@ -63,7 +63,6 @@ internal sealed class WatchModel
         return false;
     }
 
-    /// <summary>Adds all watches of another table.</summary>
     public void AddAll(WatchModel other)
     {
         foreach (var (path, kinds) in other.InOrder)

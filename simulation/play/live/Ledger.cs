@@ -17,7 +17,6 @@ internal sealed class Ledger(World world, FencedResource resource)
 
     public bool IsEmpty => resource.Acts.Count == 0;
 
-    /// <summary>Returns the current state.</summary>
     public LedgerView Read()
     {
         while (_entries.Count < resource.Acts.Count)

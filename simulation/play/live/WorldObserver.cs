@@ -32,7 +32,6 @@ internal sealed class WorldObserver
     /// <summary>Converts ticks to the unit of snapshots.</summary>
     public static int Milliseconds(long ticks) => (int)(ticks / TimeSpan.TicksPerMillisecond);
 
-    /// <summary>Returns what is visible now.</summary>
     public WorldSnapshot Read()
     {
         DropOldMessages();

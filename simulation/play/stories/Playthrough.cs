@@ -42,7 +42,6 @@ internal sealed class Playthrough
 
     private string? Proposal => _state == GuideState.Proposing ? Step!.Propose(Snapshot).ToString() : null;
 
-    /// <summary>Returns the current frame.</summary>
     public Frame Read() => new(
         Snapshot, new(_state, _stepsDone, Step?.Name, Proposal, _subjects),
         [.. Enumerable.Range(0, _rules.NodeCount).Select(_rules.MovesOf)], _rules.SplitOff);

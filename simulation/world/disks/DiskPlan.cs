@@ -18,6 +18,5 @@ internal sealed record DiskPlan
     /// <summary>The mean duration of a stall.</summary>
     public TimeSpan Stall { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The throughput in bytes per second.</summary>
     public long BytesPerSecond { get; init; } = 200_000_000;
 }

@@ -16,10 +16,8 @@ internal sealed class SectorPool
     private int[] _free = new int[SlabSectors];
     private int _freeCount;
 
-    /// <summary>The content of a sector.</summary>
     public Span<byte> this[int number] => _slabs[number >> SlabShift].AsSpan((number & (SlabSectors - 1)) * Bytes, Bytes);
 
-    /// <summary>Rents a sector.</summary>
     public int Rent()
     {
         if (_freeCount > 0)
@@ -41,7 +39,6 @@ internal sealed class SectorPool
         return copy;
     }
 
-    /// <summary>Returns a sector to the pool.</summary>
     public void Return(int number)
     {
         if (_freeCount == _free.Length)

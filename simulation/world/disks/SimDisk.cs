@@ -175,7 +175,6 @@ internal sealed class SimDisk(
             counts.Fired(lost == unflushed ? FaultClass.LostWrites : FaultClass.TornWrites);
     }
 
-    /// <summary>Removes all data.</summary>
     public void Wipe()
     {
         Kill();
@@ -200,7 +199,6 @@ internal sealed class SimDisk(
         _hasFailed = true;
     }
 
-    /// <summary>Replaces all data.</summary>
     public void Load((DiskFile Name, byte[] Bytes)[] files)
     {
         Wipe();
@@ -227,7 +225,6 @@ internal sealed class SimDisk(
             Change(new(EffectKind.DiskDrop, default, new(file.Name, 0, 0), default));
     }
 
-    /// <summary>Returns whether a file exists.</summary>
     public bool Has(DiskFile name) => Find(name) is { Length: > 0 };
 
     private ref Request OpenAt(ulong ordinal) => ref _open[ordinal & (ulong)(_open.Length - 1)];

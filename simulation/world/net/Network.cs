@@ -164,7 +164,6 @@ internal sealed class Network
     /// <summary>Returns the link between two members.</summary>
     public PeerLink Between(int a, int b) => _peers[a * _members + b];
 
-    /// <summary>Opens a connection for a client.</summary>
     public ClientLink Connect(ClientComputer client, MemberComputer member)
     {
         var link = new ClientLink(_world, this, client, member, new(++_connections));

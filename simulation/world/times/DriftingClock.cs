@@ -57,7 +57,6 @@ internal sealed class DriftingClock(Instant begin, WallTime wall, int drift)
     /// <summary>Returns how far the clock has advanced at least in a span of true time, at its slowest rate so far.</summary>
     public TimeSpan AdvanceAtLeast(TimeSpan span) => new(span.Ticks + span.Ticks * _lowestDrift / Million);
 
-    /// <summary>Changes the drift from now on.</summary>
     public void SetDrift(TrueTime now, int drift)
     {
         _localBase = Read(now).Instant.Ticks;

@@ -53,7 +53,6 @@ internal sealed class EventQueue
     /// <summary>The number of events processed so far.</summary>
     public long ProcessedCount { get; private set; }
 
-    /// <summary>Adds an event.</summary>
     public void Add(TrueTime at, IEventTarget target, int what, ulong subject = 0, PooledBytes bytes = default)
     {
         if (at == TrueTime.Never)
