@@ -20,7 +20,6 @@ internal sealed class TaskFailure<T>(TaskCompletionSource<T> source, Exception? 
         if (reason is null)
             source.TrySetCanceled();
         else
-            source.TrySetException(reason);
-        _ = source.Task.Exception;
+            source.FailObserved(reason);
     }
 }

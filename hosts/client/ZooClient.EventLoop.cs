@@ -28,7 +28,7 @@ public sealed partial class ZooClient
         public Link? Link { get; init; }
         public ReadOnlySpan<byte> Bytes { get; init; }
         public string? Reason { get; init; }
-        public RecipeRun? Recipe { get; init; }
+        public ContenderHandle? Recipe { get; init; }
     }
 
     /// <summary>

@@ -77,19 +77,13 @@ public sealed partial class ZooClient
     }
 
     /// <summary>Returns the Stat of a znode; null if it does not exist.</summary>
-    public ValueTask<Stat?> ExistsAsync(string path, CancellationToken cancellationToken = default)
-    {
-        Check(path);
-        return Begin(Existence(path, watch: false), cancellationToken);
-    }
+    public ValueTask<Stat?> ExistsAsync(string path, CancellationToken cancellationToken = default) =>
+        Begin(Existence(path, watch: false), cancellationToken);
 
     /// <summary>Returns the data and Stat of a znode.</summary>
     /// <exception cref="NoNodeException">The znode does not exist.</exception>
-    public ValueTask<ZnodeData> GetDataAsync(string path, CancellationToken cancellationToken = default)
-    {
-        Check(path);
-        return Begin(Content(path, watch: false), cancellationToken);
-    }
+    public ValueTask<ZnodeData> GetDataAsync(string path, CancellationToken cancellationToken = default) =>
+        Begin(Content(path, watch: false), cancellationToken);
 
     /// <summary>Sets the data of a znode, and returns the new Stat.</summary>
     /// <exception cref="NoNodeException">The znode does not exist.</exception>
@@ -107,11 +101,8 @@ public sealed partial class ZooClient
 
     /// <summary>Returns the children of a znode, and its Stat.</summary>
     /// <exception cref="NoNodeException">The znode does not exist.</exception>
-    public ValueTask<ZnodeChildren> GetChildrenAsync(string path, CancellationToken cancellationToken = default)
-    {
-        Check(path);
-        return Begin(Listing(path, watch: false), cancellationToken);
-    }
+    public ValueTask<ZnodeChildren> GetChildrenAsync(string path, CancellationToken cancellationToken = default) =>
+        Begin(Listing(path, watch: false), cancellationToken);
 
     /// <summary>Returns the number of all descendants of a znode.</summary>
     public ValueTask<int> CountDescendantsAsync(string path, CancellationToken cancellationToken = default)
@@ -211,11 +202,8 @@ public sealed partial class ZooClient
     public ZooReadBatch ReadBatch() => new(this, _servers.Chroot);
 
     /// <summary>Returns the members of the ensemble.</summary>
-    public ValueTask<EnsembleConfig> GetConfigAsync(CancellationToken cancellationToken = default)
-    {
-        Check("/");
-        return Begin(Config(watch: false), cancellationToken);
-    }
+    public ValueTask<EnsembleConfig> GetConfigAsync(CancellationToken cancellationToken = default) =>
+        Begin(Config(watch: false), cancellationToken);
 
     /// <summary>Changes the members of the ensemble. Returns when the removed members are no longer needed.</summary>
     /// <exception cref="ReconfigRefusedException">
@@ -252,6 +240,7 @@ public sealed partial class ZooClient
 
     private ClientOperation<Stat?> Existence(string path, bool watch)
     {
+        Check(path);
         var operation = _existences.Rent(OpCode.Exists, path, static (in answer, ref reader) =>
             answer.Error == ErrorCode.NoNode ? (Stat?)null : Stat.Read(ref reader), acceptedError: ErrorCode.NoNode);
         Named(operation).Bool(watch);
@@ -260,6 +249,7 @@ public sealed partial class ZooClient
 
     private ClientOperation<ZnodeData> Content(string path, bool watch)
     {
+        Check(path);
         var operation = _datas.Rent(OpCode.GetData, path, static (in _, ref reader) =>
         {
             var reply = DataReply.Read(ref reader);
@@ -272,6 +262,7 @@ public sealed partial class ZooClient
     /// <summary>Reads /zookeeper/config, which is outside of any chroot.</summary>
     private ClientOperation<EnsembleConfig> Config(bool watch)
     {
+        Check("/");
         var operation = _configs.Rent(OpCode.GetData, EnsembleConfig.Path, EnsembleConfig.Read);
         var writer = new JuteWriter(operation.Record);
         ZnodePath.Write(writer, "", EnsembleConfig.Path);
@@ -281,6 +272,7 @@ public sealed partial class ZooClient
 
     private ClientOperation<ZnodeChildren> Listing(string path, bool watch)
     {
+        Check(path);
         var operation = _lists.Rent(OpCode.GetChildren2, path, static (in _, ref reader) =>
         {
             var reply = ChildrenReply.Read(ref reader, OpCode.GetChildren2);

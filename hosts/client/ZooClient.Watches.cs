@@ -12,33 +12,21 @@ public sealed partial class ZooClient
     /// <exception cref="NoNodeException">
     /// The znode does not exist, and no watch is set. Use <see cref="WatchExistsAsync"/> to wait for its creation.
     /// </exception>
-    public ValueTask<Watched<ZnodeData>> WatchDataAsync(string path, CancellationToken cancellationToken = default)
-    {
-        Check(path);
-        return WatchOnce(Content(path, watch: true), Absolute(path), ClientWatchKinds.Data, ErrorCode.Ok, cancellationToken);
-    }
+    public ValueTask<Watched<ZnodeData>> WatchDataAsync(string path, CancellationToken cancellationToken = default) =>
+        WatchOnce(Content(path, watch: true), Absolute(path), ClientWatchKinds.Data, ErrorCode.Ok, cancellationToken);
 
     /// <summary>Returns the children of a znode, and watches for the first child created or deleted, or the znode's deletion.</summary>
     /// <exception cref="NoNodeException">The znode does not exist, and no watch is set.</exception>
-    public ValueTask<Watched<ZnodeChildren>> WatchChildrenAsync(string path, CancellationToken cancellationToken = default)
-    {
-        Check(path);
-        return WatchOnce(Listing(path, watch: true), Absolute(path), ClientWatchKinds.Child, ErrorCode.Ok, cancellationToken);
-    }
+    public ValueTask<Watched<ZnodeChildren>> WatchChildrenAsync(string path, CancellationToken cancellationToken = default) =>
+        WatchOnce(Listing(path, watch: true), Absolute(path), ClientWatchKinds.Child, ErrorCode.Ok, cancellationToken);
 
     /// <summary>Returns the Stat of a znode, null if it does not exist, and watches for its creation or first change.</summary>
-    public ValueTask<Watched<Stat?>> WatchExistsAsync(string path, CancellationToken cancellationToken = default)
-    {
-        Check(path);
-        return WatchOnce(Existence(path, watch: true), Absolute(path), ClientWatchKinds.Data, ErrorCode.NoNode, cancellationToken);
-    }
+    public ValueTask<Watched<Stat?>> WatchExistsAsync(string path, CancellationToken cancellationToken = default) =>
+        WatchOnce(Existence(path, watch: true), Absolute(path), ClientWatchKinds.Data, ErrorCode.NoNode, cancellationToken);
 
     /// <summary>Returns the members of the ensemble, and watches for their first change.</summary>
-    public ValueTask<Watched<EnsembleConfig>> WatchConfigAsync(CancellationToken cancellationToken = default)
-    {
-        Check("/");
-        return WatchOnce(Config(watch: true), EnsembleConfig.Path, ClientWatchKinds.Data, ErrorCode.Ok, cancellationToken);
-    }
+    public ValueTask<Watched<EnsembleConfig>> WatchConfigAsync(CancellationToken cancellationToken = default) =>
+        WatchOnce(Config(watch: true), EnsembleConfig.Path, ClientWatchKinds.Data, ErrorCode.Ok, cancellationToken);
 
     /// <summary>
     /// Watches a znode, whether it exists or not, until the watch is disposed. If <paramref name="isRecursive"/> is true, its descendants

@@ -3,7 +3,7 @@ using System.Text;
 namespace Quorate;
 
 /// <summary>A contender for a lock or a leadership, with the caller that waits for it to be acquired, lost or released.</summary>
-internal sealed class ContenderHandle : RecipeRun, IDisposable
+internal sealed class ContenderHandle : IDisposable
 {
     private readonly ZooClient _client;
     private readonly Contender _contender;
@@ -17,21 +17,19 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
     private LeaseEndReason _ending;
     private int _isReleased, _isEndReported;
 
-    private ContenderHandle(ZooClient client, string queue, Contender contender)
-        : base(contender)
-    {
-        (_client, _queue, _contender) = (client, queue, contender);
-        Ended = _ended.Token;
-    }
-
     /// <summary>Creates a contender. <see cref="WaitForTurn"/> waits until it has acquired the lock.</summary>
     /// <param name="client">The session of the contender.</param>
     /// <param name="queue">The znode below which the contenders queue.</param>
     /// <param name="mode">The lock mode.</param>
     /// <param name="options">The options of the queue.</param>
     /// <param name="timeout">How long to wait; null for no limit.</param>
-    public static ContenderHandle Begin(ZooClient client, string queue, LockMode mode, LeaseOptions options, TimeSpan? timeout) =>
-        new(client, queue, new(options.Settings(client, queue, mode, timeout), client.NewSeed()));
+    public ContenderHandle(ZooClient client, string queue, LockMode mode, LeaseOptions options, TimeSpan? timeout)
+    {
+        (_client, _queue, Ended) = (client, queue, _ended.Token);
+        _contender = new(options.Settings(client, queue, mode, timeout), client.NewSeed());
+    }
+
+    public Recipe Recipe => _contender;
 
     public ZooClient Client => _client;
 
@@ -74,9 +72,13 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
 
     public bool MayAct => Volatile.Read(ref _isReleased) == 0 && _client.MayAct(_contender);
 
-    public override bool IgnoresLeave => _isAcquired && Volatile.Read(ref _isReleased) == 0;
+    /// <summary>Whether it is too late to cancel.</summary>
+    public bool IgnoresLeave => _isAcquired && Volatile.Read(ref _isReleased) == 0;
 
-    public override bool IsHeld => _isAcquired && _ending == LeaseEndReason.None;
+    public bool IsHeld => _isAcquired && _ending == LeaseEndReason.None;
+
+    /// <summary>Whether the last refused request was refused by this client, not by a server.</summary>
+    public bool IsRefusedHere { get; set; }
 
     /// <summary>When the lock has ended, or will end unless the session is confirmed.</summary>
     public Instant Deadline => EndedAt == Instant.Never ? _client.FenceAt : EndedAt;
@@ -119,7 +121,8 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
 
     public void Dispose() => _ended.Dispose();
 
-    public override void Handle(in RecipeEffect effect)
+    /// <summary>Handles an effect other than a request. Runs inside the client's lock; the completion pump notifies the caller.</summary>
+    public void Handle(in RecipeEffect effect)
     {
         switch (effect.Kind)
         {
@@ -137,7 +140,8 @@ internal sealed class ContenderHandle : RecipeRun, IDisposable
         }
     }
 
-    public override void Fail(Exception problem)
+    /// <summary>Ends the contender after an internal error of the client. The recipe is not stepped any more.</summary>
+    public void Fail(Exception problem)
     {
         End(LeaseEndReason.SessionOver, ClientErrors.ClientFailed(OpCode.Create, _queue, problem));
         _client.Deliver(new TaskResult<ContenderHandle>(_left, this));

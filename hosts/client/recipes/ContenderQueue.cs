@@ -53,7 +53,7 @@ internal sealed class ContenderQueue(SessionSource sessions, string path, LeaseO
         Task<ContenderHandle?> Join(ZooClient client)
         {
             var left = timeout - sessions.Time.GetElapsedTime(begun);
-            var contender = ContenderHandle.Begin(client, Path, kind.Mode, _options, left < TimeSpan.Zero ? TimeSpan.Zero : left);
+            var contender = new ContenderHandle(client, Path, kind.Mode, _options, left < TimeSpan.Zero ? TimeSpan.Zero : left);
             joining?.Invoke(contender);
             return contender.WaitForTurn(cancellationToken);
         }

@@ -20,25 +20,7 @@ public sealed class DistributedBarrier
     /// <exception cref="UnknownOutcomeException">
     /// The connection was lost. The barrier may have been raised; it is safe to retry.
     /// </exception>
-    public ValueTask<bool> RaiseAsync(CancellationToken cancellationToken = default) =>
-        new(_sessions.Run(client => Raise(client, cancellationToken), cancellationToken));
-
-    /// <summary>Lifts the barrier, which releases all callers that wait. Returns false if it was not raised.</summary>
-    /// <exception cref="UnknownOutcomeException">
-    /// The connection was lost. The barrier may have been lifted; it is safe to retry.
-    /// </exception>
-    public ValueTask<bool> LiftAsync(CancellationToken cancellationToken = default) =>
-        new(_sessions.Run(client => Lift(client, cancellationToken), cancellationToken));
-
-    /// <summary>
-    /// Waits until the barrier is lifted. Returns only after a server has reported that the znode does not exist, whatever event ended the
-    /// wait (simulation/docs/incidents.md#s-54-barrier-passed-on-an-unrelated-event).
-    /// </summary>
-    /// <exception cref="SessionExpiredException">The session of a <see cref="ZooClient"/> has ended.</exception>
-    public ValueTask WaitAsync(CancellationToken cancellationToken = default) =>
-        new(_sessions.Run(client => Wait(client, cancellationToken), cancellationToken));
-
-    private async Task<bool> Raise(ZooClient client, CancellationToken cancellationToken)
+    public ValueTask<bool> RaiseAsync(CancellationToken cancellationToken = default) => new(_sessions.Run(async client =>
     {
         try
         {
@@ -49,9 +31,13 @@ public sealed class DistributedBarrier
         {
             return false;
         }
-    }
+    }, cancellationToken));
 
-    private async Task<bool> Lift(ZooClient client, CancellationToken cancellationToken)
+    /// <summary>Lifts the barrier, which releases all callers that wait. Returns false if it was not raised.</summary>
+    /// <exception cref="UnknownOutcomeException">
+    /// The connection was lost. The barrier may have been lifted; it is safe to retry.
+    /// </exception>
+    public ValueTask<bool> LiftAsync(CancellationToken cancellationToken = default) => new(_sessions.Run(async client =>
     {
         try
         {
@@ -62,13 +48,18 @@ public sealed class DistributedBarrier
         {
             return false;
         }
-    }
+    }, cancellationToken));
 
-    private async Task<bool> Wait(ZooClient client, CancellationToken cancellationToken)
+    /// <summary>
+    /// Waits until the barrier is lifted. Returns only after a server has reported that the znode does not exist, whatever event ended the
+    /// wait (simulation/docs/incidents.md#s-54-barrier-passed-on-an-unrelated-event).
+    /// </summary>
+    /// <exception cref="SessionExpiredException">The session of a <see cref="ZooClient"/> has ended.</exception>
+    public ValueTask WaitAsync(CancellationToken cancellationToken = default) => new(_sessions.Run(async client =>
     {
         while (await RecipeRetries.Retry(() => client.WatchExistsAsync(_path, cancellationToken)).ConfigureAwait(IsSimulated)
             is { Value: not null } closed)
             await closed.Changed.WaitForChange(cancellationToken).ConfigureAwait(IsSimulated);
         return true;
-    }
+    }, cancellationToken));
 }

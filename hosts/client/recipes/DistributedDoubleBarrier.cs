@@ -75,8 +75,7 @@ public sealed class DistributedDoubleBarrier(ZooClient client, string path, int 
     {
         while (true)
         {
-            var (ready, ended) = await RecipeRetries.Retry(() => client.WatchExistsAsync(_ready, cancellationToken))
-                .ConfigureAwait(IsSimulated);
+            var (ready, ended) = await Watch(Ready, cancellationToken).ConfigureAwait(IsSimulated);
             if (ready is not { } on || (round is { } ours && on.Czxid != ours))
                 return;
             var (inside, version) = await Parties(cancellationToken).ConfigureAwait(IsSimulated);
@@ -90,8 +89,8 @@ public sealed class DistributedDoubleBarrier(ZooClient client, string path, int 
         }
     }
 
-    private Task<Watched<Stat?>> Watch(string participant, CancellationToken cancellationToken) =>
-        RecipeRetries.Retry(() => client.WatchExistsAsync(ZnodePath.Child(path, participant), cancellationToken));
+    private Task<Watched<Stat?>> Watch(string child, CancellationToken cancellationToken) =>
+        RecipeRetries.Retry(() => client.WatchExistsAsync(ZnodePath.Child(path, child), cancellationToken));
 
     /// <summary>
     /// Waits until a round begins that includes this client. Returns null, after leaving again, if the round began before this client had
@@ -101,8 +100,7 @@ public sealed class DistributedDoubleBarrier(ZooClient client, string path, int 
     {
         while (true)
         {
-            var (ready, changed) = await RecipeRetries.Retry(() => client.WatchExistsAsync(_ready, cancellationToken))
-                .ConfigureAwait(IsSimulated);
+            var (ready, changed) = await Watch(Ready, cancellationToken).ConfigureAwait(IsSimulated);
             if (ready is { } on && on.Czxid > own.Czxid)
                 return on.Czxid;
             if (ready is not null)
@@ -145,9 +143,7 @@ public sealed class DistributedDoubleBarrier(ZooClient client, string path, int 
     {
         var (children, stat) = await RecipeRetries.Retry(() => client.GetChildrenAsync(path, cancellationToken))
             .ConfigureAwait(IsSimulated);
-        var names = children.Where(static name => name != Ready).ToList();
-        names.Sort(StringComparer.Ordinal);
-        return (names, stat.Version);
+        return ([.. children.Where(static name => name != Ready).Order(StringComparer.Ordinal)], stat.Version);
     }
 
     private static string? Checked(string? name)

@@ -12,48 +12,46 @@ namespace Quorate;
 /// </remarks>
 public abstract class Lease : IAsyncDisposable
 {
-    private readonly ContenderHandle _handle;
+    private protected Lease(ContenderHandle handle) => Handle = handle;
 
-    private protected Lease(ContenderHandle handle) => _handle = handle;
-
-    internal ContenderHandle Handle => _handle;
+    internal ContenderHandle Handle { get; }
 
     /// <summary>
     /// The fencing token, which is higher than the token of every earlier holder: the zxid that created <see cref="Path"/>. It may exceed
     /// the precision of a <see cref="double"/>, so pass it as text to programs that read numbers as doubles, such as JavaScript.
     /// </summary>
-    public long FencingToken => _handle.Token.Value;
+    public long FencingToken => Handle.Token.Value;
 
     /// <summary>The znode of this lease.</summary>
-    public string Path => _handle.Path;
+    public string Path => Handle.Path;
 
     /// <summary>How long the lease lasts unless the service confirms the session again; zero once it has ended.</summary>
-    public TimeSpan TimeLeft => MayAct && _handle.Deadline - _handle.Client.Now is { Ticks: > 0 } left ? left : TimeSpan.Zero;
+    public TimeSpan TimeLeft => MayAct && Handle.Deadline - Handle.Client.Now is { Ticks: > 0 } left ? left : TimeSpan.Zero;
 
     /// <summary>
     /// When the lease ends unless the service confirms the session before, or when it has ended. It advances while the client is connected.
     /// It follows the wall clock, which can jump: use it for logs, and <see cref="TimeLeft"/> for decisions.
     /// </summary>
-    public DateTimeOffset Deadline => _handle.Client.Time.GetUtcNow() + (_handle.Deadline - _handle.Client.Now);
+    public DateTimeOffset Deadline => Handle.Client.Time.GetUtcNow() + (Handle.Deadline - Handle.Client.Now);
 
     /// <summary>Whether the lease is valid now.</summary>
-    public bool MayAct => _handle.MayAct;
+    public bool MayAct => Handle.MayAct;
 
     /// <summary>Why the lease has ended; <see cref="LeaseEndReason.None"/> while it is valid.</summary>
-    public LeaseEndReason EndReason => _handle.EndReason;
+    public LeaseEndReason EndReason => Handle.EndReason;
 
     /// <summary>
     /// Fires when the lease ends: at <see cref="Deadline"/> at the latest, earlier if the lease is released, its znode is deleted, or the
     /// session ends. If the computer is suspended at the deadline, the token fires within a second after it resumes; <see cref="MayAct"/>
     /// is false immediately.
     /// </summary>
-    public CancellationToken CancellationToken => _handle.Ended;
+    public CancellationToken CancellationToken => Handle.Ended;
 
     /// <summary>
     /// Creates a transaction that fails, and changes nothing, if the lease has ended when the service carries it out. It waits for a reply
     /// until <see cref="Deadline"/> at the latest.
     /// </summary>
-    public ZooTransaction Transaction() => _handle.Transaction();
+    public ZooTransaction Transaction() => Handle.Transaction();
 
     /// <summary>
     /// Releases the lease. Waits up to <see cref="ZooClientOptions.CloseTimeout"/> for the service to confirm. After that the client
@@ -62,7 +60,7 @@ public abstract class Lease : IAsyncDisposable
     public ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);
-        return _handle.Release();
+        return Handle.Release();
     }
 }
 

@@ -18,7 +18,7 @@ public sealed partial class ZooClient
     private bool IsTooLate(ClientOperation operation, Instant now) =>
         operation.RequiredLock is not null && !_isClosing && _client.FenceAt <= now;
 
-    private void WithdrawGuarded(Instant now, RecipeRun? under = null)
+    private void WithdrawGuarded(Instant now, ContenderHandle? under = null)
     {
         for (var ticket = 0; _guarded > 0 && ticket < _underWay.Count; ticket++)
             if (_underWay[ticket] is { RequiredLock: { } handle } && (under is null || under == handle))

@@ -6,7 +6,7 @@ namespace Quorate;
 // Recipes. They run inside the client's lock, one step at a time, so that they see the same session state and fence as the client.
 public sealed partial class ZooClient
 {
-    private readonly List<RecipeRun> _runs = [];
+    private readonly List<ContenderHandle> _runs = [];
     private readonly RecipeEffects _recipeEffects = new();
     private SeededRandom? _recipeRandom;
     private bool _isClosing;   // the session is being closed; for recipes it has ended
@@ -34,7 +34,7 @@ public sealed partial class ZooClient
     public DistributedSemaphore Semaphore(string path, int permits, LeaseOptions? options = null) => new(Queue(path, options), permits);
 
     /// <summary>Starts a recipe. Its first step runs before the call returns.</summary>
-    internal void Start(RecipeRun run)
+    internal void Start(ContenderHandle run)
     {
         Check("/");
         if (_failure is { } failure)
@@ -43,7 +43,7 @@ public sealed partial class ZooClient
     }
 
     /// <summary>Cancels a recipe, or releases what it holds.</summary>
-    internal void Stop(RecipeRun run) => Process(new() { Kind = EventKind.RecipeLeaves, Recipe = run });
+    internal void Stop(ContenderHandle run) => Process(new() { Kind = EventKind.RecipeLeaves, Recipe = run });
 
     /// <summary>Whether a contender holds its lock now, by the current fence.</summary>
     internal bool MayAct(Contender contender)
@@ -97,14 +97,14 @@ public sealed partial class ZooClient
                 Feed(_runs[i], Input(RecipeInputKind.Tick, now));
     }
 
-    private void Begin(RecipeRun run)
+    private void Begin(ContenderHandle run)
     {
         _client.Step(new() { Now = Now, Kind = ClientInputKind.UseFence }, _effects);
         _runs.Add(run);
         Feed(run, Input(RecipeInputKind.Tick, Now));
     }
 
-    private void Leave(RecipeRun run)
+    private void Leave(ContenderHandle run)
     {
         if (!run.IgnoresLeave)
             Feed(run, Input(RecipeInputKind.Release, Now));
@@ -157,7 +157,7 @@ public sealed partial class ZooClient
     internal ZooException ContenderGone(string queue) =>
         ClientErrors.SessionOver(_isClosing ? SessionState.Closed : _client.State, OpCode.Create, queue, "the place in the queue");
 
-    private void Feed(RecipeRun run, in RecipeInput input)
+    private void Feed(ContenderHandle run, in RecipeInput input)
     {
         run.Recipe.Step(input, _recipeEffects);
         for (var i = 0; i < _recipeEffects.Count; i++)
