@@ -4,19 +4,12 @@ using Quorate.Kernel;
 namespace Quorate.Hosts.Memory;
 
 /// <summary>A client's connection to an in-memory server. It transfers frames without a socket.</summary>
-internal sealed class MemoryConnection
+internal sealed class MemoryConnection(MemoryMember member, ConnectionId id)
 {
     private readonly Channel<byte[]> _output = Channel.CreateUnbounded<byte[]>();
-    private readonly MemoryMember _member;
     private int _delivered;
 
-    internal MemoryConnection(MemoryMember member, ConnectionId id)
-    {
-        _member = member;
-        Id = id;
-    }
-
-    internal ConnectionId Id { get; }
+    internal ConnectionId Id => id;
 
     /// <summary>How many buffers were delivered to the client, including the end of the connection.</summary>
     internal int Delivered => Volatile.Read(ref _delivered);
@@ -25,7 +18,7 @@ internal sealed class MemoryConnection
     public bool IsClosed { get; private set; }
 
     /// <summary>Sends bytes as on a socket: any number of frames, each preceded by its length, split anywhere.</summary>
-    public void Send(ReadOnlySpan<byte> bytes) => _member.Receive(this, bytes.ToArray());
+    public void Send(ReadOnlySpan<byte> bytes) => member.Receive(this, bytes.ToArray());
 
     /// <summary>Takes the next bytes from the server, one or more complete frames, if there are any.</summary>
     public bool TryReceive(out byte[] frames)
@@ -40,7 +33,7 @@ internal sealed class MemoryConnection
         await _output.Reader.WaitToReadAsync(cancellation).ConfigureAwait(false) && _output.Reader.TryRead(out var bytes) ? bytes : [];
 
     /// <summary>Closes the connection. The session lives on until its timeout.</summary>
-    public void Close() => _member.Close(this);
+    public void Close() => member.Close(this);
 
     internal void Deliver(ReadOnlySpan<byte> frames)
     {

@@ -54,14 +54,8 @@ internal sealed class FolderInspection : IRecoverySink
     private NewestMembership _newestMembership = null!;
     private SuperblockState _superblock = new();
 
-    /// <summary>Creates an inspection. Call <see cref="Begin"/> to start it.</summary>
-    public FolderInspection()
-        : this(null)
-    {
-    }
-
-    /// <summary>Creates an inspection that also collects the history of some znodes.</summary>
-    internal FolderInspection(ZnodeHistory? history)
+    /// <summary>Creates an inspection, which may also collect the history of some znodes. <see cref="Begin"/> starts it.</summary>
+    public FolderInspection(ZnodeHistory? history = null)
     {
         _history = history;
         _recovery = new(new(), this);
