@@ -4,7 +4,7 @@ using System.Text;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Machines;
-using Quorate.Kernel.Storage;
+using Quorate.Kernel.Members;
 using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Drawing;
@@ -59,8 +59,9 @@ internal static class PeerText
             _ => $"state at entry {evidence.Position.Index}",
         },
         PeerKind.Outdated => $"stop: your log has lost committed entry {OutdatedNotice.Read(body).Held.Index}",
-        PeerKind.SnapshotChunk => Portion(body),
-        PeerKind.SnapshotAnswer => PortionAnswer(body),
+        PeerKind.SnapshotChunk => body.Length < SnapshotPortion.HeaderBytes ? "part of a snapshot" : Portion(SnapshotPortion.Read(body)),
+        PeerKind.SnapshotAnswer =>
+            body.Length < SnapshotProgressReport.Length ? "reply to part of a snapshot" : Progress(SnapshotProgressReport.Read(body)),
         PeerKind.Forward => Forward(body),
         PeerKind.Refused => "refused: send it again",
         PeerKind.TouchReport => TouchReport(body),
@@ -104,28 +105,15 @@ internal static class PeerText
         return text.ToString();
     }
 
-    private static string Portion(ReadOnlySpan<byte> body)
-    {
-        if (body.Length < 44)
-            return "part of a snapshot";
-        var fields = new FieldReader(body);
-        var (number, position, bytes, offset) = (fields.ULong(), fields.Position(), fields.ULong(), fields.ULong());
-        return $"snapshot {number} up to entry {position.Index}: bytes from {offset} of {bytes}";
-    }
+    private static string Portion(SnapshotPortion portion) =>
+        $"snapshot {portion.Snapshot} up to entry {portion.Position.Index}: bytes from {portion.Offset} of {portion.SnapshotBytes}";
 
-    private static string PortionAnswer(ReadOnlySpan<byte> body)
+    private static string Progress(SnapshotProgressReport report) => report.Answer switch
     {
-        if (body.Length < 25)
-            return "reply to part of a snapshot";
-        var fields = new FieldReader(body);
-        var (number, wanted, _) = (fields.ULong(), fields.ULong(), fields.ULong());
-        return fields.Byte() switch
-        {
-            1 => $"snapshot {number}: continue at {wanted}",
-            2 => $"snapshot {number}: complete",
-            _ => $"snapshot {number}: aborted",
-        };
-    }
+        PortionAnswer.Continue => $"snapshot {report.Snapshot}: continue at {report.Wanted}",
+        PortionAnswer.Done => $"snapshot {report.Snapshot}: complete",
+        _ => $"snapshot {report.Snapshot}: aborted",
+    };
 
     private static string Forward(ReadOnlySpan<byte> body)
     {

@@ -24,11 +24,8 @@ internal static class MethodNames
         : null;
 
     /// <summary>Returns the name of the asynchronous method of a posted continuation.</summary>
-    public static string? Of(object? continuation) => continuation switch
-    {
-        Delegate { Target: { } target } => OfMachine(target.GetType()) ?? OfMachineAmong(target.GetType()),
-        _ => null,
-    };
+    public static string? Of(object? continuation) =>
+        continuation is Delegate { Target: { } target } ? OfMachine(target.GetType()) ?? OfMachineAmong(target.GetType()) : null;
 
     /// <summary>Returns the name of the method behind a state machine, or null if the type is none or is not the user's.</summary>
     public static string? OfMachine(Type type) =>
@@ -58,14 +55,8 @@ internal static class MethodNames
     }
 
     /// <summary>.NET stores a state machine in a generic box, whose type argument identifies it.</summary>
-    private static string? OfMachineAmong(Type type)
-    {
-        if (type.IsGenericType)
-            foreach (var argument in type.GetGenericArguments())
-                if (OfMachine(argument) is { } name)
-                    return name;
-        return null;
-    }
+    private static string? OfMachineAmong(Type type) =>
+        type.GetGenericArguments().Select(OfMachine).FirstOrDefault(static name => name is not null);
 
     private static string? Plain(Type type, string method)
     {

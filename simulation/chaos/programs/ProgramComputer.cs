@@ -99,13 +99,8 @@ internal sealed class ProgramComputer : ClientComputer
     public void Forget(ProgramLink link) => _links.Remove(link.Number);
 
     /// <summary>Returns an escape if a program waits for something outside the simulation, or null.</summary>
-    public Escape? FindEscape()
-    {
-        foreach (var root in Running?.Roots ?? [])
-            if (SuspendedCode.FindEscape(Name, root) is { } escape)
-                return escape;
-        return null;
-    }
+    public Escape? FindEscape() =>
+        Running?.Roots.Select(root => SuspendedCode.FindEscape(Name, root)).FirstOrDefault(static escape => escape is not null);
 
     /// <summary>Returns unobserved exceptions of tasks that the programs still reference.</summary>
     public IEnumerable<Exception> Unobserved() => Running?.Roots.SelectMany(SuspendedCode.Unobserved) ?? [];

@@ -22,19 +22,16 @@ internal static class SuspendedCode
     public static Escape? FindEscape(string program, Task root) => Visit(new(program, null, 0, new()), root);
 
     /// <summary>Returns the name of the innermost suspended method of the user, or null.</summary>
-    public static string? Where(Task root)
-    {
-        var trail = new Trail();
-        Visit(new("", null, 0, trail), root);
-        return trail.Innermost;
-    }
+    public static string? Where(Task root) => TrailOf(root).Innermost;
 
     /// <summary>Returns unobserved exceptions of tasks that suspended code references.</summary>
-    public static IReadOnlyList<Exception> Unobserved(Task root)
+    public static IReadOnlyList<Exception> Unobserved(Task root) => TrailOf(root).Unobserved;
+
+    private static Trail TrailOf(Task root)
     {
         var trail = new Trail();
         Visit(new("", null, 0, trail), root);
-        return trail.Unobserved;
+        return trail;
     }
 
     /// <summary>The objects visited during a search.</summary>
@@ -67,7 +64,7 @@ internal static class SuspendedCode
     /// <summary>Returns the state machine in the task that the compiler's builder created for it.</summary>
     private static object? MachineOf(Task task) =>
         task.GetType() is { IsGenericType: true } type && type.Name.StartsWith("AsyncStateMachineBox", StringComparison.Ordinal)
-            ? FieldsOf(type).FirstOrDefault(static field => field.Name == "StateMachine")?.GetValue(task)
+            ? ValueOf(task, type, "StateMachine")
             : null;
 
     private static Escape? VisitMachine(Position place, object machine)
@@ -162,23 +159,15 @@ internal static class SuspendedCode
         ? null
         : FieldsOf(type ?? holder.GetType()).FirstOrDefault(known => known.Name == field)?.GetValue(holder);
 
-    private static bool RunsOnThePool(Task task)
-    {
-        object? action = null, scheduler = null;
-        foreach (var field in FieldsOf(typeof(Task)))
-            if (field.Name == "m_action")
-                action = field.GetValue(task);
-            else if (field.Name == "m_taskScheduler")
-                scheduler = field.GetValue(task);
-        return action is Delegate && scheduler == TaskScheduler.Default;
-    }
+    private static bool RunsOnThePool(Task task) =>
+        ValueOf(task, typeof(Task), "m_action") is Delegate && ValueOf(task, typeof(Task), "m_taskScheduler") == TaskScheduler.Default;
 
     /// <summary>
     /// Returns whether a task comes from Task.Run with an asynchronous function. The task that Unwrap creates for a task of the simulation
     /// does not check for cancellation.
     /// </summary>
     private static bool IsOfPool(Task task) => task.GetType().Name.StartsWith("UnwrapPromise", StringComparison.Ordinal)
-        && FieldsOf(task.GetType()).FirstOrDefault(static field => field.Name == "_lookForOce")?.GetValue(task) is true;
+        && ValueOf(task, null, "_lookForOce") is true;
 
     private static bool HoldsRealTimer(object holder) =>
         holder is ITimer timer
