@@ -9,14 +9,15 @@ internal sealed class Companion(int id, SafeFileHandle input) : IDisposable
     public int Id => id;
 
     /// <summary>Starts a companion. Returns null if the system lacks the program, as an image without a shell does.</summary>
-    public static Companion? Start(string[] command, string[] variables)
+    public static Companion? Start(string[] command, string[] variables, bool isApart = false)
     {
         var (own, other) = UnixProcess.SocketPair();
         var socket = (int)other.DangerousGetHandle();
         using (other)
             try
             {
-                return new(UnixProcess.Start(command, variables, SignalRelay.Blocked, (socket, 0), (socket, 1), (socket, 2)), own);
+                var child = UnixProcess.Start(command, variables, SignalRelay.Blocked, [(socket, 0), (socket, 1), (socket, 2)], isApart);
+                return new(child, own);
             }
             catch (Win32Exception e) when (e.NativeErrorCode == UnixProcess.NoSuchFile)
             {

@@ -33,7 +33,7 @@ internal sealed class Job : IAsyncDisposable
         string[] command = [.. start.ArgumentList.Prepend(start.FileName).Select(UnixProcess.Raw)];
         _cgroup = Cgroup.Of(id);
         using (other)
-            _tree = new(_cgroup, () => UnixProcess.Start(command, UnixProcess.Variables, SignalRelay.Blocked, (socket, socket)));
+            _tree = new(_cgroup, () => UnixProcess.Start(command, UnixProcess.Variables, SignalRelay.Blocked, [(socket, socket)]));
         _link = new(own, Receive);
     }
 

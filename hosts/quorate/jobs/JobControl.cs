@@ -6,19 +6,20 @@ namespace Quorate.Cli.Jobs;
 /// guard stays in the terminal's session, for a program that starts a group, as timeout(1) does. But then the holder's group is never
 /// orphaned. Where it would be, the guard undoes a stop, and leaves the session.
 /// </remarks>
-/// <param name="member">A process in the holder's group that blocks the signals of job control. They are pending until SIGCONT.</param>
-internal sealed class JobControl(Companion? member)
+internal sealed class JobControl : IDisposable
 {
     public const ulong Stops = 0b111 << 19;   // the set of SIGTSTP, SIGTTIN and SIGTTOU
     private const int State = 1, Parent = 2, Group = 3, Session = 4, Terminal = 5;
 
+    /// <summary>A process in the holder's group that blocks the signals of job control. They are pending until SIGCONT.</summary>
+    private readonly Companion? _member = Companion.Start(["/bin/cat"], []);
     private readonly string[] _own = StatOf("self");
     private bool _wasStopped;
 
     /// <summary>Leaves the holder's group, which is 0 if it lies outside the PID namespace.</summary>
     public void LeaveGroup()
     {
-        if (member is null || _own[Terminal] is "0" || _own[Group] is "0" || UnixProcess.EnterGroup(0, 0) != 0)
+        if (_member is null || _own[Terminal] is "0" || _own[Group] is "0" || UnixProcess.EnterGroup(0, 0) != 0)
             UnixProcess.EnterNewSession();
     }
 
@@ -33,7 +34,7 @@ internal sealed class JobControl(Companion? member)
     /// <summary>Returns SIGSTOP or SIGCONT if job control has stopped or continued the holder since the last call.</summary>
     public int? Follow()
     {
-        var isAsked = member is not null && (UnixProcess.SignalsOf($"{member.Id}", "ShdPnd") & Stops) != 0;
+        var isAsked = _member is not null && (UnixProcess.SignalsOf($"{_member.Id}", "ShdPnd") & Stops) != 0;
         var holder = isAsked ? StatOf(_own[Parent]) : [];
         // Linux hangs up a group that becomes orphaned while it is stopped.
         if (holder is not [] && IsOrphaned(holder))
@@ -42,6 +43,8 @@ internal sealed class JobControl(Companion? member)
             return (_wasStopped = !_wasStopped) ? UnixProcess.Stop : UnixProcess.Continue;
         return null;
     }
+
+    public void Dispose() => _member?.Dispose();
 
     private bool IsOrphaned(string[] process) =>
         process is [] || (process[Group] == _own[Group] ? IsOrphaned(StatOf(process[Parent])) : process[Session] != _own[Session]);

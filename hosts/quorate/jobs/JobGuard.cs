@@ -22,6 +22,7 @@ internal sealed class JobGuard : IDisposable
     private const int CannotRun = 126, NotFound = 127;
 
     /// <summary>Kills the tree if the guard is killed, since the holder may be killed with it. A variable marks the tree.</summary>
+    /// <remarks>It has a session of its own, so that it is not stopped or killed with the holder's group or terminal.</remarks>
     private const string LastResort = """
         trap '' HUP INT QUIT TERM USR1 USR2 ALRM; exec >/dev/null 2>&1
         read -r line
@@ -39,7 +40,7 @@ internal sealed class JobGuard : IDisposable
     private readonly JobLink _holder;
     private readonly Cgroup _cgroup;
     private readonly Companion? _lastResort;
-    private readonly JobControl _control;
+    private readonly JobControl _control = new();
     private readonly string _mark;
     private readonly Func<SessionId, byte[], ValueTask<bool>> _close;
     private Task _closing = Task.CompletedTask;
@@ -57,9 +58,8 @@ internal sealed class JobGuard : IDisposable
         File.WriteAllText("/proc/self/comm", "job-guard");
         _holder = new(UnixProcess.Inherit(socket), _inbox.Add);
         (_cgroup, _mark) = (Cgroup.Of(job), $"QUORATE_JOB={job}");
-        _lastResort = Companion.Start(
-            ["/bin/sh", "-c", LastResort], ["PATH=/usr/bin:/bin", $"MARK={_mark}", $"CGROUP={UnixProcess.Raw(_cgroup.Folder)}"]);
-        _control = new(_lastResort);
+        string[] variables = ["PATH=/usr/bin:/bin", $"MARK={_mark}", $"CGROUP={UnixProcess.Raw(_cgroup.Folder)}"];
+        _lastResort = Companion.Start(["/bin/sh", "-c", LastResort], variables, isApart: true);
         _cgroup.Enter();
         new Thread(() =>
         {
@@ -89,6 +89,7 @@ internal sealed class JobGuard : IDisposable
 
     public void Dispose()
     {
+        _control.Dispose();
         _lastResort?.Dispose();
         _cgroup.Leave();
         _cgroup.Remove();
@@ -197,7 +198,7 @@ internal sealed class JobGuard : IDisposable
             _missed = UnixProcess.SignalsOf("self", "ShdPnd");
             if (_start.IsApart)
                 UnixProcess.EnterNewSession();
-            _tree = new(_cgroup, () => UnixProcess.Start(_start.Command, [.. inherited, .. added], _start.Blocked));
+            _tree = new(_cgroup, () => UnixProcess.Start(_start.Command, [.. inherited, .. added], _start.Blocked, []));
             _control.LeaveGroup();
             _cgroup.Leave();
         }
@@ -217,10 +218,13 @@ internal sealed class JobGuard : IDisposable
             _tree.Signal(signal, toGroup: true);
         if (_tree?.ExitCode is null)
             return;
-        _control.LeaveSession();   // or the end of the last resort could make Linux hang up the holder's group
+        _control.LeaveSession();   // or the end of its companion could make Linux hang up the holder's group
         _supervisor.End();
         if (_tree.AreOnlySiblingsLeft)
+        {
+            _control.Dispose();
             _lastResort?.Dispose();
+        }
         // /proc is no snapshot. Only a process without any child knows that nothing of the tree is left.
         if (!_tree.Reap())
             _supervisor.TreeEnded();

@@ -22,7 +22,11 @@ internal sealed class SignalRelay : IDisposable
     private ulong _toGroup;
 
     public SignalRelay() => _registrations =
-        Array.ConvertAll(Passed, signal => PosixSignalRegistration.Create((PosixSignal)signal, context => Take(context, signal)));
+    [
+        .. Passed.Select(signal => PosixSignalRegistration.Create((PosixSignal)signal, context => Take(context, signal))),
+        // Or .NET sets the modes of the terminal again. That undoes those of the program, and in the background it stops the group.
+        PosixSignalRegistration.Create((PosixSignal)UnixProcess.Continue, static context => context.Cancel = true),
+    ];
 
     /// <summary>What quorate's other processes block: the signals that are passed on, SIGCHLD, and those of job control.</summary>
     public static ulong Blocked { get; } = UnixProcess.SetOf([.. Passed, UnixProcess.Child]) | JobControl.Stops;

@@ -62,9 +62,10 @@ internal static unsafe partial class UnixProcess
     /// <param name="variables">Its whole environment, raw.</param>
     /// <param name="blocked">The signals that are blocked in it.</param>
     /// <param name="inherited">Descriptors of this process, and their numbers in the program.</param>
+    /// <param name="isApart">Whether it is born in a new session.</param>
     /// <returns>The process id.</returns>
     /// <exception cref="Win32Exception">The program cannot be started.</exception>
-    public static int Start(string[] command, string[] variables, ulong blocked, params (int Own, int Number)[] inherited)
+    public static int Start(string[] command, string[] variables, ulong blocked, (int Own, int Number)[] inherited, bool isApart = false)
     {
         var path = Array.Find(Variables, static entry => entry.StartsWith("PATH=", StringComparison.Ordinal))?[5..] ?? "/bin:/usr/bin";
         var files = command[0] is "" || command[0].Contains('/')
@@ -73,9 +74,9 @@ internal static unsafe partial class UnixProcess
         var failure = NoSuchFile;
         foreach (var file in files)
         {
-            var error = Spawn(out var process, file, command, variables, blocked, inherited);
+            var error = Spawn(out var process, file, command, variables, blocked, inherited, isApart);
             if (error == NotExecutable)
-                error = Spawn(out process, "/bin/sh", ["/bin/sh", file, .. command[1..]], variables, blocked, inherited);
+                error = Spawn(out process, "/bin/sh", ["/bin/sh", file, .. command[1..]], variables, blocked, inherited, isApart);
             if (error == 0)
                 return process;
             if (error is not (NoSuchFile or NotAFolder or NoAccess) || files.Length == 1)
@@ -159,13 +160,14 @@ internal static unsafe partial class UnixProcess
 
     private static string[] ReadRaw(string path) => Encoding.Latin1.GetString(File.ReadAllBytes(path)).Split('\0')[..^1];
 
-    private static int Spawn(out int process, string file, string[] command, string[] variables, ulong blocked, (int, int)[] inherited)
+    private static int Spawn(
+        out int process, string file, string[] command, string[] variables, ulong blocked, (int, int)[] inherited, bool isApart)
     {
-        const int opaqueWords = 64, setDefaultsAndMask = 0x04 | 0x08, ignore = 1;
+        const int opaqueWords = 64, setDefaultsAndMask = 0x04 | 0x08, setSession = 0x80, ignore = 1;
         var attributes = stackalloc long[opaqueWords];
         var actions = stackalloc long[opaqueWords];
         InitAttributes(attributes);
-        SetFlags(attributes, setDefaultsAndMask);
+        SetFlags(attributes, (short)(setDefaultsAndMask | (isApart ? setSession : 0)));
         SetDefaults(attributes, Padded(SetOf(13, Child, 32, 33) & ~Ignored));   // .NET ignores SIGPIPE, and posix_spawn 32 and 33
         SetMask(attributes, Padded(blocked));
         InitActions(actions);

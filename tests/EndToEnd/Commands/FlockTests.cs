@@ -67,6 +67,11 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
             program job 'echo >up; read x <go; exit 6'; program user 'set -m; $LOCK ./job; echo $? >got; echo >go & fg %1; echo $? >>got'
             mkfifo end; { read <up; printf '\32'; read <end; } | { terminal 'bash user'; echo >end; }; cat got
             """, "148\n6"),
+        ["Ctrl-Z and bg"] = ("""
+            program job 'echo >up; read x <go; sleep 0.5; exit 6'
+            program user 'set -m; sh -c "$LOCK ./job; exit \$?"; bg; (echo >go) & wait %1; echo $? >got; kill -9 %1'
+            mkfifo end; { read <up; printf '\32'; read <end; } | { terminal 'bash user'; echo >end; }; cat got
+            """, "6"),
         ["a program that leaves the foreground and reads"] = (Reader + "in_terminal '$LOCK timeout 600 ./job'", "State:\tT"),
         ["the same under a shell with job control"] = (Reader + "in_terminal 'set -m; $LOCK timeout 600 ./job'", "State:\tT"),
         ["a read outside the foreground"] = (Reader + "in_terminal 'timeout 600 $LOCK ./job'", "State:\tT"),

@@ -33,14 +33,17 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         Assert.Equal("ended ended ended", await shell.Run(script, options: "--kill-after 0.2"));
     }
 
-    [Fact]
-    public async Task Without_a_cgroup_the_tree_ends_if_quorate_and_its_guard_are_killed_together()
+    [Theory]
+    [InlineData("kill -STOP $holder; kill -KILL $guard $holder")]
+    [InlineData("kill -STOP $guard; kill -KILL -- -$holder $guard")]
+    [InlineData("kill -STOP -- -$holder; kill -KILL $guard")]
+    public async Task Without_a_cgroup_the_tree_ends_if_the_guard_is_killed_and_quorate_cannot_act(string end)
     {
         if (Environment.IsPrivilegedProcess)
             await JobShell.NeedNamespaces();
-        Assert.Equal("ended", await shell.Run(JobShell.WithoutCgroup + Tree + """
-            kill -STOP $holder; kill -KILL $(guard_of $holder) $holder
-            for p in $(<pids); do until_ended $p; done; echo ended
+        Assert.Equal("ended", await shell.Run(JobShell.WithoutCgroup + Tree + $"""
+            guard=$(guard_of $holder); {end}
+            for p in $(<pids); do until_ended $p; done; kill -KILL -- -$holder 2>/dev/null; echo ended
             """));
     }
 
