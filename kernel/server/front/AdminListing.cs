@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Quorate.Kernel.Fronts;
 
 /// <summary>A sorted and optionally grouped list of what an <see cref="IAdminView"/> lists.</summary>
@@ -43,7 +45,7 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     public void Path(SessionId session, ReadOnlySpan<byte> path)
     {
         if (MaySee?.Invoke(path) == true)
-            Collect(session.Value, 0, _lines.Append(path).Offset);
+            Collect(session.Value, 0, AppendEscaped(path));
         else
             (_leftOut, _hiddenBytes) = (_leftOut + 1, _hiddenBytes + path.Length);
     }
@@ -107,6 +109,24 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
             text.Add("\t0x"u8).Hex(_items[i].Group).Line();
         }
         WriteLeftOut(text);
+    }
+
+    /// <summary>Appends a valid path and returns its offset. Such a path can still break a line or turn the direction of writing.</summary>
+    private int AppendEscaped(ReadOnlySpan<byte> path)
+    {
+        var start = _lines.Length;
+        var text = new AdminText(_lines);
+        for (int at; (at = path.IndexOfAnyExceptInRange((byte)0, (byte)0x7F)) >= 0;)
+        {
+            _ = Rune.DecodeFromUtf8(path[at..], out var rune, out var length);
+            if (rune.Value is 0x061C or 0x200E or 0x200F or (>= 0x2028 and <= 0x202E) or (>= 0x2066 and <= 0x2069))
+                text.Add(path[..at]).Add(rune.Value < 0x1000 ? @"\u0"u8 : @"\u"u8).Hex(rune.Value);
+            else
+                text.Add(path[..(at + length)]);
+            path = path[(at + length)..];
+        }
+        text.Add(path);
+        return start;
     }
 
     private void WriteGroup(AdminText text, int at, int length)

@@ -266,6 +266,18 @@ public class FourLetterWordsTests
         Assert.EndsWith(" more\n\n", text);
     }
 
+    [Theory]
+    [InlineData("/a\u202Eb\u2028", @"/a\u202eb\u2028")]
+    [InlineData("/\u061C\u2066", @"/\u061c\u2066")]
+    [InlineData("/größe/锁…", "/größe/锁…")]
+    public void A_listed_path_neither_breaks_a_line_nor_turns_the_direction_of_writing(string path, string shown)
+    {
+        var (arena, listing) = (new Arena(), new AdminListing(_view.Now, _limits) { MaySee = static _ => true });
+        listing.Path(new(3), Encoding.UTF8.GetBytes(path));
+        listing.WriteByPath(new(arena));
+        Assert.Equal($"{shown}\n\t0x3\n", Encoding.UTF8.GetString(arena.Written));
+    }
+
     [Fact]
     public void Dates_have_the_format_of_Java()
     {
