@@ -26,12 +26,17 @@ internal static partial class JvmOptions
         from source in Variables.Select(name => (Origin: $"environment variable {name}", Text: variables[name] as string ?? "")).Concat(
             from file in config is null ? [] : Files.Select(name => Path.Combine(Path.GetDirectoryName(config)!, name)).Where(File.Exists)
             select (Origin: file, Text: NotForServer().Replace(ConfigValue.ReadFile(file), "")))
-        from option in Property().Matches(source.Text)
+        from value in In(source.Text, source.Origin)
+        select value;
+
+    /// <summary>Returns the settings in a text with options of a JVM.</summary>
+    public static IEnumerable<ConfigValue> In(string text, string origin) =>
+        from option in Property().Matches(text)
         where IsSetting(option.Groups[1].Value)
-        select new ConfigValue(Bare(option.Groups[1].Value), option.Groups[2].Value, source.Origin);
+        select new ConfigValue(Bare(option.Groups[1].Value), option.Groups[2].Value, origin);
 
     /// <summary>Whether a system property configures the server.</summary>
-    public static bool IsSetting(string key) => ConfigKeys.Find(key) is not null
+    public static bool IsSetting(string key) => ConfigKeys.Find(key) is not null || ProtectiveKeys.Names.Contains(key)
         || (key != Bare(key) && !OfScripts.Any(start => Bare(key).StartsWith(start, StringComparison.Ordinal)));
 
     /// <summary>Returns a key without the prefix zookeeper.</summary>

@@ -25,6 +25,13 @@ internal static class ProtectiveKeys
             Is(value, "true") && options.Tls is { CheckRevocation: false } ? "set ssl.crl=true instead" : null,
         ["ssl.quorum.revocationEnabled"] = static (value, _, options) =>
             Is(value, "true") && options.Peers?.Tls is { CheckRevocation: false } ? "set ssl.quorum.crl=true instead" : null,
+        ["com.sun.net.ssl.checkRevocation"] = static (value, _, options) =>
+            Is(value, "true") && (options.Tls is { CheckRevocation: false } || options.Peers?.Tls is { CheckRevocation: false })
+                ? "set ssl.crl=true for clients, and ssl.quorum.crl=true for members" : null,
+        ["javax.net.ssl.trustStore"] = static (_, _, options) =>
+            options.Tls is { TrustStore: null, Clients: not ClientCertificates.None } || options.Peers?.Tls is { TrustStore: null }
+                ? "every authority of this machine would be trusted. Set ssl.trustStore.location for clients, and "
+                    + "ssl.quorum.trustStore.location for members" : null,
         ["ssl.allowReverseDnsLookup"] = static (value, _, options) => Is(value, "false") && options.Tls is { VerifiesClientHosts: true }
             ? "ssl.clientHostnameVerification also accepts the DNS name of an address. Remove the key if that is safe" : null,
         ["SASLAuthenticationProvider.superPassword"] = static (_, _, options) =>
@@ -42,7 +49,8 @@ internal static class ProtectiveKeys
     public static bool Tightens(string key, ConfigValue value) => !Is(value, "false") && key.Split('.')[^1] is var last
         && (key.EndsWith("trustStore.location", StringComparison.Ordinal) || key is "enforce.auth.enabled" or "audit.enable"
             || last is "closed" or "sslQuorum" or "ciphersuites" or "enabledProtocols" or "crl" or "ocsp"
-                or "clientHostnameVerification" or "sessionRequireClientSASLAuth");
+                or "clientHostnameVerification" or "sessionRequireClientSASLAuth" or "protocol" or "ensembleAuthName"
+                or "clientPortAddress" or "secureClientPortAddress" or "peerSecret" or "peerSecretFile");
 
     /// <summary>Checks the values of the keys that have no effect.</summary>
     /// <exception cref="StartRefusedException">A value cannot be ignored. The message says what to do.</exception>

@@ -111,7 +111,8 @@ public sealed class ZooConfig
         // In the order of the sources, so that the first error is reported.
         foreach (var value in _values.Where(value => ReferenceEquals(last[value.Key], value)))
             Apply(value);
-        foreach (var value in _variables is null ? [] : JvmOptions.Find(_variables, _builder.File))
+        var pasted = _ignored.SelectMany(static line => JvmOptions.In($"{line.Key}={line.Value}", line.Origin)).ToArray();
+        foreach (var value in pasted.Concat(_variables is null ? [] : JvmOptions.Find(_variables, _builder.File)))
             if (!last.ContainsKey(value.Key))   // as in ZooKeeper, the zoo.cfg overrides the JVM
                 CheckJvmOption(value);
         var options = _builder.Build();

@@ -37,6 +37,18 @@ public sealed class JvmOptionTests : IDisposable
             () => Read("admin.enableServer=true", new() { ["JVMFLAGS"] = "-Dzookeeper.admin.needClientAuth=true" })).Message,
         StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("com.sun.net.ssl.checkRevocation=true", "ssl.crl", "true")]
+    [InlineData("javax.net.ssl.trustStore=/t", "ssl.trustStore.location", "/t")]
+    public void A_protection_of_Javas_own_TLS_is_refused_until_a_key_replaces_it(string option, string key, string value)
+    {
+        const string Tls = "secureClientPort=2281\nssl.keyStore.location=/k\n";
+        var variables = new Dictionary<string, string> { ["SERVER_JVMFLAGS"] = $"-D{option}" };
+        Assert.Contains(key, Assert.Throws<StartRefusedException>(() => Read(Tls, variables)).Message, StringComparison.Ordinal);
+        Assert.NotNull(Read($"{Tls}{key}={value}", variables));
+        Assert.NotNull(Read("", variables));
+    }
+
     [Fact]
     public void Harmless_settings_are_named_in_the_log_and_comments_and_those_of_clients_are_not()
     {
