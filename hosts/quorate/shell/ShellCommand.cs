@@ -44,7 +44,8 @@ internal static partial class ShellCommand
 
     private static async Task<int> Run(RootCommand root, SessionOptions session, ParseResult parsed)
     {
-        var prompt = Console.IsInputRedirected ? null : new ShellPrompt(root);
+        // The prompt cannot draw on a terminal without a size, such as a serial console.
+        var prompt = Console.IsInputRedirected || Console.WindowWidth == 0 ? null : new ShellPrompt(root);
         while (true)
         {
             if (SessionOptions.Shared is not { Ended.IsCompleted: false })

@@ -125,6 +125,24 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task The_shell_works_on_a_terminal_without_a_size()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Tools.NeedShell("sh");
+        var command = $"stty rows 0 cols 0; '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' shell --server {_server.Endpoint}";
+        using var terminal = Process.Start(new ProcessStartInfo("script", ["-qc", command, "/dev/null"])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            Environment = { ["TERM"] = "xterm" },
+        })!;
+        using var end = cancel.Register(() => terminal.Kill(entireProcessTree: true));
+        await terminal.StandardInput.WriteAsync("create /a one\nquit\n");
+        await terminal.StandardOutput.ReadToEndAsync(cancel);
+        Assert.Equal((0, "one"), await Run(cancel, "get", "/a"));
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task Shells_complete_commands_and_the_paths_of_znodes()
     {
         var cancel = TestContext.Current.CancellationToken;
