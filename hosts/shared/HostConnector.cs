@@ -76,6 +76,11 @@ internal static class HostConnector
         {
             return [];   // an answer as well: the former addresses may belong to others now
         }
+        catch (SocketException e) when (e.SocketErrorCode is SocketError.TryAgain)
+        {
+            // The system's text is "Resource temporarily unavailable".
+            throw new SocketException((int)SocketError.TryAgain, $"no name server answers for {name}");
+        }
     }
 
     private static async Task<Socket> Attempt(IPEndPoint endpoint, CancellationToken cancel)

@@ -166,6 +166,11 @@ internal sealed class EnsembleOptionsBuilder
             note(LogLevel.Information, $"{path} is missing. This server is {line.Source.Key}, because that line has its host name.");
             return line;
         }
+        catch (StartRefusedException e) when (e.InnerException is UnauthorizedAccessException)
+        {
+            FolderAccess.Check(dataDir, "dataDir");   // the whole folder may be another user's, with or without a myid
+            throw;
+        }
         if (!byte.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id == 0)
             throw new StartRefusedException($"{path}: \"{Shown(text)}\" is not allowed: {which}.");
         return _lines.GetValueOrDefault(id) ?? throw new StartRefusedException(

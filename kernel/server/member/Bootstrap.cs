@@ -240,7 +240,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
 
     private void RefuseTwoImages(ServerId from) => Obstruct(from, ref _hasRefusedImages, NoteLevel.Error,
         $"Cannot start a new ensemble: member {from} and this member hold or expect different initial states. "
-        + "Decide which state to keep. Stop the members that hold another state, move everything but myid "
+        + "Decide which state to keep. Stop all members but one that holds it, move everything but myid "
         + "out of their data folders, and start them again.");
 
     private void Decline(ServerId from, Membership membership)

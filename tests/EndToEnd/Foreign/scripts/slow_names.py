@@ -30,7 +30,8 @@ def name_server(port):
         question = query[12:query.index(0, 12) + 5]
         known = names.get(question[1:1 + question[0]])
         addresses = known if known and question[-3] == 1 else []
-        reply = query[:2] + struct.pack(">HHHI", 0x8180 if known else 0x8183, 1, len(addresses), 0) + question
+        flags = 0x8180 if known else 0x8182 if b"failing" in question else 0x8183   # no error, SERVFAIL, NXDOMAIN
+        reply = query[:2] + struct.pack(">HHHI", flags, 1, len(addresses), 0) + question
         for address in addresses:
             reply += struct.pack(">HHHIH", 0xC00C, 1, 1, 0, 4) + socket.inet_aton(address)
         threading.Timer(delay if known else 0, port.sendto, (reply, asker)).start()
@@ -90,6 +91,10 @@ try:
     wait_for("1", f"Listening for other members on {LOCAL}:2001")
     wait_for("1", f"http://{LOCAL}:8080/")
     assert urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{LOCAL}:8080/livez").status == 200
+    add = [*QUORATE, "members", "add", "server.3=failing.test:2003:3003;2183", "--wait", "0", "--dir", "2"]
+    deadline = time.monotonic() + 120
+    while "no name server answers for failing.test" not in (added := subprocess.run(add, capture_output=True, text=True)).stderr:
+        assert time.monotonic() < deadline, added
     print("VERDICT ok")
 finally:
     for server in servers:

@@ -42,6 +42,15 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
+    public async Task A_member_in_the_private_folder_of_another_user_names_the_command_that_corrects_it()
+    {
+        File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=data", "server.1=127.0.0.1:1:2;3", "server.2=127.0.0.1:4:5;6"]);
+        var output = await Shell("install -d -o 1234 -m 700 data; ! setpriv --bounding-set -all --inh-caps -all "
+            + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve zoo.cfg 2>&1");
+        Assert.Contains("run as root: chown -R", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Root_hands_nothing_over_through_planted_links_and_folders()
     {
         await Shell("install -d -o 1234 server; touch a b; ln -s ../a server/soft; ln b server/hard; "
