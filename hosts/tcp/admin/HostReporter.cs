@@ -4,7 +4,7 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>Reports on the disks, certificates and ports of this server. The kernel passes that on to members that ask.</summary>
 internal sealed class HostReporter(
-    DataFolder folder, FileReloader files, RebindableListener[] ports, PeerLinks? links, Mailbox<QueuedInput> mailbox,
+    DataFolder folder, DiskFiles disk, FileReloader files, RebindableListener[] ports, PeerLinks? links, Mailbox<QueuedInput> mailbox,
     ServerOptions options)
 {
     private const long MiB = 1 << 20;
@@ -32,7 +32,8 @@ internal sealed class HostReporter(
             var free = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace);
             var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
             var closed = ports.Select(static port => port.Problem).OfType<string>();
-            return new(free / MiB * MiB, files.FirstExpiry, [.. closed, .. links?.Problems ?? [], .. setAside, .. files.Warnings()],
+            return new(free / MiB * MiB, files.FirstExpiry,
+                [.. FolderProblems(), .. closed, .. links?.Problems ?? [], .. setAside, .. files.Warnings()],
                 options.Settings.Priority, SharedSettings.Of(options, files.Values));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -53,5 +54,24 @@ internal sealed class HostReporter(
             (last = report).CopyTo(bytes, 0);
             mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.DescribeHost, bytes, report.Length));
         }
+    }
+
+    /// <summary>Finds what a server with open files does not notice until it needs a new file, or starts again.</summary>
+    private string[] FolderProblems()
+    {
+        try
+        {
+            FolderAccess.Check(folder.Path, "dataDir");
+            FolderAccess.Check(folder.LogPath, "dataLogDir");
+        }
+        catch (StartRefusedException e)
+        {
+            return [e.Message];
+        }
+        return disk.FindLost() is not { } path ? [] :
+        [
+            $"{path} was deleted or moved while the server uses it. If it was moved, move it back. Otherwise make a backup "
+            + "(quorate snapshot), restart this server before any other, and do what its log and quorate status say.",
+        ];
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Globalization;
@@ -37,7 +38,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
 
     private static readonly TimeSpan DescriptorWait = TimeSpan.FromMilliseconds(50);
 
-    private readonly Dictionary<DiskFile, SafeFileHandle> _open = [];
+    private readonly ConcurrentDictionary<DiskFile, SafeFileHandle> _open = [];   // FindLost reads it on another thread
     private SegmentPadding? _padding;   // of the newest segment
     private Exception? _failedFlush;   // the first failure that may affect other files
     private Task _closed = Task.CompletedTask;   // completes when the handles of all deleted files are closed
@@ -115,7 +116,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         {
             RefuseAfterFailure();
             // The last handle of a deleted file frees its blocks and pages, which takes long. The journal does not wait for that.
-            if (_open.Remove(file, out var handle) && (!_hasWritten || OperatingSystem.IsWindows()))
+            if (_open.TryRemove(file, out var handle) && (!_hasWritten || OperatingSystem.IsWindows()))
                 handle.Dispose();
             try
             {
@@ -191,6 +192,12 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     };
 
     /// <summary>Returns the file with a name; null if it is not a file of a member.</summary>
+    /// <summary>Returns the path of an open file that somebody else has deleted or moved; null if there is none.</summary>
+    /// <remarks>Writes to such a file succeed. <see cref="Drop"/> forgets a handle before it deletes, so that is checked last.</remarks>
+    public string? FindLost() => _open
+        .Where(it => !it.Key.IsSetAside && !File.Exists(PathOf(it.Key)) && _open.GetValueOrDefault(it.Key) == it.Value)
+        .Select(it => PathOf(it.Key)).Max(StringComparer.Ordinal);
+
     public static DiskFile? FileOf(string name) => name.Split('-') switch
     {
         ["superblock"] => new DiskFile(DiskFileKind.Superblock, 0),
@@ -218,7 +225,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         // flushed before the superblock referred to it.
         if (file.Kind != DiskFileKind.Snapshot)
             FileSync.ForgetCached(handle, path);
-        _open.Add(file, handle);
+        _open[file] = handle;
         return handle;
     }
 
@@ -232,7 +239,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         var reserved = file.Kind == DiskFileKind.Journal ? segmentBytes : 0;
         var handle = WithDescriptor(
             PathOf(file), path => new FileStream(path, PrivateFiles.Options(FileMode.CreateNew, Shared, reserved)).SafeFileHandle);
-        _open.Add(file, handle);
+        _open[file] = handle;
         FolderAccess.Inherit(PathOf(file));
         if (file.Kind == DiskFileKind.Journal)
             _padding = new(file, segmentBytes);

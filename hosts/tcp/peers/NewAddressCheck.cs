@@ -28,13 +28,18 @@ internal sealed class NewAddressCheck(PeerSlot slot, PeerAddress address, PeerSe
         return false;
     }
 
-    /// <summary>Retries until the member answers or the link ends. Reports the address if that takes too long.</summary>
+    /// <summary>Retries while the member has the address and does not answer there. Reports the address if that takes too long.</summary>
     public async Task Run()
     {
         var (begun, isReported) = (SystemClock.Instant(), false);
-        while (slot.LinkedAddress is not null && slot.Addresses.Contains(address) && await FindProblem() is { } problem)
+        while (slot.Addresses.Contains(address))
         {
-            if (!isReported && SystemClock.Instant() - begun >= WarningDelay)
+            // A member without a link may be down. It can come back by a connection of its own, which proves nothing about its address.
+            if (slot.LinkedAddress is null)
+                begun = SystemClock.Instant();
+            else if (await FindProblem() is not { } problem)
+                break;
+            else if (!isReported && SystemClock.Instant() - begun >= WarningDelay)
             {
                 (slot.WrongAddress, isReported) = (address, true);
                 HostLog.NewAddressUnreached(services.Log, slot.Id, address.ToString(), problem);

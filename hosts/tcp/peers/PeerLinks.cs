@@ -59,7 +59,7 @@ internal sealed class PeerLinks : IDisposable
     public IEnumerable<string> Problems =>
         from slot in _slots.OfType<PeerSlot>()
         let address = slot.WrongAddress
-        where address is not null && slot.Addresses.Contains(address)
+        where address is not null && slot.LinkedAddress is not null && slot.Addresses.Contains(address)
         select $"Member {slot.Id} cannot be reached at its new address {address}, and may be cut off by the next restart. If the address "
             + $"is wrong, correct it: quorate members add \"server.{slot.Id}=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"";
 
@@ -94,7 +94,7 @@ internal sealed class PeerLinks : IDisposable
                 if (addresses[new((byte)id)].OfType<PeerAddress>().Distinct().ToArray() is { Length: > 0 } known)
                 {
                     var slot = SlotOf(new((byte)id));
-                    var added = slot.LinkedAddress is null ? [] : known.Except(slot.Addresses).ToArray();
+                    var added = slot is { LinkedAddress: null, Addresses: [] } ? [] : known.Except(slot.Addresses).ToArray();
                     slot.Addresses = known;
                     foreach (var address in added)
                         _ = Task.Run(new NewAddressCheck(slot, address, _services).Run);

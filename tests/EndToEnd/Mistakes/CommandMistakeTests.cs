@@ -62,6 +62,20 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_member_with_a_wrong_address_is_restarted()
+    {
+        var line = $"server.3=192.0.2.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "members", "add", line, "--wait", "0")).Errors
+            .Contains("cannot be reached there", StringComparison.Ordinal));
+        await _operator[3].Stop();
+        await _operator.Reads(at: 1, "Member 3 is not connected");
+        await _operator[3].Start();
+        await _operator.Reads(at: 1, "Member 3 cannot be reached at its new address");
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[3].Line, "--wait", "120")).Code);
+        await _operator.Recovers(at: 1);
+    }
+
+    [Fact]
     public async Task A_server_with_another_secret_is_added()
     {
         _operator[4].Settings[Machine.SecretKey] = "the secret of another ensemble";

@@ -31,6 +31,18 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at, "same secret");
     }
 
+    [Theory]
+    [InlineData("superblock")]
+    [InlineData("journal-*")]
+    public async Task A_file_of_a_running_member_is_moved(string name)
+    {
+        var (path, elsewhere) = (Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!, _operator[3].Files["moved"]);
+        File.Move(path, elsewhere);
+        await _operator.Reads(at: 1, $"Member 3: {path} was deleted or moved");
+        File.Move(elsewhere, path);
+        await _operator.Recovers(at: 1);
+    }
+
     [Fact]
     public async Task The_volume_of_a_member_is_not_mounted()
     {
