@@ -1,5 +1,5 @@
-using System.Collections.Concurrent;
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using Microsoft.Extensions.Logging;
@@ -191,13 +191,13 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         _ => string.Create(CultureInfo.InvariantCulture, $"snapshot-{file.Number:x16}"),
     };
 
-    /// <summary>Returns the file with a name; null if it is not a file of a member.</summary>
-    /// <summary>Returns the path of an open file that somebody else has deleted or moved; null if there is none.</summary>
+    /// <summary>Returns the path of an open file that another program has deleted or moved; null if there is none.</summary>
     /// <remarks>Writes to such a file succeed. <see cref="Drop"/> forgets a handle before it deletes, so that is checked last.</remarks>
     public string? FindLost() => _open
         .Where(it => !it.Key.IsSetAside && !File.Exists(PathOf(it.Key)) && _open.GetValueOrDefault(it.Key) == it.Value)
         .Select(it => PathOf(it.Key)).Max(StringComparer.Ordinal);
 
+    /// <summary>Returns the file with a name; null if it is not a file of a member.</summary>
     public static DiskFile? FileOf(string name) => name.Split('-') switch
     {
         ["superblock"] => new DiskFile(DiskFileKind.Superblock, 0),
