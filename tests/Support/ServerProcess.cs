@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests;
 
@@ -31,7 +30,7 @@ internal abstract class ServerProcess : IAsyncDisposable
         Config = Path.Combine(Folder, "zoo.cfg");
         File.WriteAllLines(Config,
         [
-            $"dataDir={PropertiesFile.Quote(Data)}",
+            $"dataDir={Data.Replace(Path.DirectorySeparatorChar, '/')}",   // a backslash would begin an escape
             $"clientPort={Port}",
             $"clientPortAddress={Address}",
             .. settings.Select(setting => $"{setting.Key}={setting.Value}"),
