@@ -14,6 +14,8 @@ public sealed class ClientAllocationTests(QuorateFixture fixture) : IClassFixtur
     /// <summary>An array of a thousand bytes, with its header and length.</summary>
     private const int ReturnedBytes = DataBytes + 24;
 
+    private const double BytesMax = ReturnedBytes + 0.5;
+
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Theory]
@@ -27,14 +29,14 @@ public sealed class ClientAllocationTests(QuorateFixture fixture) : IClassFixtur
         using var source = new CancellationTokenSource();
         var token = withToken ? source.Token : CancellationToken.None;
         var perGet = new List<double>();
-        for (var round = 0; round < 8; round++)
+        for (var round = 0; round < 8 && perGet.All(static bytes => bytes > BytesMax); round++)
         {
             // Recompiled methods and growing queues can add bytes to single rounds. A get that allocates does so in every round.
             var before = GC.GetTotalAllocatedBytes(precise: true);
             await Task.WhenAll(Enumerable.Range(0, Loops).Select(_ => Task.Run(() => Loop(client, path, token), Cancel)));
             perGet.Add((double)(GC.GetTotalAllocatedBytes(precise: true) - before) / (Loops * Gets));
         }
-        Assert.InRange(perGet.Min(), ReturnedBytes, ReturnedBytes + 0.5);
+        Assert.InRange(perGet.Min(), ReturnedBytes, BytesMax);
     }
 
     private static async Task Loop(ZooClient client, string path, CancellationToken token)
