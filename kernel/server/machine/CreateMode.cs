@@ -11,7 +11,7 @@ internal readonly record struct CreateMode(bool Ephemeral, bool Sequential, bool
     /// <summary>Checks that flags and TTL are valid for the operation.</summary>
     public static ErrorCode Validate(OpCode op, int flags, long ttl, bool extendedTypes)
     {
-        if (flags is < 0 or > SequentialTtlFlag)
+        if (!IsKnown(flags))
             return ErrorCode.BadArguments;
         var ttlMode = flags is TtlFlag or SequentialTtlFlag;
         if (ttlMode && !extendedTypes)
@@ -20,6 +20,9 @@ internal readonly record struct CreateMode(bool Ephemeral, bool Sequential, bool
             return ErrorCode.BadArguments;
         return ttlMode && ttl is < 1 or > TtlMax ? ErrorCode.BadArguments : ErrorCode.Ok;
     }
+
+    /// <summary>Whether the flags are valid for some operation.</summary>
+    public static bool IsKnown(int flags) => flags is >= 0 and <= SequentialTtlFlag;
 
     /// <summary>Whether the flags are valid for operations other than createTTL.</summary>
     public static bool HasNoTtl(int flags) => flags is >= 0 and <= ContainerFlag;

@@ -72,10 +72,10 @@ internal static class WriteRecords
         {
             case OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl:
                 var create = CreateRequest.Read(ref reader, op);
+                if (op != OpCode.CreateTtl && !reader.Failed && create.Acl.IsNull && CreateMode.IsKnown(create.Flags))
+                    return OperationFault.NullAcl;
                 if (op != OpCode.CreateTtl && !reader.Failed && !CreateMode.HasNoTtl(create.Flags))
                     return OperationFault.Malformed;
-                if (op != OpCode.CreateTtl && !reader.Failed && create.Acl.IsNull)
-                    return OperationFault.NullAcl;
                 pathIsNull = create.PathIsNull;
                 break;
             case OpCode.Delete or OpCode.Check:
