@@ -139,7 +139,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             throw new StartRefusedException(await _kernel.Ended ?? "The server stopped while it was starting.");
         }
         await TakePorts(runner, cancellationToken);
-        var host = new HostReporter(_folder, files, _files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options);
+        var host = new HostReporter(_folder, files, _files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners);
         if (_links is not null)
             _ = host.Run(_kernel.Ended);
         Operators = new(Queries, _mailbox, _folder, host, options, _listeners, _links);

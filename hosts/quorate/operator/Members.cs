@@ -93,6 +93,12 @@ internal static class Members
                 && await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
                 return new($"Member {server.Id} has the address {server.PeerAddress} now, but cannot be reached there: {why}. "
                     + "Check its line before you restart a member.");
+        // The member itself tells where it listens: a firewall may close its client port to this machine.
+        foreach (var server in joining.Select(static it => it.Member))
+            if (status.Members.FirstOrDefault(listed => listed.Id == server.Id.Value)?.Host is { Clients: { } bound } host
+                && !MemberListPorts.IsBoundAt(bound, server.ClientAddress))
+                return new($"Member {server.Id} has the client address {server.ClientAddress} now, but does not listen there yet."
+                    + string.Concat((host.Problems ?? []).Select(static problem => $" {problem}")));
         return null;
     }
 

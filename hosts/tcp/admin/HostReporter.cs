@@ -5,7 +5,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Reports on the disks, certificates and ports of this server. The kernel passes that on to members that ask.</summary>
 internal sealed class HostReporter(
     DataFolder folder, DiskFiles disk, FileReloader files, RebindableListener[] ports, PeerLinks? links, Mailbox<QueuedInput> mailbox,
-    ServerOptions options)
+    ServerOptions options, ServerListeners listeners)
 {
     private const long MiB = 1 << 20;
 
@@ -34,7 +34,7 @@ internal sealed class HostReporter(
             var closed = ports.Select(static port => port.Problem).OfType<string>();
             return new(free / MiB * MiB, files.FirstExpiry,
                 [.. FolderProblems(), .. closed, .. links?.Problems ?? [], .. setAside, .. files.Warnings()],
-                options.Settings.Priority, SharedSettings.Of(options, files.Values));
+                options.Settings.Priority, SharedSettings.Of(options, files.Values), listeners.BoundClients);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

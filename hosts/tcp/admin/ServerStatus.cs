@@ -131,9 +131,10 @@ internal sealed record MemberStatus
 /// <param name="Problems">What is wrong with its files and ports, and what to do; null for nothing.</param>
 /// <param name="Priority">Its priority for the leadership.</param>
 /// <param name="Settings">Its <see cref="SharedSettings"/>. They contain hashes of secrets, so only members get them.</param>
+/// <param name="Clients">Its <see cref="ServerListeners.BoundClients"/>.</param>
 internal sealed record HostStatus(
     long FreeBytes, DateTimeOffset? CertificateExpires, IReadOnlyList<string>? Problems, int Priority = 0,
-    Dictionary<string, string>? Settings = null);
+    Dictionary<string, string>? Settings = null, string? Clients = null);
 
 /// <summary>The requests of a server's clients in a short time.</summary>
 internal sealed record TrafficSample

@@ -22,6 +22,12 @@ internal static class MemberListPorts
             ? Listed(configured, ServerLine.IsAny(address.Host) ? null : address.Host, address.Port, own)
             : options.Clients;
 
+    /// <summary>Whether <see cref="ServerListeners.BoundClients"/> is the client address of a server line.</summary>
+    public static bool IsBoundAt(string bound, string listed) =>
+        !PeerAddress.TryParse(listed, out var address) || (ServerLine.IsAny(address.Host)
+            ? bound.EndsWith($":{address.Port}", StringComparison.Ordinal)
+            : IsSame(bound, new ListenAddress(address.Host, address.Port, "").ToString()));
+
     /// <summary>Whether another member uses a port, for clients or for members.</summary>
     public static bool IsUsedByAnother(ServerOptions options, MemberList list, int port) =>
         list.Members.Any(member => member.Id != options.Settings.Id

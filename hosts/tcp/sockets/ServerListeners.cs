@@ -41,6 +41,9 @@ internal sealed class ServerListeners : IDisposable
     /// <summary>The address on which the port for clients without TLS listens; null while there is none.</summary>
     public IPAddress? PlainClients => _clients?.Address;
 
+    /// <summary>That port as host:port; empty while it is not bound, and null if the server has none.</summary>
+    public string? BoundClients => _clients is null ? null : _clients.Bound?.ToString() ?? "";
+
     /// <summary>The listeners that the server has.</summary>
     public IEnumerable<RebindableListener> All => new[] { _peers, _clients, _secureClients }.OfType<RebindableListener>();
 

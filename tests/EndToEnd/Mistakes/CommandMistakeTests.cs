@@ -62,6 +62,16 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_running_member_gets_a_client_address_that_it_cannot_open()
+    {
+        var line = $"server.3={_operator[3].Address};192.0.2.1:{ServerProcess.FreePort()}";
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "members", "add", line, "--wait", "2")).Errors
+            .Contains("does not listen there yet. This machine has no address 192.0.2.1", StringComparison.Ordinal));
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[3].Line, "--wait", "120")).Code);
+        await _operator.Recovers(at: 1);
+    }
+
+    [Fact]
     public async Task A_member_with_a_wrong_address_is_restarted()
     {
         var line = $"server.3=192.0.2.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
