@@ -68,10 +68,15 @@ internal sealed class HostReporter(
         {
             return [e.Message];
         }
-        return disk.FindLost() is not { } path ? [] :
-        [
-            $"{path} was deleted or moved while the server uses it. If it was moved, move it back. Otherwise make a backup "
-            + "(quorate snapshot), restart this server before any other, and do what its log and quorate status say.",
-        ];
+        if (disk.FindLost() is { } path)
+            return
+            [
+                $"{path} was deleted or moved while the server uses it. If it was moved, move it back. Otherwise make a backup "
+                + "(quorate snapshot), restart this server before any other, and do what its log and quorate status say.",
+            ];
+        if (options.Peers?.KeepsId?.Invoke() != false)
+            return [];
+        var (id, file) = (options.Settings.Id, DataFolder.Quoted(Path.Combine(folder.Path, "myid")));
+        return [$"{file} is missing, unreadable or changed, so a restart would fail. As the user of the server, run: echo {id} > {file}"];
     }
 }

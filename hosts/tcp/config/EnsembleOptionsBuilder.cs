@@ -86,7 +86,7 @@ internal sealed class EnsembleOptionsBuilder
     }
 
     /// <summary>Builds the options of the links with the other members.</summary>
-    public PeerOptions Build()
+    public PeerOptions Build(string dataDir)
     {
         var own = Own!;
         return new()
@@ -98,7 +98,20 @@ internal sealed class EnsembleOptionsBuilder
             DialsPlain = !IsEncrypted,
             VerifyHostNames = VerifyHostNames,
             Insecure = Insecure,
+            KeepsId = () => KeepsId(dataDir),
         };
+    }
+
+    private bool KeepsId(string dataDir)
+    {
+        try
+        {
+            return OwnLine(dataDir, static (_, _) => { }) == Own;
+        }
+        catch (StartRefusedException)
+        {
+            return false;
+        }
     }
 
     private void CheckLines()

@@ -21,6 +21,9 @@ public sealed record PeerOptions
     /// <summary>Whether this member connects without TLS, and uses <see cref="Tls"/> only for members that connect with it.</summary>
     internal bool DialsPlain { get; init; }
 
+    /// <summary>Reads myid again, and returns whether a restart would find the same id; null if the application sets the id.</summary>
+    internal Func<bool>? KeepsId { get; init; }
+
     /// <summary>Whether a member's certificate must match the host in its server line (ssl.quorum.hostnameVerification).</summary>
     public bool VerifyHostNames { get; init; } = true;
 

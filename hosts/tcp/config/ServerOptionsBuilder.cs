@@ -97,7 +97,7 @@ internal sealed class ServerOptionsBuilder
             Tls = hasTls ? BuildTls() : null,
             Sasl = BuildSasl(),
             DigestFile = DigestFile,
-            Peers = Ensemble.HasPeers ? Ensemble.Build() : null,
+            Peers = Ensemble.HasPeers ? Ensemble.Build(dataDir) : null,
             ListenBacklog = Backlog,
             AuditsRequests = Audit,
             Recording = RecordingBytes == 0

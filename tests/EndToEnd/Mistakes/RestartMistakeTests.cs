@@ -44,6 +44,18 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_myid_of_a_running_member_is_deleted_or_changed()
+    {
+        foreach (var text in (string?[])[null, "2"])
+        {
+            _operator[3].MyId = text;
+            await _operator.Reads(at: 1, "so a restart would fail. As the user of the server, run: echo 3 > ");
+            _operator[3].MyId = "3";
+            await _operator.Recovers(at: 1);
+        }
+    }
+
+    [Fact]
     public async Task The_volume_of_a_member_is_not_mounted()
     {
         _operator[3].Data = Directory.CreateDirectory(_operator[3].Files["mount point"]).FullName;
