@@ -49,6 +49,7 @@ internal static class MemberFolder
             return Directory.Exists(here) || !Directory.Exists(Installed) ? (here, null) : Read(Path.Combine(Installed, ConfigName));
         }
         var config = File.Exists(place) ? place : Path.Combine(place, ConfigName);
+        PrivateFiles.RefuseForeignLink(config);
         return File.Exists(config) ? Read(config) : (place, null);
     }
 

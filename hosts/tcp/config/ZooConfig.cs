@@ -139,7 +139,9 @@ public sealed class ZooConfig
 
     private void AddPairs(string path)
     {
-        using var text = new StreamReader(path);
+        // Only the caller can have put a pipe there, as in: quorate serve <(...)
+        var isOfCaller = path is "/dev/stdin" or "/dev/null" || Path.GetDirectoryName(path) is "/dev/fd" or "/proc/self/fd";
+        using var text = new StringReader(isOfCaller ? File.ReadAllText(path) : ConfigValue.ReadText(path));
         foreach (var (key, value, line) in PropertiesFile.Read(text))
             Add(key, value, $"{path}:{line}");
     }

@@ -48,7 +48,7 @@ internal sealed class ZooKeeperFiles
     {
         try
         {
-            using var text = new StreamReader(config);
+            using var text = new StringReader(ConfigValue.ReadText(config));
             return PropertiesFile.Read(text);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)

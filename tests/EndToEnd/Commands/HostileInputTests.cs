@@ -101,6 +101,27 @@ public sealed class HostileInputTests : IDisposable
         Assert.Null(DataFolder.HolderOf(_folder.Path));
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task A_pipe_in_the_place_of_a_configuration_is_refused()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var shell = Shell($"mkfifo {_folder["zoo.cfg"]}");
+        await shell.WaitForExitAsync(cancel);
+        var config = _folder.Write("static.cfg", $"dynamicConfigFile={_folder["zoo.cfg"]}");
+        foreach (var command in (string[][])[["status", _folder.Path], ["serve", _folder["zoo.cfg"]], ["serve", config]])
+            Assert.Contains("is a pipe", (await QuorateProcess.Run(cancel, command)).Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_link_of_another_user_in_the_place_of_a_configuration_is_refused()
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "needs root");
+        File.CreateSymbolicLink(_folder["zoo.cfg"], _folder.Write("victim", "dataDir=/elsewhere"));
+        using var shell = Shell($"chown -h 65534 {_folder["zoo.cfg"]}");
+        await shell.WaitForExitAsync(Cancel);
+        Assert.Contains("zoo.cfg is a link", (await QuorateProcess.Run(Cancel, "status", _folder.Path)).Errors, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void An_import_follows_no_link_among_the_files_of_ZooKeeper()
     {
