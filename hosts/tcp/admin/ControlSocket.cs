@@ -47,6 +47,7 @@ internal sealed class ControlSocket : IDisposable
         _socket.Bind(place.Endpoint);
         if (!OperatingSystem.IsWindows())
             File.SetUnixFileMode(place.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        FolderAccess.Inherit(place.Path);
         _socket.Listen(Backlog);
         _ = Accept();
     }

@@ -23,6 +23,8 @@ internal readonly partial struct FileStatus
 
     public bool IsRegular => _mode >> TypeShift == Regular;
 
+    public bool IsSocket => _mode >> TypeShift == Socket;
+
     public bool IsStream => _mode >> TypeShift is Pipe or CharacterDevice or Socket;
 
     /// <summary>The user of this process. Not supported on Windows.</summary>

@@ -40,10 +40,11 @@ internal static partial class FolderAccess
     {
         var parent = Path.GetDirectoryName(Path.GetFullPath(path))!;
         if (FileStatus.Of(parent) is not { } folder || FileStatus.Of(path, followsLink: false) is not { } own
-            || own is not ({ IsFolder: true } or { IsRegular: true, Links: 1 }) || own.Owner != FileStatus.User())
+            || own is not ({ IsFolder: true } or { IsRegular: true, Links: 1 } or { IsSocket: true, Links: 1 })
+            || own.Owner != FileStatus.User())
             return;
         var isHandedOver = own.Owner == Root && folder.Owner != Root && !IsPlanted(parent, folder.Owner);
-        var isOfGroup = IsOfGroup(parent);
+        var isOfGroup = !own.IsSocket && IsOfGroup(parent);   // the next server makes its own socket
         if (isHandedOver || isOfGroup)
             _ = ChangeOwner(path, isHandedOver ? folder.Owner : Unchanged, folder.Group);
         if (isOfGroup)

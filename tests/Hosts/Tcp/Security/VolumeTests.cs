@@ -42,6 +42,14 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
+    public async Task The_owner_of_a_folder_can_use_the_socket_of_a_server_that_root_runs_there()
+    {
+        await Shell("install -d -o 1234 -g 1234 -m 700 server server/data");
+        await using var server = await RunningServer.Start(_folder["server/data"], Cancel);
+        Assert.Equal("1234 600", await Shell("stat -c '%u %a' server/data/quorate.sock"));
+    }
+
+    [Fact]
     public async Task A_member_in_the_private_folder_of_another_user_names_the_command_that_corrects_it()
     {
         File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=data", "server.1=127.0.0.1:1:2;3", "server.2=127.0.0.1:4:5;6"]);
