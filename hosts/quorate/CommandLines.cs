@@ -31,6 +31,11 @@ internal static class CommandLines
             await Console.Error.WriteLineAsync($"quorate: {e.Message}");
             return Refused;
         }
+        catch (ArgumentException e) when (e.ParamName == "path" && parsed.Tokens.Any(static token => token.Value.Length == 0))
+        {
+            await Console.Error.WriteLineAsync("quorate: An argument is empty. Name a file or a folder in its place.");
+            return parsed.CommandResult.Command.Name == Simulate.Name ? Simulate.Refused : Refused;
+        }
         catch (Exception e)
         {
             // A forged file has correct checksums, so it can break any assumption of the code that loads it.

@@ -103,8 +103,7 @@ internal static class Serve
     /// <exception cref="StartRefusedException">The configuration is wrong.</exception>
     public static ServerOptions Configure(string? file, List<(string Key, string Value, string? Option)> given, bool ignoresJvm = false)
     {
-        var section = new ConfigurationBuilder().AddJsonFile(Path.GetFullPath(SettingsName), optional: true).Build()
-            .GetSection(ZooConfig.Section);
+        var section = ReadSettings(Path.GetFullPath(SettingsName));
         var config = new ZooConfig();
         if (file is not null)
             config.AddFile(file);
@@ -115,5 +114,18 @@ internal static class Serve
         foreach (var (key, value, option) in given)
             config.AddOption(key, value, option);
         return config.Build();
+    }
+
+    private static IConfigurationSection ReadSettings(string path)
+    {
+        PrivateFiles.RefuseForeignLink(path);
+        try
+        {
+            return new ConfigurationBuilder().AddJsonFile(path, optional: true).Build().GetSection(ZooConfig.Section);
+        }
+        catch (InvalidDataException e)
+        {
+            throw new StartRefusedException($"{path} is malformed: {e.GetBaseException().Message} Correct or remove the file.", e);
+        }
     }
 }

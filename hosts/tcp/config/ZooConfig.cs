@@ -192,7 +192,8 @@ public sealed class ZooConfig
     private void Ignore(ConfigValue value)
     {
         _ignored.Add(value);
-        var meant = KeyLike(value.Key);
+        // ZooKeeper has keys with enable, and keys with enabled.
+        var meant = KeyLike(value.Key) ?? KeyLike(value.Key is [.. var stem, 'd' or 'D'] ? stem : value.Key + "d");
         if (meant is not null && ProtectiveKeys.Tightens(meant, value) && !_values.Exists(other => other.Key == meant))
             throw value.Refused($"the key is spelled {meant}. Correct it, or the server would run without this protection");
         if (IgnoredKeys.Reason(value.Key) is { } reason)

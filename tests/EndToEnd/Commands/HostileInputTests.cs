@@ -195,6 +195,17 @@ public sealed class HostileInputTests : IDisposable
         Assert.Equal(code, shell.ExitCode);
     }
 
+    [Theory]
+    [InlineData("inspect ''", "An argument is empty"), InlineData("serve", "appsettings.json is malformed")]
+    public async Task A_mistake_of_the_operator_is_not_called_a_bug(string line, string words)
+    {
+        _folder.Write("appsettings.json", "{");
+        using var shell = Shell($"cd {_folder.Path} && \"$@\" {line}");
+        Assert.Contains(words, await shell.StandardError.ReadToEndAsync(Cancel), StringComparison.Ordinal);
+        await shell.WaitForExitAsync(Cancel);
+        Assert.Equal(1, shell.ExitCode);
+    }
+
     [Fact]
     public async Task No_output_replaces_a_file_of_a_server()
     {

@@ -41,6 +41,8 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(Three + "peerSecretFile=/s", "spelled quorate.peerSecretFile")]
     [InlineData("-Dzookeeper.sessionRequireClientSASLAuth=true", "without -D")]
     [InlineData("export SERVER_JVMFLAGS=\"-Xmx1g -Dzookeeper.audit.enable=true\"", "without -D")]
+    [InlineData("audit.enabled=true", "spelled audit.enable.")]
+    [InlineData("enforce.auth.enable=true", "spelled enforce.auth.enabled")]
     [InlineData("closed=true", "spelled quorate.closed")]
     [InlineData("admin.enableServer=true\nadmin.needClientAuth=true", "admin.enableServer=false")]
     [InlineData(Prometheus + "metricsProvider.httpsPort=7443", "Set metricsProvider.httpPort")]
