@@ -31,9 +31,8 @@ internal sealed class HostReporter(
         {
             var free = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace);
             var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
-            var closed = ports.Select(static port => port.Problem).OfType<string>();
-            return new(free / MiB * MiB, files.FirstExpiry,
-                [.. FolderProblems(), .. closed, .. links?.Problems ?? [], .. setAside, .. files.Warnings()],
+            var unusable = ports.Select(static port => port.Problem).Prepend(FolderProblem()).OfType<string>();
+            return new(free / MiB * MiB, files.FirstExpiry, [.. unusable, .. links?.Problems ?? [], .. setAside, .. files.Warnings()],
                 options.Settings.Priority, SharedSettings.Of(options, files.Values), listeners.BoundClients);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -57,7 +56,7 @@ internal sealed class HostReporter(
     }
 
     /// <summary>Finds what a server with open files does not notice until it needs a new file, or starts again.</summary>
-    private string[] FolderProblems()
+    private string? FolderProblem()
     {
         try
         {
@@ -66,17 +65,13 @@ internal sealed class HostReporter(
         }
         catch (StartRefusedException e)
         {
-            return [e.Message];
+            return e.Message;
         }
         if (disk.FindLost() is { } path)
-            return
-            [
-                $"{path} was deleted or moved while the server uses it. If it was moved, move it back. Otherwise make a backup "
-                + "(quorate snapshot), restart this server before any other, and do what its log and quorate status say.",
-            ];
-        if (options.Peers?.KeepsId?.Invoke() != false)
-            return [];
+            return $"{path} was deleted or moved while the server uses it. If it was moved, move it back. Otherwise make a backup "
+                + "(quorate snapshot), restart this server before any other, and do what its log and quorate status say.";
         var (id, file) = (options.Settings.Id, DataFolder.Quoted(Path.Combine(folder.Path, "myid")));
-        return [$"{file} is missing, unreadable or changed, so a restart would fail. As the user of the server, run: echo {id} > {file}"];
+        return options.Peers?.KeepsId?.Invoke() != false ? null
+            : $"{file} is missing, unreadable or changed, so a restart would fail. As the user of the server, run: echo {id} > {file}";
     }
 }

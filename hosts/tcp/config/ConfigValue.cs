@@ -87,7 +87,7 @@ internal sealed record ConfigValue(string Key, string Value, string Origin)
         : new FileInfo(path) is { Exists: true, Length: > 64 << 20 } ? throw new IOException("It is larger than 64 MiB.")
         : File.ReadAllBytes(path);
 
-    /// <summary>Reads the text of a file like <see cref="ReadBytes"/>.</summary>
+    /// <inheritdoc cref="ReadBytes"/>
     public static string ReadText(string path)
     {
         using var reader = new StreamReader(new MemoryStream(ReadBytes(path)));

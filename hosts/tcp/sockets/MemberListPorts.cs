@@ -24,9 +24,8 @@ internal static class MemberListPorts
 
     /// <summary>Whether <see cref="ServerListeners.BoundClients"/> is the client address of a server line.</summary>
     public static bool IsBoundAt(string bound, string listed) =>
-        !PeerAddress.TryParse(listed, out var address) || (ServerLine.IsAny(address.Host)
-            ? bound.EndsWith($":{address.Port}", StringComparison.Ordinal)
-            : IsSame(bound, new ListenAddress(address.Host, address.Port, "").ToString()));
+        !PeerAddress.TryParse(listed, out var address) || IsSame(bound, address.ToString())
+        || (ServerLine.IsAny(address.Host) && bound.EndsWith($":{address.Port}", StringComparison.Ordinal));
 
     /// <summary>Whether another member uses a port, for clients or for members.</summary>
     public static bool IsUsedByAnother(ServerOptions options, MemberList list, int port) =>

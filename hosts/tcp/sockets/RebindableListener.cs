@@ -34,8 +34,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     /// <summary>The address on which the port listens; null while it is not bound.</summary>
     public IPAddress? Address => Volatile.Read(ref _current)?.Local.Address;
 
-    /// <summary>The host and port as they were asked for; null while no port is bound.</summary>
-    public ListenAddress? Bound => Volatile.Read(ref _current) is null ? null : Volatile.Read(ref _address);
+    /// <summary>The bound port as host:port, with the host as it was asked for; empty while there is none.</summary>
+    public string Bound => Volatile.Read(ref _current) is null ? "" : $"{Volatile.Read(ref _address)}";
 
     /// <summary>Why the wanted port is not bound; null if it is.</summary>
     public string? Problem { get; private set; }

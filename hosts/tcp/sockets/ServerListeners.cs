@@ -42,7 +42,7 @@ internal sealed class ServerListeners : IDisposable
     public IPAddress? PlainClients => _clients?.Address;
 
     /// <summary>That port as host:port; empty while it is not bound, and null if the server has none.</summary>
-    public string? BoundClients => _clients is null ? null : _clients.Bound?.ToString() ?? "";
+    public string? BoundClients => _clients?.Bound;
 
     /// <summary>The listeners that the server has.</summary>
     public IEnumerable<RebindableListener> All => new[] { _peers, _clients, _secureClients }.OfType<RebindableListener>();
