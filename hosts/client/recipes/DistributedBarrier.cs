@@ -51,8 +51,8 @@ public sealed class DistributedBarrier
     }, cancellationToken));
 
     /// <summary>
-    /// Waits until the barrier is lifted. Returns only after a server has reported that the znode does not exist, whatever event ended the
-    /// wait (simulation/docs/incidents.md#s-54-barrier-passed-on-an-unrelated-event).
+    /// Waits until the barrier is lifted. Returns only after a server has reported that the znode does not exist. An event alone is not
+    /// enough (simulation/docs/incidents.md#s-54-barrier-passed-on-an-unrelated-event).
     /// </summary>
     /// <exception cref="SessionExpiredException">The session of a <see cref="ZooClient"/> has ended.</exception>
     public ValueTask WaitAsync(CancellationToken cancellationToken = default) => new(_sessions.Run(async client =>
