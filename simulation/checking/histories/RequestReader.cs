@@ -126,8 +126,8 @@ internal static class RequestReader
     private static Request.Malformed? FaultOfCreate(OpCode op, JuteReader ahead)
     {
         var create = CreateRequest.Read(ref ahead, op);
-        return ahead.Failed || create.Flags is < 0 or > 4 ? new(OpCode.Multi, TakesZxid: true)
-            : create.Acl.IsNull ? new(OpCode.Multi) : null;
+        return !ahead.Failed && create.Acl.IsNull && create.Flags is >= 0 and <= 6 ? new(OpCode.Multi)
+            : ahead.Failed || create.Flags is < 0 or > 4 ? new(OpCode.Multi, TakesZxid: true) : null;
     }
 
     private static Request.SetWatches SetWatches(OpCode op, scoped ref JuteReader reader)
