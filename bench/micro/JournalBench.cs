@@ -37,14 +37,14 @@ public class JournalBench
 
     /// <summary>Appends a batch, which leads to one write and one flush. The time is for each entry.</summary>
     [Benchmark(OperationsPerInvoke = BatchEntries)]
-    public LogIndex AppendAndSubmit()
+    public ulong AppendAndSubmit()
     {
         Append(BatchEntries);
         _journal.Submit(_now, _effects);
         for (var i = 0; i < _effects.Count; i++)
             _journal.Completed(_effects[i].Ticket, DiskOutcome.Done);
         _effects.Clear();
-        return _journal.FlushedIndex;
+        return _journal.FlushedIndex.Value;
     }
 
     [GlobalSetup(Target = nameof(Recover))]

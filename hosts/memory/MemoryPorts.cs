@@ -19,6 +19,4 @@ internal readonly struct MemoryPorts(MemoryMember member) : IPorts, IClientPorts
     public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => member.Disk(request, bytes);
 
     public void Deliver(ScheduledConnection? connection, in Input input) => member.Deliver(in input);
-
-    public bool TryBeginSasl(ScheduledConnection connection, ReadOnlySpan<byte> frame) => false;
 }

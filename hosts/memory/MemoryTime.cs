@@ -6,6 +6,8 @@ namespace Quorate.Hosts.Memory;
 /// <summary>The clock of an in-memory server: the system's clock, or one that advances only on request.</summary>
 public abstract class MemoryTime
 {
+    private protected MemoryTime() { }
+
     /// <summary>The system's clock.</summary>
     public static MemoryTime Real { get; } = new RealTime();
 

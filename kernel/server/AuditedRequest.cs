@@ -1,7 +1,7 @@
 namespace Quorate.Kernel;
 
 /// <summary>A request of a client with its outcome, for an audit log. Its spans are valid only during the call.</summary>
-public readonly ref struct AuditedRequest
+internal readonly ref struct AuditedRequest
 {
     /// <summary>The address and port of the client, in UTF-8; empty for the server, and for a write from before a restart.</summary>
     public required ReadOnlySpan<byte> Endpoint { get; init; }

@@ -1,7 +1,7 @@
 namespace Quorate.Kernel;
 
 /// <summary>The inputs that still wait in a host at the end of a batch.</summary>
-public enum BacklogState : byte
+internal enum BacklogState : byte
 {
     /// <summary>No input waits.</summary>
     Empty,

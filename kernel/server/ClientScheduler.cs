@@ -14,7 +14,7 @@ public interface IClientPorts
     /// Begins to evaluate a frame if it is a sasl packet. Pass the result to <see cref="ClientScheduler{TPorts}.SaslEvaluated"/> later.
     /// </summary>
     /// <returns>False if the frame is something else, cannot be read, or the host has no SASL. Then the server handles it.</returns>
-    bool TryBeginSasl(ScheduledConnection connection, ReadOnlySpan<byte> frame);
+    internal bool TryBeginSasl(ScheduledConnection connection, ReadOnlySpan<byte> frame) => false;
 }
 
 /// <summary>
@@ -81,7 +81,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     }
 
     /// <summary>Delivers the <see cref="SaslStep"/> for a sasl packet, and continues with the frames behind it.</summary>
-    public void SaslEvaluated(ScheduledConnection connection, ReadOnlySpan<byte> step)
+    internal void SaslEvaluated(ScheduledConnection connection, ReadOnlySpan<byte> step)
     {
         connection.AwaitsSasl = false;
         Deliver(connection, InputKind.ClientSasl, step);

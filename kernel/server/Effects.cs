@@ -78,7 +78,7 @@ public sealed class Effects
     public ref readonly Effect this[int position] => ref _effects[position];
 
     /// <summary>The arena that holds the bytes of the effects.</summary>
-    public Arena Arena { get; } = new(initial: 4096, kept: 8 << 20);
+    internal Arena Arena { get; } = new(initial: 4096, kept: 8 << 20);
 
     /// <summary>A writer at the end of the arena; <see cref="Reply(ConnectionId, int)"/> turns the written bytes into an effect.</summary>
     internal JuteWriter Writer => new(Arena);

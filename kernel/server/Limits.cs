@@ -151,7 +151,7 @@ public sealed record Limits
     /// Bytes of entries that are acknowledged but not flushed, if <see cref="Settings.FlushBeforeReply"/> is false. Beyond it, replies wait
     /// for the disk.
     /// </summary>
-    public long UnflushedBytes { get; init; } = 16L << 20;
+    internal long UnflushedBytes { get; init; } = 16L << 20;
 
     /// <summary>Bytes of recent entries kept in memory. The oldest applied entries are dropped.</summary>
     public int LogRingBytes { get; init; } = 16 << 20;
@@ -163,12 +163,12 @@ public sealed record Limits
     public int PeerFrameBytes { get; init; } = 2 << 20;
 
     /// <summary>Unacknowledged append frames per follower. At the limit, the leader waits for the follower.</summary>
-    public int InflightFrames { get; init; } = 64;
+    internal int InflightFrames { get; init; } = 64;
 
     /// <summary>
     /// Bytes of unacknowledged entries per follower, and of forwarded proposals per follower that are not yet in the leader's log.
     /// </summary>
-    public int InflightBytes { get; init; } = 8 << 20;
+    internal int InflightBytes { get; init; } = 8 << 20;
 
     /// <summary>
     /// The number of recent entries kept in memory. A few hundred small entries that the leader appends itself may exceed it.
@@ -252,10 +252,10 @@ public sealed record Limits
     public int MultiOperations { get; init; } = int.MaxValue;
 
     /// <summary>Bytes of a snapshot on their way to the disk, or to another member. At the limit, the snapshot waits.</summary>
-    public int SnapshotBytesInFlight { get; init; } = 4 << 20;
+    internal int SnapshotBytesInFlight { get; init; } = 4 << 20;
 
     /// <summary>The last value of the zxid counter. The next entry needs a new term.</summary>
-    public uint ZxidCounter { get; init; } = uint.MaxValue;
+    internal uint ZxidCounter { get; init; } = uint.MaxValue;
 
     /// <summary>
     /// The value with which the sequence counter of a new container begins. It is not replicated, so only the simulator sets it: equally
@@ -265,7 +265,7 @@ public sealed record Limits
 
     /// <summary>Checks that the limits are valid and consistent.</summary>
     /// <exception cref="ArgumentException">A limit is invalid or contradicts another. The message names it.</exception>
-    public Limits Validated()
+    internal Limits Validated()
     {
         Demand(FrameBytes is >= 1024 and <= FrameBytesMax, "FrameBytes must be 1024 to 268435456");
         Demand(LogRingBytes >= 4L * FrameBytes, "LogRingBytes must hold at least four frames of FrameBytes");

@@ -4,4 +4,4 @@ namespace Quorate.Kernel;
 /// <param name="Members">The members by ascending id, including a member that is being removed.</param>
 /// <param name="IsReconfigured">Whether a reconfig has changed the members. Afterwards the list determines the addresses; before, the
 /// configuration does.</param>
-public sealed record MemberList(IReadOnlyList<EnsembleMember> Members, bool IsReconfigured);
+internal sealed record MemberList(IReadOnlyList<EnsembleMember> Members, bool IsReconfigured);

@@ -20,6 +20,6 @@ public interface IPorts
     /// <summary>Stops or resumes reading from a connection.</summary>
     void Throttle(ConnectionId connection, bool hold);
 
-    /// <summary>Starts a disk request of any of the five kinds. It completes later with <see cref="InputKind.DiskDone"/>.</summary>
+    /// <summary>Starts a disk request of any of the six kinds. It completes later with <see cref="InputKind.DiskDone"/>.</summary>
     void Disk(in Effect request, ReadOnlySpan<byte> bytes);
 }

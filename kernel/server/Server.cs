@@ -120,7 +120,7 @@ public sealed class Server : IReplica
     /// <summary>
     /// The members as recorded in the log; null while this server belongs to no ensemble. Each change creates a new object.
     /// </summary>
-    public MemberList? MemberList => _contacts.MemberList;
+    internal MemberList? MemberList => _contacts.MemberList;
 
     /// <summary>
     /// The servers that this server connects to. A member with several possible addresses is listed several times. Each change creates a
@@ -137,13 +137,13 @@ public sealed class Server : IReplica
     internal EnsembleReport ReportEnsemble() => _context.IsRecovered ? _reporter.Report() : new() { Id = _context.Settings.Id };
 
     /// <summary>The number of open client connections.</summary>
-    public int ConnectionCount => _context.Front?.ConnectionCount ?? 0;
+    internal int ConnectionCount => _context.Front?.ConnectionCount ?? 0;
 
     /// <summary>The number of znodes, system nodes included.</summary>
-    public int ZnodeCount => _context.Machine.Tree.Count;
+    internal int ZnodeCount => _context.Machine.Tree.Count;
 
     /// <summary>The number of open sessions.</summary>
-    public int SessionCount => _context.Machine.Sessions.Count;
+    internal int SessionCount => _context.Machine.Sessions.Count;
 
     /// <summary>The number of open sessions whose passwords everybody can compute: imported ones, and those of a probation.</summary>
     internal int GuessableSessionCount => _context.Machine.Sessions.Guessable;
@@ -152,7 +152,7 @@ public sealed class Server : IReplica
     internal bool WritesAreStopped => _context.Machine.WritesAreStopped;
 
     /// <summary>The backup that an operator has requested.</summary>
-    public OnlineBackup Backup { get; }
+    internal OnlineBackup Backup { get; }
 
     // For the checks of the simulator.
     internal Machine Machine => _context.Machine;

@@ -48,7 +48,7 @@ public sealed record Settings
     /// <summary>
     /// The largest adaptive election timeout, reached when machines, disks or the network are slow: eight times the configured value.
     /// </summary>
-    public TimeSpan ElectionTimeoutMax => 8 * ElectionTimeout;
+    internal TimeSpan ElectionTimeoutMax => 8 * ElectionTimeout;
 
     /// <summary>
     /// The time without a leader after which a member closes its client connections, so that clients try another member. It must be longer
@@ -132,13 +132,13 @@ public sealed record Settings
     public string? SuperX509 { get; init; }
 
     /// <summary>Whether clients can authenticate with SASL. If so, access control lists may contain sasl identities.</summary>
-    public bool SaslEnabled { get; init; }
+    internal bool SaslEnabled { get; init; }
 
     /// <summary>The sasl identities with superuser rights.</summary>
-    public IReadOnlyList<string> SuperSasl { get; init; } = [];
+    internal IReadOnlyList<string> SuperSasl { get; init; } = [];
 
     /// <summary>Whether a client whose SASL exchange fails is served without a sasl identity, unless that is required.</summary>
-    public bool ServesAfterFailedSasl { get; init; }
+    internal bool ServesAfterFailedSasl { get; init; }
 
     /// <summary>The hash of the digest scheme: SHA1 (ZooKeeper's default), SHA256 or SHA512.</summary>
     public string DigestAlgorithm { get; init; } = "SHA1";
@@ -159,19 +159,19 @@ public sealed record Settings
     public IReadOnlyList<string> FourLetterWordsAllowed { get; init; } = ["srvr"];
 
     /// <summary>The version reported by srvr, stat, mntr and envi. Clients parse its leading digits.</summary>
-    public string Version { get; init; } = "3.9.5-quorate";
+    internal string Version { get; init; } = "3.9.5-quorate";
 
     /// <summary>The output lines of the four-letter word conf, as key=value.</summary>
-    public IReadOnlyList<string> ConfLines { get; init; } = [];
+    internal IReadOnlyList<string> ConfLines { get; init; } = [];
 
     /// <summary>The output lines of the four-letter word envi after zookeeper.version, as key=value.</summary>
-    public IReadOnlyList<string> EnviLines { get; init; } = [];
+    internal IReadOnlyList<string> EnviLines { get; init; } = [];
 
     /// <summary>
     /// The time until which new sessions get the passwords that ZooKeeper accepts, so that they survive an export. Everybody can compute
     /// them. The clock and the setting of the leader count.
     /// </summary>
-    public WallTime ProbationEnd { get; init; }
+    internal WallTime ProbationEnd { get; init; }
 
     /// <summary>Whether the server begins by following ZooKeeper, on a folder that was imported for that.</summary>
     internal bool FollowsZooKeeper { get; init; }
@@ -181,7 +181,7 @@ public sealed record Settings
 
     /// <summary>Checks that the settings are valid and consistent.</summary>
     /// <exception cref="ArgumentException">A setting is invalid or contradicts another. The message names it.</exception>
-    public Settings Validated()
+    internal Settings Validated()
     {
         Demand(Id.Value >= 1, "Id must be 1 to 255");
         Demand(Priority is >= 0 and <= 7, "Priority must be 0 to 7");

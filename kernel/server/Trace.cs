@@ -25,7 +25,7 @@ public interface ITrace
     void Note(NoteLevel level, ulong subject, string text);
 
     /// <summary>Whether <see cref="Applied"/> is called. It costs a digest of the state for each entry.</summary>
-    bool SeesEntries => false;
+    internal bool SeesEntries => false;
 
     /// <summary>Reports a new role, term or leader of this member.</summary>
     /// <param name="role">The role of this member.</param>
@@ -34,41 +34,41 @@ public interface ITrace
     void RoleChanged(Role role, Term term, ServerId leader);
 
     /// <summary>Whether <see cref="Committed"/> is called.</summary>
-    bool SeesCommits => false;
+    internal bool SeesCommits => false;
 
     /// <summary>
     /// Reports that this member knows an entry to be committed: once per entry, in order, with the chained checksum after it.
     /// </summary>
-    void Committed(LogIndex index, Term term, ulong chain) { }
+    internal void Committed(LogIndex index, Term term, ulong chain) { }
 
     /// <summary>
     /// Reports that a snapshot up to an entry has replaced the state. Earlier entries that were not applied are never applied by this
     /// member.
     /// </summary>
-    void Installed(LogIndex index, Zxid zxid, Digest digest) { }
+    internal void Installed(LogIndex index, Zxid zxid, Digest digest) { }
 
     /// <summary>
     /// Reports that uncommitted entries after an index were removed from the log, because they contradict the leader's log.
     /// </summary>
-    void Truncated(LogIndex keep) { }
+    internal void Truncated(LogIndex keep) { }
 
     /// <summary>Reports that this leader has decided to close a silent session.</summary>
-    void SessionTimedOut(SessionId session) { }
+    internal void SessionTimedOut(SessionId session) { }
 
     /// <summary>Reports an applied entry.</summary>
-    void Applied(in AppliedEntry entry) { }
+    internal void Applied(in AppliedEntry entry) { }
 
     /// <summary>Whether <see cref="Requested"/> is called.</summary>
-    bool SeesRequests => false;
+    internal bool SeesRequests => false;
 
     /// <summary>
     /// Reports what a client of this member has changed or tried to change, and each read that it was not permitted to make.
     /// </summary>
-    void Requested(in AuditedRequest request) { }
+    internal void Requested(in AuditedRequest request) { }
 }
 
 /// <summary>An applied entry and its result, as seen by one member. Its spans are valid only during the call.</summary>
-public readonly ref struct AppliedEntry
+internal readonly ref struct AppliedEntry
 {
     /// <summary>The index in the log.</summary>
     public required LogIndex Index { get; init; }

@@ -1,3 +1,4 @@
+using System.Reflection;
 using Quorate.Kernel;
 using Quorate.Simulation;
 
@@ -16,13 +17,16 @@ public sealed class SwarmLimitsTests
         nameof(Limits.ListingLines), nameof(Limits.ListingBytes), nameof(Limits.UnflushedBytes),
         // These cannot be smaller than a frame, which the requests of a simulated client rarely fill.
         nameof(Limits.RequestBytesPerConnection), nameof(Limits.RequestBufferBytes),
+        // This is no limit. A scenario has it beside its limits.
+        nameof(Limits.FirstSequenceNumber),
     ];
 
     [Fact]
     public void Some_seed_lowers_each_limit()
     {
         var drawn = Enumerable.Range(1, 2000).Select(static seed => Swarm.Expand((ulong)seed).Limits).ToList();
-        var constant = typeof(Limits).GetProperties().Where(limit => !drawn.Exists(it =>
+        var limits = typeof(Limits).GetProperties(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic);
+        var constant = limits.Where(limit => limit.CanWrite && !drawn.Exists(it =>
             Comparer<object>.Default.Compare(limit.GetValue(it), limit.GetValue(Scenario.SmallLimits)) < 0));
         Assert.Empty(constant.Select(static limit => limit.Name).Except(NotDrawn));
     }

@@ -31,5 +31,8 @@ public sealed record PeerOptions
     public bool Insecure { get; init; }
 
     /// <summary>The largest number of unsent bytes for a member. Above it, the link is closed and restored.</summary>
-    public long UnsentBytesMax { get; init; } = 32 << 20;
+    internal long UnsentBytesMax { get; init; } = 32 << 20;
+
+    /// <summary>Returns the address, and no secret.</summary>
+    public override string ToString() => $"PeerOptions {{ Listen = {Listen} }}";
 }

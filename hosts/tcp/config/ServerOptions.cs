@@ -19,7 +19,7 @@ public sealed record ServerOptions
     public string? DataLogDir { get; init; }
 
     /// <summary>The zoo.cfg from which the options were read, for error messages; null if there was none.</summary>
-    public string? ConfigFile { get; init; }
+    internal string? ConfigFile { get; init; }
 
     /// <summary>The address for clients without encryption; null for none.</summary>
     public ListenAddress? Clients { get; init; } = new("127.0.0.1", 2181, "clientPort");
@@ -64,4 +64,8 @@ public sealed record ServerOptions
 
     /// <summary>Notes about the configuration, for the log.</summary>
     internal IReadOnlyList<ConfigNote> Notes { get; init; } = [];
+
+    /// <summary>Returns the folder and the addresses, and no secret.</summary>
+    public override string ToString() =>
+        $"ServerOptions {{ DataDir = {DataDir}, Clients = {Clients}, SecureClients = {SecureClients}, Peers = {Peers} }}";
 }

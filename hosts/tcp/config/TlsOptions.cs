@@ -57,4 +57,7 @@ public sealed record TlsOptions
 
     /// <summary>Whether clientPort or the peer port accepts connections with and without TLS (portUnification).</summary>
     public bool UnifiesPort { get; init; }
+
+    /// <summary>Returns the files, and no password.</summary>
+    public override string ToString() => $"TlsOptions {{ KeyStore = {KeyStore}, TrustStore = {TrustStore} }}";
 }

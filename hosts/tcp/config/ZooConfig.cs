@@ -16,13 +16,13 @@ namespace Quorate.Hosts.Tcp;
 public sealed class ZooConfig
 {
     /// <summary>The prefix of environment variables.</summary>
-    public const string EnvironmentPrefix = "QUORATE_";
+    internal const string EnvironmentPrefix = "QUORATE_";
 
     /// <summary>The section of appsettings.json.</summary>
     public const string Section = "Quorate";
 
     /// <summary>The key in that section that names a zoo.cfg. That file is read first.</summary>
-    public const string FileKey = "config";
+    internal const string FileKey = "config";
 
     private const string SystemPropertyPrefix = "zookeeper.";
     private const string OwnPrefix = "quorate.";
@@ -82,7 +82,7 @@ public sealed class ZooConfig
 
     /// <summary>Adds the environment variables with the prefix, and the usual one of OpenTelemetry.</summary>
     /// <remarks><see cref="Build"/> then refuses protective settings that are only in options for a JVM, as in SERVER_JVMFLAGS.</remarks>
-    public ZooConfig AddEnvironment(IDictionary variables)
+    internal ZooConfig AddEnvironment(IDictionary variables)
     {
         _variables = variables;
         if (variables[OtlpVariable] is string { Length: > 0 } collector)

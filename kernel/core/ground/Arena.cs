@@ -26,7 +26,7 @@ public sealed class Arena
     }
 
     /// <summary>The number of bytes appended since the last <see cref="Clear"/>.</summary>
-    public int Length { get; private set; }
+    internal int Length { get; private set; }
 
     /// <summary>The size of the array, in bytes.</summary>
     internal int Capacity => _bytes.Length;
@@ -35,13 +35,13 @@ public sealed class Arena
     internal long Appended => _removed + Length;
 
     /// <summary>The bytes of a slice.</summary>
-    public Span<byte> this[Slice slice] => _bytes.AsSpan(slice.Offset, slice.Length);
+    internal Span<byte> this[Slice slice] => _bytes.AsSpan(slice.Offset, slice.Length);
 
     /// <summary>All appended bytes.</summary>
     public ReadOnlySpan<byte> Written => _bytes.AsSpan(0, Length);
 
     /// <summary>Appends a copy of <paramref name="bytes"/>.</summary>
-    public Slice Append(ReadOnlySpan<byte> bytes)
+    internal Slice Append(ReadOnlySpan<byte> bytes)
     {
         var slice = Reserve(bytes.Length);
         bytes.CopyTo(this[slice]);
@@ -49,7 +49,7 @@ public sealed class Arena
     }
 
     /// <summary>Appends <paramref name="length"/> uninitialized bytes. The caller must write all of them.</summary>
-    public Slice Reserve(int length)
+    internal Slice Reserve(int length)
     {
         Invariant.Holds(length >= 0);
         if (_bytes.Length - Length < length)
@@ -60,7 +60,7 @@ public sealed class Arena
     }
 
     /// <summary>Removes all bytes after <paramref name="length"/>.</summary>
-    public void CutTo(int length)
+    internal void CutTo(int length)
     {
         Invariant.Holds(length >= 0 && length <= Length);
         _removed += Length - length;

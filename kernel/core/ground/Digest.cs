@@ -9,7 +9,7 @@ namespace Quorate.Kernel;
 /// <remarks>
 /// Equal sets have equal digests, however they were built. Members use this to compare their trees, and snapshots to verify themselves.
 /// </remarks>
-public readonly record struct Digest(UInt128 Value)
+internal readonly record struct Digest(UInt128 Value)
 {
     /// <summary>The digest of the empty set.</summary>
     public static readonly Digest Empty;

@@ -45,7 +45,7 @@ public readonly record struct Term(uint Value) : IComparable<Term>
 }
 
 /// <summary>The index of an entry in the log. The first entry has index 1; 0 is before the first entry.</summary>
-public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
+internal readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
 {
     /// <summary>The index before the first entry.</summary>
     public static readonly LogIndex Zero;

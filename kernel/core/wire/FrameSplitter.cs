@@ -36,7 +36,7 @@ public struct FrameSplitter(int frameBytesMax)
     public string? Fault { get; private set; }
 
     /// <summary>The required size of a receive buffer in bytes: the largest frame with its length prefix.</summary>
-    public readonly int BufferBytesMax => _max + LengthBytes;
+    internal readonly int BufferBytesMax => _max + LengthBytes;
 
     /// <summary>Finds the next frame or four-letter word in a receive buffer.</summary>
     /// <param name="buffered">The received and not yet consumed bytes, oldest first.</param>

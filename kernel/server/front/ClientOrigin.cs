@@ -34,7 +34,7 @@ public readonly ref struct ClientOrigin
     /// Encodes the identity of an operator, who could as well read the server's files: the super user, who may change the members although
     /// reconfig is disabled.
     /// </summary>
-    public static void WriteOperator(Arena into) => WriteIdentity(into, Schemes.Super, Schemes.LocalOperator);
+    internal static void WriteOperator(Arena into) => WriteIdentity(into, Schemes.Super, Schemes.LocalOperator);
 
     /// <summary>Decodes an origin.</summary>
     internal static ClientOrigin Read(ReadOnlySpan<byte> bytes)

@@ -7,7 +7,7 @@ namespace Quorate.Kernel;
 /// A host that supports SASL keeps the sasl packets of clients, and delivers these steps instead. A host that does not support it delivers
 /// the packets, and the kernel answers them as a ZooKeeper server without SASL does.
 /// </remarks>
-public readonly ref struct SaslStep
+internal readonly ref struct SaslStep
 {
     /// <summary>The xid of the packet.</summary>
     internal int Xid { get; private init; }

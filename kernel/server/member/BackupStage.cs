@@ -1,7 +1,7 @@
 namespace Quorate.Kernel;
 
 /// <summary>The stages of a backup that an operator has requested.</summary>
-public enum BackupStage : byte
+internal enum BackupStage : byte
 {
     /// <summary>No backup was requested.</summary>
     None,

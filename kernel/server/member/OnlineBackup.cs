@@ -10,7 +10,7 @@ namespace Quorate.Kernel;
 /// A read index, as for a client's sync, determines up to where the member must apply entries. A member without a leader refuses a backup,
 /// because it cannot know what it lacks.
 /// </remarks>
-public sealed class OnlineBackup
+internal sealed class OnlineBackup
 {
     private readonly ServerContext _context;
     private readonly ReadIndex _readIndex;

@@ -9,16 +9,16 @@ namespace Quorate.Simulation.Times;
 public readonly record struct TrueTime(long Ticks) : IComparable<TrueTime>
 {
     /// <summary>The beginning of the simulation.</summary>
-    public static readonly TrueTime Start;
+    internal static readonly TrueTime Start;
 
     /// <summary>A time that is never reached.</summary>
-    public static readonly TrueTime Never = new(long.MaxValue);
+    internal static readonly TrueTime Never = new(long.MaxValue);
 
     /// <summary>Returns the later of two times.</summary>
-    public static TrueTime Later(TrueTime a, TrueTime b) => a.Ticks >= b.Ticks ? a : b;
+    internal static TrueTime Later(TrueTime a, TrueTime b) => a.Ticks >= b.Ticks ? a : b;
 
     /// <summary>Returns the earlier of two times.</summary>
-    public static TrueTime Earlier(TrueTime a, TrueTime b) => a.Ticks <= b.Ticks ? a : b;
+    internal static TrueTime Earlier(TrueTime a, TrueTime b) => a.Ticks <= b.Ticks ? a : b;
 
     /// <summary>Returns the time <paramref name="span"/> after this one. <see cref="Never"/> stays <see cref="Never"/>.</summary>
     public static TrueTime operator +(TrueTime at, TimeSpan span) => at == Never ? Never : new(at.Ticks + span.Ticks);

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Reflection;
 using System.Security.Authentication;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
@@ -259,13 +260,25 @@ public class ZooConfigTests
         [
             nameof(Limits.UnflushedBytes), nameof(Limits.LogRingBytes), nameof(Limits.LogRingEntries), nameof(Limits.PeerFrameBytes),
             nameof(Limits.InflightFrames), nameof(Limits.InflightBytes), nameof(Limits.SnapshotBytesInFlight), nameof(Limits.ZxidCounter),
+            nameof(Limits.CachedListBytes), nameof(Limits.PacedWatchers), nameof(Limits.PacedBytesPerSecond),
+            nameof(Limits.FirstSequenceNumber),
         ];
-        var limits = typeof(Limits).GetProperties().Where(static limit => limit.SetMethod is not null).ToArray();
+        var limits = typeof(Limits).GetProperties(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+            .Where(static limit => limit.SetMethod is not null).ToArray();
         var plain = Read(Least).Limits;
         var set = Honoured.Select(row => Read(row.Data.Item1, row.Data.Item2).Limits)
             .SelectMany(changed => limits.Where(limit => !Equals(limit.GetValue(plain), limit.GetValue(changed))))
             .Select(static limit => limit.Name);
         Assert.Empty(limits.Select(static limit => limit.Name).Except(set).Except(others));
+    }
+
+    [Fact]
+    public void Options_that_an_application_logs_show_no_secret()
+    {
+        var tls = new TlsOptions { KeyStore = "/keys", KeyStorePassword = "sesame", TrustStorePassword = "sesame" };
+        var peers = new PeerOptions { Listen = new("::1", 2888, "server.1"), Secret = "sesame", Tls = tls };
+        var options = new ServerOptions { Settings = new() { SuperDigest = "super:sesame" }, Tls = tls, Peers = peers };
+        Assert.DoesNotContain("sesame", $"{options} {peers} {tls}", StringComparison.Ordinal);
     }
 
     [Fact]
