@@ -28,8 +28,8 @@ internal static partial class BootClock
         return (long)time.Seconds * NanosecondsPerSecond + time.Nanoseconds;
     }
 
+    // No SuppressGCTransition: with it the JIT loads libc when it optimizes a caller, and the caller fails on Windows.
     [LibraryImport("libc", EntryPoint = "clock_gettime")]
-    [SuppressGCTransition]
     private static partial int ReadClock(int clock, out TimeSpec time);
 
     /// <summary>The C type struct timespec: two machine words.</summary>

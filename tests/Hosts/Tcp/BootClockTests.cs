@@ -1,6 +1,8 @@
 extern alias client;
 
 using System.Globalization;
+using System.Reflection;
+using System.Runtime.InteropServices;
 using client::Quorate.Hosts;
 using Quorate.Hosts.Tcp;
 
@@ -34,6 +36,15 @@ public class BootClockTests
         var after = Uptime() + TimeSpan.FromMilliseconds(10);
         Assert.InRange(clock, before, after);
     }
+
+    /// <summary>The JIT binds such a function when it optimizes a caller, even in a branch that this system never takes.</summary>
+    [Theory]
+    [InlineData(typeof(BootTime))]
+    [InlineData(typeof(SystemClock))]
+    public void No_native_function_of_a_host_suppresses_the_GC_transition(Type clock) =>
+        Assert.DoesNotContain(
+            clock.Assembly.DefinedTypes.SelectMany(static type => type.DeclaredMethods),
+            static method => method.GetCustomAttribute<SuppressGCTransitionAttribute>() is not null);
 
     [Fact]
     public void A_clock_that_stops_during_suspension_is_advanced_when_the_wall_clock_jumps()
