@@ -2,7 +2,8 @@ namespace Quorate.Cli.Jobs;
 
 /// <summary>The cgroup of a job, below that of quorate. Linux kills all its processes at once, also those of other users.</summary>
 /// <param name="Folder">Its folder in the hierarchy of cgroup v2; empty if there is none. The folder need not exist.</param>
-internal sealed record Cgroup(string Folder)
+/// <param name="HidesLimit">Whether a program in it would not see a limit. Processes then enter it only to be killed.</param>
+internal sealed record Cgroup(string Folder, bool HidesLimit)
 {
     private const string Prefix = "quorate-job-";
 
@@ -11,7 +12,7 @@ internal sealed record Cgroup(string Folder)
     /// <summary>Runtimes size their heaps and pools by these files of their own cgroup. A cgroup below it would not have them.</summary>
     private static readonly string[] Limits = ["memory.max", "memory.high", "cpu.max"];
 
-    /// <summary>Returns the cgroup for a job of this process: none if it would hide a limit.</summary>
+    /// <summary>Returns the cgroup for a job of this process.</summary>
     public static Cgroup Of(string job)
     {
         var own = Array.Find(UnixProcess.ReadOrEmpty("/proc/self/cgroup").Split('\n'), static line => line is ['0', ':', ':', ..])?[3..];
@@ -19,19 +20,23 @@ internal sealed record Cgroup(string Folder)
         var parent = Mounts.Select(mount => mount + own).FirstOrDefault(
             static folder => UnixProcess.ReadOrEmpty($"{folder}/cgroup.procs").Split('\n').Contains($"{Environment.ProcessId}"));
         bool IsSet(string limit) => UnixProcess.ReadOrEmpty($"{parent}/{limit}") is [>= '0' and <= '9', ..];
-        return new(parent is null || Array.Exists(Limits, IsSet) ? "" : Path.Combine(parent, Prefix + job));
+        return new(parent is null ? "" : Path.Combine(parent, Prefix + job), Array.Exists(Limits, IsSet));
     }
 
-    /// <summary>Creates the cgroup and moves this process into it, if it may, so that a child is born there.</summary>
+    /// <summary>Moves this process into the cgroup, if it may, so that a child is born there.</summary>
     public void Enter() => Try(() =>
     {
         // A job whose processes were all killed at once leaves its cgroup behind. Linux refuses to remove one that is in use.
         foreach (var other in Directory.GetParent(Folder)!.GetDirectories($"{Prefix}*"))
             if (other.LastWriteTimeUtc < DateTime.UtcNow.AddMinutes(-1))
                 Try(other.Delete);
-        Directory.CreateDirectory(Folder);
-        File.WriteAllText($"{Folder}/cgroup.procs", "0");
+        if (!HidesLimit)
+            Add(0);
     });
+
+    /// <summary>Creates the cgroup and moves a process into it, if it may. The process can be that of another user.</summary>
+    public void Add(int process) =>
+        Try(() => File.WriteAllText($"{Directory.CreateDirectory(Folder).FullName}/cgroup.procs", $"{process}"));
 
     /// <summary>Moves this process back.</summary>
     public void Leave() => Try(() => File.WriteAllText($"{Folder}/../cgroup.procs", "0"));

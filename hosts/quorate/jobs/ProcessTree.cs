@@ -53,8 +53,11 @@ internal sealed class ProcessTree
                 $"THE PROGRAM STILL RUNS: SIGKILL has not ended its processes ({string.Join(", ", members)}). They belong to " +
                 "another user, or wait for a device. quorate does not close the session before they end. If the session expires, another " +
                 "copy can run beside them. End them as root."));
+        else if (action == JobAction.Kill)
+            // The next kill of the cgroup ends those that this process may not signal.
+            members.FindAll(static member => !UnixProcess.Signal(member, UnixProcess.Kill)).ForEach(_cgroup.Add);
         else
-            foreach (var signal in action == JobAction.Kill ? [UnixProcess.Kill] : (int[])[UnixProcess.Terminate, UnixProcess.Continue])
+            foreach (var signal in (int[])[UnixProcess.Terminate, UnixProcess.Continue])
                 members.ForEach(member => UnixProcess.Signal(member, signal));
     }
 

@@ -137,8 +137,11 @@ internal static unsafe partial class UnixProcess
     }
 
     /// <summary>Sends a signal to a process, if it exists and this process may; 0 is the group of this process.</summary>
+    /// <returns>Whether the signal was sent.</returns>
+    public static bool Signal(int process, int signal) => SendSignal(process, signal) == 0;
+
     [LibraryImport("libc", EntryPoint = "kill")]
-    public static partial void Signal(int process, int signal);
+    private static partial int SendSignal(int process, int signal);
 
     /// <summary>Returns the process group of a process; 0 is this process.</summary>
     [LibraryImport("libc", EntryPoint = "getpgid")]

@@ -112,6 +112,27 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         Assert.Equal("1\n0\n0", output);
     }
 
+    /// <summary>A plain folder has the limit, and a link in it leads to a real cgroup.</summary>
+    [Fact]
+    public async Task Under_a_limit_a_process_of_another_user_enters_the_cgroup_to_be_killed()
+    {
+        await JobShell.NeedNamespaces();
+        var output = await shell.Run("""
+            cat >limited <<'END'
+            own=$(sed -n 's/^0:://p' /proc/self/cgroup); mkdir real; real=$PWD/real$own; plain=/sys/fs/cgroup$own
+            mount -t cgroup2 none real && mkdir $real/test$$ && ls $real/test$$ >files && rmdir $real/test$$ &&
+                grep -q cgroup.kill files && mount -t tmpfs none /sys/fs/cgroup || { echo none; exit; }
+            mkdir -p $plain; ln -s $real/cgroup.procs $plain; echo 536870912 >$plain/memory.max
+            setpriv --bounding-set -kill $LOCK setpriv --reuid 65534 sh -c 'echo $$ $QUORATE_JOB; exec sleep 600' >up & read p job <up
+            grep -c quorate-job /proc/$p/cgroup; mkdir $real/quorate-job-$job; ln -s $real/quorate-job-$job $plain
+            kill $!; wait $!; echo $?; rmdir $real/quorate-job-$job
+            END
+            unshare --mount sh limited
+            """, options: "--kill-after 0");
+        Assert.SkipWhen(output.EndsWith("none", StringComparison.Ordinal), "requires a cgroup v2 that can be changed");
+        Assert.Equal("0\n137", output);
+    }
+
     [Theory]
     [InlineData("($LOCK sh -c 'sleep 600 & exit 3'; echo $? >up) & exec sleep 600")]
     [InlineData("exec $LOCK sh -c 'sleep 600 & echo 3 >up'")]
