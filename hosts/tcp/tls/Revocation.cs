@@ -43,9 +43,12 @@ internal static class Revocation
             Answers.Clear();
         var serial = new BigInteger(certificate.SerialNumberBytes.ToArray());
         var responders = certificate.Extensions.OfType<X509AuthorityInformationAccessExtension>().SelectMany(it => it.EnumerateOcspUris());
+        var points = PointsOf(certificate).ToArray();
+        var isAuthority = certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(static it => it.CertificateAuthority);
         Task<Answer>[] asked =
         [
-            .. ListsOf(certificate).Where(IsHttp).Select(url => Ask(url, "", () => DownloadList(url, new(issuer.RawData)))),
+            .. points.Where(static it => it.TagNo == GeneralName.UniformResourceIdentifier).Select(static it => $"{it.Name}").Where(IsHttp)
+                .Select(url => Ask(url, $"{isAuthority}", () => DownloadList(url, new(issuer.RawData), points, isAuthority))),
             .. responders.Where(IsHttp).Select(url => Ask(url, $"{serial}", () => AskResponder(url, serial, new(issuer.RawData)))),
         ];
         // One source is enough, but a slow one may know more.
@@ -67,11 +70,10 @@ internal static class Revocation
 
     private static bool IsHttp(string url) => url.StartsWith("http", StringComparison.OrdinalIgnoreCase);
 
-    private static IEnumerable<string> ListsOf(X509Certificate2 certificate) =>
+    private static IEnumerable<GeneralName> PointsOf(X509Certificate2 certificate) =>
         from point in CrlDistPoint.GetInstance(certificate.Extensions["2.5.29.31"]?.RawData)?.GetDistributionPoints() ?? []
         from name in (point.DistributionPointName?.Name as GeneralNames)?.GetNames() ?? []
-        where name.TagNo == GeneralName.UniformResourceIdentifier
-        select name.Name.ToString();
+        select name;
 
     /// <summary>Keeps the newest answer: an attacker who can forge HTTP could repeat a signed one from before a revocation.</summary>
     private static CachedLookup<Answer> Lookup(string url, Func<Task<Answer>> query)
@@ -91,12 +93,19 @@ internal static class Revocation
         }, Patience);
     }
 
-    private static async Task<Answer> DownloadList(string url, Certificate issuer)
+    private static async Task<Answer> DownloadList(string url, Certificate issuer, GeneralName[] points, bool isAuthority)
     {
         var bytes = await Http.GetByteArrayAsync(new Uri(url));
         await Task.Yield();   // a list can be long, and this may be a thread that serves sockets
         var list = new X509CrlParser().ReadCrl(bytes) ?? throw new FormatException("it is no revocation list");
         list.Verify(issuer.GetPublicKey());
+        // The authority has also signed its other lists, and they do not name the certificate (RFC 5280, 6.3.3).
+        var scope = IssuingDistributionPoint.GetInstance(list.GetExtensionValue(X509Extensions.IssuingDistributionPoint)?.GetOctets());
+        if (list.GetExtensionValue(X509Extensions.DeltaCrlIndicator) is not null
+            || scope is { OnlySomeReasons: not null } or { OnlyContainsAttributeCerts: true }
+            || (isAuthority ? scope?.OnlyContainsUserCerts : scope?.OnlyContainsCACerts) == true
+            || (scope?.DistributionPoint?.Name is GeneralNames names && !names.GetNames().Intersect(points).Any()))
+            throw new FormatException("it is not the complete list for this certificate");
         var revoked = list.GetRevokedCertificates()?.Select(static it => it.SerialNumber) ?? [];
         return new([.. revoked], list.ThisUpdate, list.NextUpdate ?? DateTime.MaxValue);
     }

@@ -83,6 +83,36 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Another_list_of_the_same_authority_does_not_count()
+    {
+        Tools.NeedOpenSsl();
+        const string Scope = "issuingDistributionPoint=critical,@scope\n[scope]\n";
+        var folder = _port.Folder;
+        var root = folder.Write("root.pem", Certificates.Pem(_port.Authority.Authority));
+        folder.Write("index", "");
+        _ = Answer(_ => File.ReadAllBytesAsync(folder["list"], Cancel));
+        await _port.Start("ssl.crl=true");
+        foreach (var (name, extension) in new[]
+        {
+            ("own", $"{Scope}fullname=URI:{_url}own\nonlyuser=TRUE"),
+            ("partition", $"{Scope}fullname=URI:{_url}own"),
+            ("authorities", $"{Scope}onlyCA=TRUE"),
+            ("reasons", $"{Scope}onlysomereasons=superseded"),
+            ("delta", "2.5.29.27=critical,ASN1:INTEGER:1"),
+        })
+        {
+            folder.Write("ca.cnf", $"[ca]\ndatabase=index\ndefault_md=sha256\ncrl_extensions=list\n[list]\n{extension}\n");
+            var (exit, output) = await Script.Run(new ProcessStartInfo(Tools.OpenSsl!,
+                ["ca", "-config", "ca.cnf", "-name", "ca", "-cert", root, "-keyfile", root, "-gencrl", "-crldays", "1", "-out", "list"])
+            { WorkingDirectory = folder.Path }, Cancel);
+            Assert.True(exit == 0, output);
+            Assert.Equal(name == "own", await _port.Serves(TlsPort.As(Listed($"CN={name}", name))));
+            if (name != "own")
+                await _port.Log.Has($"{_url}{name} gives no valid answer (it is not the complete list", Cancel);
+        }
+    }
+
+    [Fact]
     public async Task The_responder_of_OpenSSL_decides_if_the_authority_has_signed_its_answer()
     {
         Tools.NeedOpenSsl();
