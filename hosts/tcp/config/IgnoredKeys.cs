@@ -102,6 +102,7 @@ internal static class IgnoredKeys
         ("ssl.authProvider", "x509 identities come with secureClientPort"),
         ("com.sun.net.ssl.checkRevocation", "ssl.crl and ssl.quorum.crl replace it"),
         ("javax.net.ssl.trustStore", "ssl.trustStore.location and ssl.quorum.trustStore.location replace it"),
+        ("jdk.tls.server.*", "the keys that begin with ssl. replace it"),
         ("audit.impl.*", "the audit log is part of the log"),
         ("dbSizeLimit", "separate limits apply to the memory"),
         ("data.dir.*", "the data folder is created if it does not exist"),

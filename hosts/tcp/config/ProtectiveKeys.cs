@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Security.Authentication;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -32,6 +33,12 @@ internal static class ProtectiveKeys
             options.Tls is { TrustStore: null, Clients: not ClientCertificates.None } || options.Peers?.Tls is { TrustStore: null }
                 ? "every authority of this machine would be trusted. Set ssl.trustStore.location for clients, and "
                     + "ssl.quorum.trustStore.location for members" : null,
+        ["jdk.tls.server.protocols"] = static (value, _, options) => !value.Value.Contains("TLSv1.2", StringComparison.Ordinal)
+            && (options.Tls is { Protocols: not SslProtocols.Tls13 } || options.Peers?.Tls is { Protocols: not SslProtocols.Tls13 })
+                ? "set ssl.protocol=TLSv1.3 for clients, and ssl.quorum.protocol=TLSv1.3 for members" : null,
+        ["jdk.tls.server.cipherSuites"] = static (_, _, options) =>
+            options.Tls is { CipherSuites: null } || options.Peers?.Tls is { CipherSuites: null }
+                ? "set ssl.ciphersuites for clients, and ssl.quorum.ciphersuites for members" : null,
         ["ssl.allowReverseDnsLookup"] = static (value, _, options) => Is(value, "false") && options.Tls is { VerifiesClientHosts: true }
             ? "ssl.clientHostnameVerification also accepts the DNS name of an address. Remove the key if that is safe" : null,
         ["SASLAuthenticationProvider.superPassword"] = static (_, _, options) =>

@@ -11,7 +11,7 @@ namespace Quorate.Hosts.Tcp;
 /// gets a file in memory with only the keys of the service. Its replay cache is in memory as well, since /var/tmp may be read-only.
 /// </remarks>
 /// <param name="keyTab">The file with the service's keys; null for the default of the Kerberos library.</param>
-/// <param name="principal">The service, such as zookeeper/host.example.com@EXAMPLE.COM; null or * for all in the file.</param>
+/// <param name="principal">The service, such as zookeeper/host.example.com@EXAMPLE.COM; * for all in the file; null is refused.</param>
 /// <param name="options">How the principals of clients become identities.</param>
 internal sealed partial class KerberosService(string? keyTab, string? principal, SaslOptions options)
 {
@@ -65,13 +65,15 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
     {
         if (file is not [5, 2, .. var rest])
             throw new FormatException($"{_keyTab} is no key file of Kerberos. Check it: klist -k {_keyTab}");
+        if (principal is null)
+            throw new FormatException($"Krb5LoginModule has no principal. Set principal=\"NAME\" to one of these: klist -k {_keyTab}");
         List<byte> kept = [5, 2];
         while (rest.Length > sizeof(int) && BinaryPrimitives.ReadInt32BigEndian(rest) is not 0 and var length)
         {
             var entry = rest[..(sizeof(int) + (int)Math.Min(Math.Abs((long)length), rest.Length - sizeof(int)))];
             rest = rest[entry.Length..];
             if (length < 0 || PrincipalOf(entry[sizeof(int)..]) is not [var home, .. var parts]
-                || (principal is not (null or "*") && $"{string.Join('/', parts)}@{home}" != $"{principal.Split('@')[0]}@{_realm ?? home}"))
+                || (principal != "*" && $"{string.Join('/', parts)}@{home}" != $"{principal.Split('@')[0]}@{_realm ?? home}"))
                 continue;   // a deleted entry, or that of another service
             _realm ??= home;
             kept.AddRange(entry);

@@ -53,6 +53,15 @@ public sealed class SaslAccountsTests : IDisposable
     }
 
     [Fact]
+    public void A_misspelled_principal_does_not_admit_the_tickets_of_all_services()
+    {
+        var keys = _folder.Write("keys", "\u0005\u0002").Replace('\\', '/');
+        var refusal = Assert.Throws<StartRefusedException>(
+            () => Read($"Server {{ x.Krb5LoginModule required keyTab=\"{keys}\" Principal=\"zookeeper/host\"; }};"));
+        Assert.Contains("Krb5LoginModule has no principal", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_missing_file_is_refused() =>
         Assert.Contains("/does/not/exist cannot be read", Assert.Throws<StartRefusedException>(
             () => SaslAccounts.Read(new() { JaasFile = "/does/not/exist" })).Message, StringComparison.Ordinal);
