@@ -21,8 +21,8 @@ internal static class AuditLine
     /// <summary>Returns the name of the operation, such as setData.</summary>
     public static string OperationOf(in AuditedRequest request) => JsonNamingPolicy.CamelCase.ConvertName(request.Operation.ToString());
 
-    /// <summary>Returns the path, or the beginning of a long one.</summary>
-    public static string PathOf(in AuditedRequest request) => Quote(request.Path.Length <= PathBytesMax
+    /// <summary>Returns the path, the beginning of a long one, or a dash.</summary>
+    public static string PathOf(in AuditedRequest request) => request.Path.IsEmpty ? "-" : Quote(request.Path.Length <= PathBytesMax
         ? Encoding.UTF8.GetString(request.Path)
         : Encoding.UTF8.GetString(request.Path[..PathBytesMax]) + "…");
 

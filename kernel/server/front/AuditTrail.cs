@@ -50,24 +50,24 @@ internal sealed class AuditTrail(ITrace trace)
             _writers.Remove(command.Session);
     }
 
-    /// <summary>Reports a read if the client was not permitted to make it; of a multiRead, the first such operation.</summary>
+    /// <summary>Reports a write that was refused at once, or a read without permission; of a multiRead, the first one.</summary>
     public void Read(Connection connection, OpCode op, ReadOnlySpan<byte> record, ReadOnlySpan<byte> answer)
     {
         if (!trace.SeesRequests)
             return;
         var reader = new JuteReader(answer[ErrorAt..]);
         var error = (ErrorCode)reader.Int();
-        if (error == ErrorCode.NoAuth)
-            Report(AuthorOf(connection, connection.Identities), op, FirstPath(record), error);
+        if (error == ErrorCode.NoAuth || (error != ErrorCode.Ok && Operations.Changes(op)))
+            Refused(connection, op, record, error);
         else if (op == OpCode.MultiRead && error == ErrorCode.Ok)
             Reads(connection, record, new(reader.Rest));
     }
 
-    /// <summary>Reports a request before authentication.</summary>
-    public void Refused(Connection connection, OpCode op, ErrorCode error)
+    /// <summary>Reports a request that was refused without an entry.</summary>
+    public void Refused(Connection connection, OpCode op, ReadOnlySpan<byte> record, ErrorCode error)
     {
         if (trace.SeesRequests)
-            Report(AuthorOf(connection, connection.Identities), op, default, error);
+            Report(AuthorOf(connection, connection.Identities), op, PathOf(op, record), error);
     }
 
     /// <summary>Reports an auth packet that has failed or added an identity. The path is its scheme.</summary>
@@ -88,19 +88,17 @@ internal sealed class AuditTrail(ITrace trace)
         var author = new Author(user, connection?.Endpoint, command.Session, outcome.Zxid);
         var isDone = outcome.Error == ErrorCode.Ok;
         if (command.Op == OpCode.Multi && isDone)
-            Operations(author, command.Body, new(reply));
-        else if (command.Op is OpCode.Multi or OpCode.CloseSession or OpCode.Reconfig)
-            Report(author, command.Op, default, outcome.Error);
+            Writes(author, command.Body, new(reply));
         else
         {
             // Only the reply has the number of a sequential znode.
             var hasCreated = isDone && command.Op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl;
-            Report(author, command.Op, FirstPath(hasCreated ? reply : command.Body), outcome.Error);
+            Report(author, command.Op, PathOf(command.Op, hasCreated ? reply : command.Body), outcome.Error);
         }
     }
 
     /// <summary>Reports each change of a multi, or the operation because of which it has failed.</summary>
-    private void Operations(in Author author, ReadOnlySpan<byte> record, MultiReply results)
+    private void Writes(in Author author, ReadOnlySpan<byte> record, MultiReply results)
     {
         var reader = new JuteReader(record);
         foreach (var result in results)
@@ -172,6 +170,10 @@ internal sealed class AuditTrail(ITrace trace)
             .Append(shown.Replace("%", "%25", StringComparison.Ordinal).Replace(",", "%2C", StringComparison.Ordinal))
             .Append(name.Length > room ? "…" : "");
     }
+
+    private static ReadOnlySpan<byte> PathOf(OpCode op, ReadOnlySpan<byte> record) => Operations.IsInternal(op)
+        || op is OpCode.Multi or OpCode.MultiRead or OpCode.CloseSession or OpCode.Reconfig or OpCode.SetWatches
+            ? default : FirstPath(record);
 
     private static ReadOnlySpan<byte> FirstPath(ReadOnlySpan<byte> record)
     {

@@ -106,9 +106,9 @@ internal sealed class Authentication(
         HasRequiredScheme(connection) && !LacksVerifiedIdentity(connection, new(connection.Identities));
 
     /// <summary>Refuses a request of a connection that is not admitted.</summary>
-    public void RefuseRequest(Connection connection, RequestHeader header, Effects effects)
+    public void RefuseRequest(Connection connection, RequestHeader header, ReadOnlySpan<byte> record, Effects effects)
     {
-        audit.Refused(connection, header.Op, ErrorCode.SessionClosedRequireSaslAuth);
+        audit.Refused(connection, header.Op, record, ErrorCode.SessionClosedRequireSaslAuth);
         var fault = $"a request before authentication ({(settings.RequiresVerifiedIdentity ? "quorate.closed" : "enforce.auth.schemes")})";
         Refuse(connection, header.Xid, ErrorCode.SessionClosedRequireSaslAuth, fault, effects);
     }

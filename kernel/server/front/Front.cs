@@ -414,7 +414,7 @@ internal sealed class Front
                 _authentication.Sasl(connection, header.Xid, record, effects);
                 break;
             case var _ when !_authentication.IsAdmitted(connection):
-                _authentication.RefuseRequest(connection, header, effects);
+                _authentication.RefuseRequest(connection, header, record, effects);
                 break;
             case var _ when connection.State == ConnectionState.ReadOnly:
                 _connections.Renew(connection);

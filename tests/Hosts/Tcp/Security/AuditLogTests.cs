@@ -44,10 +44,39 @@ public sealed class AuditLogTests : IDisposable
                 "user=digest:bob operation=auth znode=digest result=success",
                 "user=digest:bob operation=setData znode=/secret result=success",
                 "user=digest:bob operation=delete znode=/missing result=failure error=NoNode",
-                "user=digest:bob operation=closeSession znode= result=success",
+                "user=digest:bob operation=closeSession znode=- result=success",
             ],
             Audited);
         Assert.DoesNotContain(_log.All, static line => line.Contains("pw", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Writes_that_are_refused_without_an_entry_have_a_line()
+    {
+        await using var server = await Start();
+        using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+        await client.Call(16, new JuteBytes().Int(-1).Text("1").Int(-1).Int(-1).Int(-1), Cancel);
+        await client.Call(1, new JuteBytes().Text("/cut"), Cancel);
+        Assert.Equal(
+            [
+                "user=anonymous operation=reconfig znode=- result=failure error=ReconfigDisabled",
+                "user=anonymous operation=create znode=/cut result=failure error=MarshallingError",
+            ],
+            Audited);
+    }
+
+    [Fact]
+    public async Task The_line_of_a_stranger_in_a_closed_ensemble_has_the_path()
+    {
+        await using var server = await RunningServer.Start(_folder["data"], Cancel, static options => options with
+        {
+            AuditsRequests = true,
+            Settings = options.Settings with { RequiresVerifiedIdentity = true },
+        }, _log);
+        using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+        await client.Post(2, new JuteBytes().Text("/billing").Int(-1), Cancel);
+        await _log.Has("result=failure", Cancel);
+        Assert.StartsWith("user=anonymous operation=delete znode=/billing result=failure", Audited.First(), StringComparison.Ordinal);
     }
 
     [Fact]
