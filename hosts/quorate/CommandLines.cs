@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
+using System.CommandLine.Parsing;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
@@ -20,20 +21,19 @@ internal static class CommandLines
             mistake.ShowHelp = false;
         try
         {
+            foreach (var token in parsed.CommandResult.Children.Where(NamesFiles).SelectMany(static result => result.Tokens))
+                PrivateFiles.RefuseForeignLink(token.Value);
             var code = await parsed.InvokeAsync(new() { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
             if (Terminal.Failure is not { } failure)
                 return code;
             await Console.Error.WriteLineAsync($"quorate: {failure}");
             return code == 0 ? Failed : code;
         }
-        catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException
+            || (e is ArgumentException { ParamName: "path" } && parsed.Tokens.Any(static token => token.Value.Length == 0)))
         {
-            await Console.Error.WriteLineAsync($"quorate: {e.Message}");
-            return Refused;
-        }
-        catch (ArgumentException e) when (e.ParamName == "path" && parsed.Tokens.Any(static token => token.Value.Length == 0))
-        {
-            await Console.Error.WriteLineAsync("quorate: An argument is empty. Name a file or a folder in its place.");
+            var fault = e is ArgumentException ? "An argument is empty. Name a file or a folder in its place." : e.Message;
+            await Console.Error.WriteLineAsync($"quorate: {fault}");
             return parsed.CommandResult.Command.Name == Simulate.Name ? Simulate.Refused : Refused;
         }
         catch (Exception e)
@@ -48,4 +48,7 @@ internal static class CommandLines
             return Failed;
         }
     }
+
+    private static bool NamesFiles(SymbolResult result) => ((result as OptionResult)?.Option.HelpName
+        ?? (result as ArgumentResult)?.Argument.Name) is "FILE" or "DIR" or "DATADIR" or "CONFIG" or "SOURCE" or "RECORDING";
 }

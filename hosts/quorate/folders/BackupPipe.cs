@@ -26,7 +26,7 @@ internal sealed class BackupPipe : IDisposable
             return null;
         if (descriptor is null && FileStatus.Of(to) is { IsStream: false })
             throw new StartRefusedException($"{to} is a disk. Give the name of a file or a pipe: --to FILE.");
-        if (to != Standard && FileStatus.Of(to, followsLink: false)?.Owner is > 0 and var owner && owner != FileStatus.User())
+        if (to != Standard && PrivateFiles.IsForeign(to))
             throw new StartRefusedException($"{to} belongs to another user, who would get the data. If you want that: --to - > {to}");
         if (descriptor != "1")
             return new(new FileStream(to, FileMode.Open, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0));

@@ -40,21 +40,22 @@ internal static class MemberFolder
     }
 
     /// <summary>Returns the data folder of a server, and the folder of its journal if a zoo.cfg names it.</summary>
-    /// <exception cref="StartRefusedException">The zoo.cfg cannot be read, or names no data folder.</exception>
+    /// <exception cref="StartRefusedException">The zoo.cfg cannot be read or trusted, or names no data folder.</exception>
     public static (string DataDir, string? DataLogDir) Find(string? place)
     {
-        if (place is null)
-        {
-            var here = Serve.DataDir();
-            return Directory.Exists(here) || !Directory.Exists(Installed) ? (here, null) : Read(Path.Combine(Installed, ConfigName));
-        }
-        var config = File.Exists(place) ? place : Path.Combine(place, ConfigName);
+        var config = place is null || File.Exists(place) ? place : Path.Combine(place, ConfigName);
         PrivateFiles.RefuseForeignLink(config);
-        return File.Exists(config) ? Read(config) : (place, null);
+        var (data, journal) = place is null ? Default() : File.Exists(config) ? Read(config) : (place, null);
+        PrivateFiles.RefuseForeignLink(data);
+        return config == place || !PrivateFiles.IsForeign(config!, data) ? (data, journal) : throw new StartRefusedException(
+            $"{config} belongs to another user than its dataDir, {data}. If you mean that folder, name it instead.");
     }
 
     /// <summary>Whether a path is a configuration, for commands that also take a backup file.</summary>
     public static bool IsConfig(string path) => Path.GetExtension(path) is ".cfg" or ".properties" && File.Exists(path);
+
+    private static (string DataDir, string? DataLogDir) Default() => Serve.DataDir() is var here
+        && (Directory.Exists(here) || !Directory.Exists(Installed)) ? (here, null) : Read(Path.Combine(Installed, ConfigName));
 
     private static (string DataDir, string? DataLogDir) Read(string config) => ZooKeeperFiles.Folders(config) is ({ } data, var journal)
         ? (data, journal)

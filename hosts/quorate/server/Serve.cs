@@ -118,7 +118,8 @@ internal static class Serve
 
     private static IConfigurationSection ReadSettings(string path)
     {
-        PrivateFiles.RefuseForeignLink(path);
+        if (PrivateFiles.IsForeign(path, FileStatus.Of(path, followsLink: false) is { IsRegular: true } ? "." : null))
+            throw new StartRefusedException($"{path} belongs to another user, who could change every setting. Work in another folder.");
         try
         {
             return new ConfigurationBuilder().AddJsonFile(path, optional: true).Build().GetSection(ZooConfig.Section);

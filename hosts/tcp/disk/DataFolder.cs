@@ -141,6 +141,7 @@ internal sealed class DataFolder : IDisposable
 
     private static void Make(string path, string key)
     {
+        PrivateFiles.RefuseForeignLink(path);
         try
         {
             FileSync.CreateFolder(path);

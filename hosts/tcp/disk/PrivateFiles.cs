@@ -67,11 +67,28 @@ internal static class PrivateFiles
             throw new StartRefusedException($"{path} is a pipe or a device, and not a file. Remove it.");
     }
 
-    /// <summary>Throws like <see cref="RefuseLink"/>, unless this user or root has made the link, as operators and packages do.</summary>
-    public static void RefuseForeignLink(string path)
+    /// <summary>Whether a file or a link belongs neither to this user, nor to root, nor to the owner of what it stands for.</summary>
+    public static bool IsForeign(string path, string? subject = null) =>
+        FileStatus.Of(path, followsLink: false)?.Owner is > 0 and var owner && owner != FileStatus.User()
+        && (subject is null || owner != FileStatus.Of(subject)?.Owner);
+
+    /// <summary>Throws if a path leads through a link that another user has made to what is not theirs.</summary>
+    /// <exception cref="StartRefusedException">There is such a link.</exception>
+    public static void RefuseForeignLink(string? path)
     {
-        if (FileStatus.Of(path, followsLink: false)?.Owner is > 0 and var owner && owner != FileStatus.User())
-            RefuseLink(path);
+        var names = new List<string>(OperatingSystem.IsLinux() && path is { Length: > 0 } ? Path.GetFullPath(path).Split('/') : []);
+        for (var (i, folder) = (0, "/"); i < names.Count; i++)
+        {
+            var next = Path.GetFullPath(Path.Join(folder, names[i]));
+            var target = new FileInfo(next).LinkTarget;
+            // In a user namespace, the links of the system seem to belong to nobody.
+            if (target is not null && folder is not ("/dev" or "/proc") && IsForeign(next, subject: next))
+                throw new StartRefusedException($"{next} is a link of another user to {target}. If you trust it, run: chown -h 0 {next}");
+            if (FileStatus.Of(next) is null)
+                return;   // it is missing, or links form a loop
+            names.InsertRange(i + 1, target?.Split('/') ?? []);
+            folder = target is null ? next : target[0] == '/' ? "/" : folder;
+        }
     }
 
     /// <summary>Creates a private folder. Its parent must exist.</summary>

@@ -81,6 +81,37 @@ public sealed class VolumeTests : IDisposable
         Assert.Equal((1, false), (code, Directory.Exists(_folder["new"])));
     }
 
+    [Theory]
+    [InlineData("planted", false), InlineData("planted/new/data", false), InlineData("chain", false), InlineData("dangling", false)]
+    [InlineData("theirs/new", true), InlineData("home/up", true), InlineData("loop", true)]
+    public async Task A_link_of_another_user_may_lead_only_to_what_is_theirs(string path, bool isAccepted)
+    {
+        await Shell("mkdir private; install -d -o 1234 home; ln -s private planted; ln -s \"$PWD/home/../planted\" chain; "
+            + "ln -s missing dangling; ln -s home theirs; ln -s ../private home/up; ln -s loop loop; "
+            + "chown -h 1234 planted dangling theirs");
+        Assert.Equal(isAccepted, Record.Exception(() => PrivateFiles.RefuseForeignLink(_folder[path])) is null);
+    }
+
+    [Theory]
+    [InlineData("serve planted/zoo.cfg", "planted is a link"), InlineData("serve --dataDir planted/data", "planted is a link")]
+    [InlineData("export planted --to home/copy", "planted is a link"), InlineData("set /a --file planted/key", "planted is a link")]
+    [InlineData("snapshot home --to home/copy", "zoo.cfg belongs to another user than its dataDir")]
+    public async Task A_command_follows_nothing_that_another_user_has_planted(string line, string refusal)
+    {
+        await Shell("mkdir private home; ln -s private planted; echo dataDir=private > home/zoo.cfg; chown -hR 1234 planted home");
+        Assert.Contains(refusal, await Refusal(line), StringComparison.Ordinal);
+        Assert.Equal("", await Shell("find private home -mindepth 1 ! -name zoo.cfg"));
+    }
+
+    [Fact]
+    public async Task A_server_takes_no_settings_that_another_user_has_put_into_its_working_folder()
+    {
+        await Shell("echo '{}' > appsettings.json; chown 1234 appsettings.json");
+        Assert.Contains("appsettings.json belongs to another user", await Refusal("serve --tickTime x"), StringComparison.Ordinal);
+    }
+
+    private Task<string> Refusal(string line) => Shell($"! '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' {line} 2>&1");
+
     private async Task<string> Shell(string line)
     {
         var (exit, output) = await Script.Run(new ProcessStartInfo("sh", ["-ec", line]) { WorkingDirectory = _folder.Path }, Cancel);
