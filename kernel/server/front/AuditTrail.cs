@@ -87,14 +87,12 @@ internal sealed class AuditTrail(ITrace trace)
         var user = Describe(new(command.Identities), new(connection?.ListedDigests));
         var author = new Author(user, connection?.Endpoint, command.Session, outcome.Zxid);
         var isDone = outcome.Error == ErrorCode.Ok;
+        // Only the reply has the number of a sequential znode.
+        var hasCreated = isDone && command.Op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl;
         if (command.Op == OpCode.Multi && isDone)
             Writes(author, command.Body, new(reply));
         else
-        {
-            // Only the reply has the number of a sequential znode.
-            var hasCreated = isDone && command.Op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl;
             Report(author, command.Op, PathOf(command.Op, hasCreated ? reply : command.Body), outcome.Error);
-        }
     }
 
     /// <summary>Reports each change of a multi, or the operation because of which it has failed.</summary>
