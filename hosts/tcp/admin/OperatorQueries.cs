@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Answers the commands of an operator on this machine.</summary>
 internal sealed class OperatorQueries(
     KernelQueries queries, Mailbox<QueuedInput> mailbox, DataFolder folder, HostReporter host, ServerOptions options,
-    ServerListeners listeners, PeerLinks? links)
+    ServerListeners listeners, PeerLinks? links, FileReloader files)
 {
     private const string ReadMetric = "readlatency", WriteMetric = "updatelatency";
     private const string WritesStopped = "The ensemble serves no clients, because quorate export --stop-writes has stopped it. "
@@ -77,6 +77,7 @@ internal sealed class OperatorQueries(
             await Task.Delay(LookInterval);
         var (report, list, sessions, guessable, znodes, isStopped) = await queries.Ask(static server => (server.ReportEnsemble(),
             server.MemberList, server.SessionCount, server.GuessableSessionCount, server.ZnodeCount, server.WritesAreStopped));
+        files.ReadChanged(isRequested: false);   // a restart may follow at once, and would use the files as they are now
         var own = host.Examine();
         var status = Read(report, own) with { Sessions = sessions, GuessableSessions = guessable, Znodes = znodes };
         status = status with { Members = await Task.WhenAll(status.Members.Select(WithLink)) };

@@ -57,6 +57,14 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
 
     private void Reload(bool isRequested)
     {
+        ReadChanged(isRequested);
+        foreach (var value in values)
+            value.BeginRound();
+    }
+
+    /// <summary>Reads the files that have changed, without checking existing connections. Only a request reads unwatched ones.</summary>
+    public void ReadChanged(bool isRequested)
+    {
         lock (_gate)
         {
             foreach (var value in values)
@@ -76,8 +84,6 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
                     HostLog.FilesNotRead(log, value.Source, e.Message);
                 }
             }
-            foreach (var value in values)
-                value.BeginRound();
         }
     }
 

@@ -63,6 +63,17 @@ public sealed class DisagreementTests : IAsyncDisposable
         }
     }
 
+    [Fact]
+    public async Task The_first_status_after_a_file_has_changed_says_that_it_cannot_be_used()
+    {
+        var machine = _operator[1];
+        machine.Settings["secureClientPort"] = $"{ServerProcess.FreePort()}";
+        machine.Settings["ssl.keyStore.location"] = machine.Files.Write("key", Certificates.SelfSignedPem(days: 365));
+        await machine.Start();
+        machine.Files.Write("key", "no certificate");
+        Assert.Contains((await machine.Status()).Problems, static it => it.Contains("former content", StringComparison.Ordinal));
+    }
+
     [Theory]
     [InlineData("skipACL=yes"), InlineData("forceSync=no"), InlineData("audit.enable=true"), InlineData("superUser=bob")]
     [InlineData("4lw.commands.whitelist=*"), InlineData("jute.maxbuffer=4096"), InlineData("reconfigEnabled=true")]
