@@ -26,7 +26,9 @@ internal static class Diagnosis
         foreach (var member in status.Members.Where(member => member.Id != status.Id && member.Host is not null))
         {
             problems.Add(DiskProblem(member.Host!.FreeBytes, member, $"the data of member {member.Id}"));
-            problems.AddRange(member.Host.Problems?.Select(problem => $"Member {member.Id}: {problem}") ?? []);
+            // A problem that names another member is the same, whoever has found it.
+            foreach (var problem in member.Host.Problems?.OfType<string>() ?? [])
+                problems.Add(problem.StartsWith("Member ", StringComparison.Ordinal) ? problem : $"Member {member.Id}: {problem}");
         }
         problems.Add(DiskProblem(status.FreeBytes, status.Self, status.DataDir));
         return problems.OfType<string>();

@@ -84,17 +84,18 @@ internal sealed class OperatorQueries(
         var awaited = await Task.WhenAll(options.Settings.Ensemble
             .Where(line => report.Members.Count == 0 && line.Id != report.Id && links?.IsLinked(line.Id) == false)
             .Select(line => WithLink(new() { Id = line.Id.Value, PeerAddress = line.PeerAddress, ClientAddress = line.ClientAddress })));
+        string[] problems =
+        [
+            .. Diagnosis.SetupProblems(status, options, list, listeners.Peers),
+            .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
+            .. own.Problems!,
+            .. SharedSettings.Differences(status.Members),
+            .. isStopped ? [WritesStopped] : Array.Empty<string>(),
+        ];
         return status with
         {
             Members = [.. status.Members.Select(static it => it with { Host = it.Host is null ? null : it.Host with { Settings = null } })],
-            Problems =
-            [
-                .. Diagnosis.SetupProblems(status, options, list, listeners.Peers),
-                .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
-                .. own.Problems!,
-                .. SharedSettings.Differences(status.Members),
-                .. isStopped ? [WritesStopped] : Array.Empty<string>(),
-            ],
+            Problems = [.. problems.Distinct()],
         };
     }
 

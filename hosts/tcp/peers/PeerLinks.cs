@@ -74,6 +74,10 @@ internal sealed class PeerLinks : IDisposable
         lock (_gate)
         {
             _started = true;
+            // So an address that differs from the configured one is checked after each start, and not only when it is new.
+            foreach (var member in members)
+                if (member.Id != _services.Self.Id && PeerAddress.TryParse(member.PeerAddress, out var address))
+                    SlotOf(member.Id).Addresses = [address];
             UpdateMembers(_members ?? members);
         }
     }

@@ -86,6 +86,21 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_wrong_address_is_reported_once_after_the_other_members_have_restarted()
+    {
+        var line = $"server.3=192.0.2.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "members", "add", line, "--wait", "0")).Errors
+            .Contains("cannot be reached there", StringComparison.Ordinal));
+        await _operator[1].Start();
+        await _operator[2].Start();
+        await _operator.Until(async () => await _operator[1].Status() is var status
+            && status.Members.Count(static member => member.Host?.Problems?.Any(IsReport) == true) == 2
+            && status.Problems.Count(IsReport) == 1);
+
+        static bool IsReport(string problem) => problem.Contains("Member 3 cannot be reached at its new address", StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_server_with_another_secret_is_added()
     {
         _operator[4].Settings[Machine.SecretKey] = "the secret of another ensemble";
