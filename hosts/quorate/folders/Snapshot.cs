@@ -58,7 +58,8 @@ internal static class Snapshot
                 ? $"Wrote a backup of the running ensemble, from member {summary.Member}, to {target}."
                 : $"Wrote a backup of the stopped member to {target}.");
             BackupReport.Write(summary);
-            ReportRows.Write("restore it", $"quorate restore {(pipe is null ? to : "FILE")} --to NEWDIR");
+            var (name, consent) = (pipe is null ? DataFolder.Quoted(to) : "FILE", summary.IsConfirmed ? "" : " --unconfirmed");
+            ReportRows.Write("restore it", $"quorate restore {name} --to NEWDIR{consent}");
             return 0;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

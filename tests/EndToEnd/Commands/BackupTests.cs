@@ -95,8 +95,9 @@ public sealed class BackupTests
         Assert.Empty(Directory.GetFiles(folder.Path));
 
         Assert.Equal(0, await survivor.Terminate(cancel));
-        Assert.Contains(
-            "acknowledged or not", await Command(0, "snapshot", survivor.Data, "--to", folder["backup"]), StringComparison.Ordinal);
+        var ofSurvivor = await Command(0, "snapshot", survivor.Data, "--to", folder["backup"]);
+        Assert.Contains("acknowledged or not", ofSurvivor, StringComparison.Ordinal);
+        Assert.Contains("--to NEWDIR --unconfirmed", ofSurvivor, StringComparison.Ordinal);
         await using var next = Trio.OfQuorate();
         var first = next.Members[0];
         Assert.Contains("--unconfirmed", await Command(1, "restore", folder["backup"], "--to", first.Data), StringComparison.Ordinal);
