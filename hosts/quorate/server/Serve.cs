@@ -108,7 +108,7 @@ internal static class Serve
         if (file is not null)
             config.AddFile(file);
         var variables = Environment.GetEnvironmentVariables();
-        foreach (var name in ignoresJvm ? JvmOptions.Variables : [])
+        foreach (var name in ignoresJvm ? JvmOptions.Variables.Concat(ZooConfig.ImageVariables(variables)) : [])
             variables.Remove(name);
         config.AddSection(section).AddEnvironment(variables);
         foreach (var (key, value, option) in given)

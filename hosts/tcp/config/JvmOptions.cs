@@ -43,7 +43,8 @@ internal static partial class JvmOptions
     public static string Bare(string key) => key.StartsWith(Prefix, StringComparison.Ordinal) ? key[Prefix.Length..] : key;
 
     /// <summary>Whether a server is as well protected without a key that has an effect.</summary>
-    [GeneratedRegex(@"^(jute\.|snap|preAlloc|znode\.|fsync\.|forceSync|extendedTypes|globalOutstanding|4lw\.|readonly|skipACL)")]
+    [GeneratedRegex(@"^(jute\.|snap|preAlloc|znode\.|fsync\.|forceSync|extendedTypes|globalOutstanding|4lw\.|readonly|skipACL|metrics|"
+        + "autopurge)")]
     public static partial Regex Harmless();
 
     [GeneratedRegex("""-D([\w.-]+)=["']?([^\s"']*)""")]

@@ -114,7 +114,9 @@ public sealed class ZooConfig
         var pasted = _ignored.SelectMany(static line => JvmOptions.In($"{line.Key}={line.Value}", line.Origin)).ToArray();
         foreach (var value in pasted.Concat(_variables is null ? [] : JvmOptions.Find(_variables, _builder.File)))
             if (!last.ContainsKey(value.Key))   // as in ZooKeeper, the zoo.cfg overrides the JVM
-                CheckJvmOption(value);
+                CheckUnread(value, "Quorate takes no settings from options for a JVM. Move it into the zoo.cfg, without -D");
+        foreach (var name in _variables is null ? [] : ImageVariables(_variables))
+            CheckImageVariable(name, _variables![name] as string ?? "");
         var options = _builder.Build();
         ProtectiveKeys.Check(_ignored, _builder, options);
         return options;
@@ -148,17 +150,42 @@ public sealed class ZooConfig
 
     private void Add(string key, string value, string origin) => _values.Add(new(JvmOptions.Bare(key), value.Trim(), origin));
 
-    private void CheckJvmOption(ConfigValue value)
+    /// <summary>Returns the names of the variables that ZooKeeper's container images read, the official one and Bitnami's.</summary>
+    internal static string[] ImageVariables(IDictionary variables) =>
+        [.. variables.Keys.OfType<string>().Where(static name => name.StartsWith("ZOO_", StringComparison.Ordinal))];
+
+    private void CheckImageVariable(string name, string text)
     {
-        const string Advice = "Quorate takes no settings from options for a JVM. Move it into the zoo.cfg, without -D";
+        const string Why = "Quorate takes no settings from the variables of ZooKeeper's images";
+        if (name == "ZOO_SERVERS" && text.Replace(',', ' ').Trim().Any(char.IsWhiteSpace)
+            && !_values.Exists(static line => line.Key.StartsWith(ServerLine.Prefix, StringComparison.Ordinal)))
+            throw new StartRefusedException($"{name} names an ensemble, but this server would serve alone: {Why}. Set a line for each "
+                + "member, as in QUORATE_SERVER_1=host1:2888:3888;2181. If the variable is not meant for this server, remove it.");
+        var settings = (name, text.ToUpperInvariant() is "YES" or "TRUE" or "1") switch
+        {
+            ("ZOO_CFG_EXTRA", _) => text,
+            ("ZOO_ENABLE_AUTH", true) => "java.security.auth.login.config=FILE",
+            ("ZOO_TLS_CLIENT_ENABLE", true) => "secureClientPort=PORT",
+            ("ZOO_TLS_QUORUM_ENABLE", true) => "sslQuorum=true",
+            _ => "",
+        };
+        foreach (var word in settings.Split(' ', '\n'))
+            if (JvmOptions.Bare(word).Split('=', 2) is [var key, var value] && !_values.Exists(other => other.Key == key))
+                CheckUnread(new(key, value, $"environment variable {name}"), $"{Why}. Set the key in a zoo.cfg or a QUORATE_ variable");
+        _builder.Note(LogLevel.Information, $"environment variable {name} is ignored: {Why}.");
+    }
+
+    /// <summary>Checks a setting from a source that only ZooKeeper reads.</summary>
+    private void CheckUnread(ConfigValue value, string advice)
+    {
         if (ConfigKeys.Find(NameOf(value)) is null && !value.Key.StartsWith(ProviderKey, StringComparison.Ordinal))
             Ignore(value);
         else if (JvmOptions.Harmless().IsMatch(value.Key)
             || (value.Key.StartsWith("admin.", StringComparison.Ordinal) && !_builder.Http.IsAdminWanted)
             || (value.Value == "false" && ProtectiveKeys.Tightens(value.Key, value with { Value = "true" })))
-            _builder.Note(LogLevel.Warning, $"{value.Origin}: {value.Key} has no effect. {Advice}.");
+            _builder.Note(LogLevel.Warning, $"{value.Origin}: {value.Key} has no effect. {advice}.");
         else
-            throw value.Refused($"the server would run without it, because {Advice}. If it is not meant for this server, remove it");
+            throw value.Refused($"the server would run without it, because {advice}. If it is not meant for this server, remove it");
     }
 
     private static string NameOf(ConfigValue value) =>

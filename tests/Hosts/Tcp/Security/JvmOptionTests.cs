@@ -65,6 +65,29 @@ public sealed class JvmOptionTests : IDisposable
                 .Select(static note => note.Text.Split(": ")[1].Split(' ')[0]));
     }
 
+    [Theory]
+    [InlineData("ZOO_SERVERS", "server.1=a:2888:3888;2181 server.2=b:2888:3888;2181", "would serve alone")]
+    [InlineData("ZOO_SERVERS", "a:2888:3888,b:2888:3888", "QUORATE_SERVER_1")]
+    [InlineData("ZOO_CFG_EXTRA", "snapCount=5000 audit.enable=true", "audit.enable=true is not allowed")]
+    [InlineData("ZOO_ENABLE_AUTH", "yes", "java.security.auth.login.config")]
+    [InlineData("ZOO_TLS_CLIENT_ENABLE", "true", "secureClientPort")]
+    [InlineData("ZOO_TLS_QUORUM_ENABLE", "true", "sslQuorum")]
+    public void A_variable_of_ZooKeepers_images_that_protects_or_names_members_is_refused(string name, string value, string words)
+    {
+        var refusal = Assert.Throws<StartRefusedException>(() => Read("", new() { [name] = value })).Message;
+        Assert.Contains(name, refusal, StringComparison.Ordinal);
+        Assert.Contains(words, refusal, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("ZOO_MY_ID", "1", "")]
+    [InlineData("ZOO_SERVERS", "server.1=a:2888:3888;2181", "")]
+    [InlineData("ZOO_ENABLE_AUTH", "no", "")]
+    [InlineData("ZOO_CFG_EXTRA", "metricsProvider.httpPort=7070", "")]
+    [InlineData("ZOO_CFG_EXTRA", "audit.enable=true", "audit.enable=true")]
+    public void Other_variables_of_these_images_are_named_in_the_log(string name, string value, string lines) => Assert.Contains(
+        Read(lines, new() { [name] = value }).Notes, note => note.Text.Contains($"{name} is ignored", StringComparison.Ordinal));
+
     private ServerOptions Read(string lines, Dictionary<string, string> variables) =>
         new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"dataDir=data\nclientPort=2181\n{lines}")).AddEnvironment(variables).Build();
 }
