@@ -17,8 +17,8 @@ internal static partial class ShellCommand
         var command = new Command("shell", """
             Runs commands in one session, until you type quit.
 
-            All commands of quorate work, and those of zkCli.sh, such as: create -e /a data. Ephemeral znodes live as long as the shell. Tab
-            completes commands and paths, and the arrow keys bring back earlier lines.
+            All commands of quorate work, and the common ones of zkCli.sh, such as: create -e /a data. Ephemeral znodes live as long as the
+            shell. Tab completes commands and paths, and the arrow keys bring back earlier lines.
             """);
         var session = new SessionOptions(command);
         command.SetAction(async (parsed, _) =>
