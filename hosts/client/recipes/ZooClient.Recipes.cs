@@ -162,7 +162,7 @@ public sealed partial class ZooClient
         run.Recipe.Step(input, _recipeEffects);
         for (var i = 0; i < _recipeEffects.Count; i++)
         {
-            ref readonly var effect = ref _recipeEffects[i];
+            var effect = _recipeEffects[i];
             if (effect.Kind != RecipeEffectKind.Request)
             {
                 run.Handle(effect);

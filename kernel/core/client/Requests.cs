@@ -160,7 +160,7 @@ internal sealed class Requests(ClientSettings settings)
     private void Write(ref Request request, ReadOnlySpan<byte> record, Instant now, JuteWriter writer)
     {
         Invariant.Holds(!request.IsSent);
-        _lastXid = _lastXid == int.MaxValue ? 1 : _lastXid + 1;
+        _lastXid = _lastXid % int.MaxValue + 1;
         (request.Xid, request.Sent, request.IsSent) = (_lastXid, now, true);
         var frame = writer.BeginFrame();
         new RequestHeader(request.Xid, request.Op).Write(writer);

@@ -43,13 +43,13 @@ internal readonly record struct RecipeEffect
 internal sealed class RecipeEffects
 {
     private readonly Arena _arena = new(1024, 1 << 20);
-    private RecipeEffect[] _effects = new RecipeEffect[8];
+    private readonly List<RecipeEffect> _effects = [];
 
     /// <summary>The number of effects.</summary>
-    public int Count { get; private set; }
+    public int Count => _effects.Count;
 
     /// <summary>The effect at a position.</summary>
-    public ref readonly RecipeEffect this[int position] => ref _effects[position];
+    public RecipeEffect this[int position] => _effects[position];
 
     /// <summary>The record of a request, valid until the next step.</summary>
     public ReadOnlySpan<byte> Record(in RecipeEffect effect) => _arena[effect.Bytes];
@@ -57,7 +57,7 @@ internal sealed class RecipeEffects
     /// <summary>Removes all effects after they have been performed.</summary>
     public void Clear()
     {
-        Count = 0;
+        _effects.Clear();
         _arena.Clear();
     }
 
@@ -66,19 +66,12 @@ internal sealed class RecipeEffects
 
     /// <summary>Adds a request whose record was written since the arena ended at <paramref name="start"/>.</summary>
     internal void Request(ulong ticket, OpCode op, int start) =>
-        Add(new() { Kind = RecipeEffectKind.Request, Ticket = ticket, Op = op, Bytes = new(start, _arena.Length - start) });
+        _effects.Add(new() { Kind = RecipeEffectKind.Request, Ticket = ticket, Op = op, Bytes = new(start, _arena.Length - start) });
 
-    internal void Acquire(Zxid token) => Add(new() { Kind = RecipeEffectKind.Acquired, Token = token });
+    internal void Acquire(Zxid token) => _effects.Add(new() { Kind = RecipeEffectKind.Acquired, Token = token });
 
     internal void End(LeaseEndReason reason, ErrorCode error) =>
-        Add(new() { Kind = RecipeEffectKind.Ended, Reason = reason, Error = error });
+        _effects.Add(new() { Kind = RecipeEffectKind.Ended, Reason = reason, Error = error });
 
-    internal void Finish(ErrorCode error) => Add(new() { Kind = RecipeEffectKind.Finished, Error = error });
-
-    private void Add(in RecipeEffect effect)
-    {
-        if (Count == _effects.Length)
-            Array.Resize(ref _effects, Count * 2);
-        _effects[Count++] = effect;
-    }
+    internal void Finish(ErrorCode error) => _effects.Add(new() { Kind = RecipeEffectKind.Finished, Error = error });
 }

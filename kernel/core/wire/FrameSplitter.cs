@@ -35,9 +35,6 @@ public struct FrameSplitter(int frameBytesMax)
     /// <summary>Why the last result was <see cref="FrameKind.Bad"/>; otherwise null.</summary>
     public string? Fault { get; private set; }
 
-    /// <summary>The required size of a receive buffer in bytes: the largest frame with its length prefix.</summary>
-    internal readonly int BufferBytesMax => _max + LengthBytes;
-
     /// <summary>Finds the next frame or four-letter word in a receive buffer.</summary>
     /// <param name="buffered">The received and not yet consumed bytes, oldest first.</param>
     /// <param name="start">The position of the frame's payload or of the word.</param>

@@ -141,7 +141,7 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
         var id = 0UL;
         foreach (var member in membership.Members)
             id = Hash64.Bits(id ^ Hash64.Bits(member.Birth + member.Id.Value));
-        return id == 0 ? 1 : id;
+        return Math.Max(id, 1);
     }
 
     /// <summary>

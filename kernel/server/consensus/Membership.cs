@@ -240,14 +240,8 @@ internal sealed class Membership : IEquatable<Membership>
     /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as Membership);
 
-    /// <summary>Returns a hash of the members' ids, which is the same in every process.</summary>
-    public override int GetHashCode()
-    {
-        ulong ids = (ulong)_voters.Length;
-        foreach (var member in _all)
-            ids = Hash64.Bits(ids + member.Id.Value + ((ulong)PartOf(member.Id) << 8));
-        return (int)ids;
-    }
+    /// <summary>Returns a hash that is the same in every process.</summary>
+    public override int GetHashCode() => (int)Hash64.Bytes(Encode(), 0);
 
     /// <summary>Returns the ids: observers in brackets, outgoing voters after "from", as in 1 2 3 (4) from 1 2.</summary>
     public override string ToString()
@@ -256,7 +250,7 @@ internal sealed class Membership : IEquatable<Membership>
         foreach (var voter in _voters)
             ids.Append(ids.Length > 0 ? " " : "").Append(voter.Id);
         foreach (var observer in _observers)
-            ids.Append(ids.Length > 0 ? " (" : "(").Append(observer.Id).Append(')');
+            ids.Append(" (").Append(observer.Id).Append(')');
         if (IsJoint)
             ids.Append(" from");
         foreach (var voter in _outgoing)

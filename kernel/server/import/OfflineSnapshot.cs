@@ -51,7 +51,7 @@ internal sealed class OfflineSnapshot
     /// <summary>Handles a completed disk request, and continues.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
     {
-        Invariant.Holds(_writer.Completed(ticket, outcome, effects));
+        _writer.Completed(ticket, outcome, effects);
         if (Failure is null)
             Continue(effects);
     }

@@ -70,9 +70,6 @@ internal sealed class ZooKeeperSnapshot
     /// <summary>The znodes, in the order of the file.</summary>
     public IReadOnlyList<SnapshotZnode> Nodes => _nodes;
 
-    /// <summary>The number of lists in the ACL table.</summary>
-    public int AclCount => _acls.Count;
-
     /// <summary>The digest of part 6, or null.</summary>
     public SnapshotDigest? Digest { get; private set; }
 

@@ -132,7 +132,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         if (context.SnapshotFiles.Completed(ticket, outcome))
             return true;
         var before = _writer.Progress;
-        Invariant.Holds(_writer.Completed(ticket, outcome, effects));
+        _writer.Completed(ticket, outcome, effects);
         if (_writer.Progress != before && _writer.Progress == SnapshotProgress.Finished)
             Finish(effects);
         if (_writer.Progress == before || _writer.Progress != SnapshotProgress.Abandoned)

@@ -171,8 +171,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         _trace.Note(NoteLevel.Error, 0, $"{catchUp.Reader.Problem} Sending a snapshot instead.");
         var damaged = catchUp.Reader.Previous.Index.Next;
         var wanted = catchUp.Frame.Count > 0 ? catchUp.Frame.Last.Next : catchUp.Begun;
-        var last = damaged > wanted ? damaged : wanted;
-        _unreadable = last > _unreadable ? last : _unreadable;
+        _unreadable = new(Math.Max(_unreadable.Value, Math.Max(damaged.Value, wanted.Value)));
     }
 
     /// <summary>
@@ -249,7 +248,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         else if (offset >= source.Bytes || catchUp.Window.IsFull)
             return;
         if (!source.Read(offset, _raft.Takes(Failpoint.SmallPortions) ? 256 : catchUp.Window.PortionBytes, effects))
-            GiveSnapshotUp(catchUp, source.Problem, effects);
+            GiveSnapshotUp(catchUp, problem: null, effects);
     }
 
     private void GiveSnapshotUp(CatchUp catchUp, string? problem, Effects effects)

@@ -179,8 +179,6 @@ internal sealed class Journal
     public void TruncateAfter(in LogPosition position)
     {
         Invariant.Holds(position.Index <= _last.Index);
-        if (position.Index == _last.Index)
-            return;
         CutPending(position.Index);
         _last = position;
         if (_written.Index <= position.Index)
@@ -288,7 +286,7 @@ internal sealed class Journal
             var record = _pending[new(at, _pending.Length - at)];
             var entry = JournalRecord.Read(record);
             var size = JournalRecord.SizeOf(entry.BodyLength);
-            if (!_segmentIsOpen || IsFullWith(at - start, size))
+            if (!_segmentIsOpen || _offset + at - start + size > _segmentBytes)   // a record larger than a segment gets its own
             {
                 if (hasOvertaken)
                     break;
@@ -308,10 +306,6 @@ internal sealed class Journal
         KeepPending(at);
         Invariant.Holds(_written.Index <= _last.Index && _inFlightBytes > 0);
     }
-
-    // A record larger than a segment gets its own.
-    private bool IsFullWith(int waiting, int size) =>
-        _offset + waiting > SegmentHeader.RecordsAt && _offset + waiting + size > _segmentBytes;
 
     private void WriteGroup(int start, int end, Instant now, Effects effects)
     {

@@ -222,18 +222,13 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
     {
         var a = SuperblockImage.Read(file, 0, out var first);
         var b = SuperblockImage.Read(file, 1, out var second);
-        if (a == BlockCondition.Newer || b == BlockCondition.Newer)
-        {
-            var version = SealedBlock.VersionOf(SuperblockImage.Bytes(file, a == BlockCondition.Newer ? 0 : 1));
-            Refuse(RecoveryText.Newer("The superblock", version));
-            return;
-        }
-        if (a == BlockCondition.Older || b == BlockCondition.Older)
-        {
-            var version = SealedBlock.VersionOf(SuperblockImage.Bytes(file, a == BlockCondition.Older ? 0 : 1));
-            Refuse(RecoveryText.Older("The superblock", version));
-            return;
-        }
+        foreach (var refused in (ReadOnlySpan<BlockCondition>)[BlockCondition.Newer, BlockCondition.Older])
+            if (a == refused || b == refused)
+            {
+                var (what, version) = ("The superblock", SealedBlock.VersionOf(SuperblockImage.Bytes(file, a == refused ? 0 : 1)));
+                Refuse(refused == BlockCondition.Newer ? RecoveryText.Newer(what, version) : RecoveryText.Older(what, version));
+                return;
+            }
         _image = second is not null && (first is null || second.Generation > first.Generation) ? second : first;
         if (_image is null)
         {

@@ -66,11 +66,11 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
     /// <param name="offset">The end or the start of the last portion, or the start of a chunk.</param>
     /// <param name="length">The maximum length.</param>
     /// <param name="effects">Receives the disk request.</param>
-    /// <returns>False if the file ends before the offset or is known to be damaged. Nothing is read then.</returns>
+    /// <returns>False if the file ends before the offset. Nothing is read then.</returns>
     public bool Read(long offset, int length, Effects effects)
     {
         Invariant.Holds(!IsReading && length >= SnapshotChunk.HeaderBytes);
-        if (offset < 0 || offset >= bytes || Problem is not null)
+        if (offset < 0 || offset >= bytes)
             return false;
         if (offset == 0 || (offset != End && offset != Offset))
             _before = new() { IsResuming = offset > 0 };

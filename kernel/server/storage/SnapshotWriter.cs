@@ -75,9 +75,7 @@ internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets
     /// <inheritdoc/>
     public Span<byte> Record(int length)
     {
-        Invariant.Holds(Progress is SnapshotProgress.Writing or SnapshotProgress.Abandoned);
-        if (Progress == SnapshotProgress.Abandoned)
-            _chunks.CutTo(_open + SnapshotChunk.HeaderBytes);   // it is discarded, but the caller still needs a buffer
+        Invariant.Holds(Progress == SnapshotProgress.Writing);
         var payload = _chunks.Length - _open - SnapshotChunk.HeaderBytes;
         if (payload > 0 && payload + sizeof(int) + length > SnapshotChunk.FullBytes)
             CloseChunk(SnapshotChunkKind.Content);
@@ -89,8 +87,6 @@ internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets
     /// <summary>Ends the content with its trailer.</summary>
     public void End(ReadOnlySpan<byte> trailer)
     {
-        if (Progress == SnapshotProgress.Abandoned)
-            return;
         Invariant.Holds(Progress == SnapshotProgress.Writing);
         if (_chunks.Length - _open > SnapshotChunk.HeaderBytes)
             CloseChunk(SnapshotChunkKind.Content);
@@ -99,13 +95,12 @@ internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets
         Progress = SnapshotProgress.Flushing;
     }
 
-    /// <summary>Abandons the snapshot, because its state is not needed any more or the disk failed.</summary>
+    /// <summary>Abandons the snapshot, because its state is not needed any more or the disk failed. No record may follow.</summary>
     public void Abandon(string reason, Effects effects)
     {
         Invariant.Holds(Progress is SnapshotProgress.Writing or SnapshotProgress.Flushing);
         (Progress, Failure) = (SnapshotProgress.Abandoned, reason);
         _chunks.Clear();
-        _chunks.Reserve(SnapshotChunk.HeaderBytes);
         _open = 0;
         DropWhenIdle(effects);
     }
@@ -113,7 +108,7 @@ internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets
     /// <summary>Writes the complete chunks. Called once at the end of each batch of inputs.</summary>
     public void Submit(Effects effects)
     {
-        if (_open == 0 || Progress is not (SnapshotProgress.Writing or SnapshotProgress.Flushing))
+        if (_open == 0)
             return;
         _disk.Write(effects, _file, _offset, _chunks[new(0, _open)]);
         if (Progress == SnapshotProgress.Flushing || IsFlushDue(_offset, _open))
@@ -125,18 +120,16 @@ internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets
         _open = 0;
     }
 
-    /// <summary>Processes a completion. Returns false if the request was not made here.</summary>
-    public bool Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
+    /// <summary>Processes the completion of one of its requests.</summary>
+    public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
     {
-        if (!_disk.Completed(ticket, outcome))
-            return false;
+        Invariant.Holds(_disk.Completed(ticket, outcome));
         if (Progress == SnapshotProgress.Abandoned)
             DropWhenIdle(effects);
         else if (_disk.Failure is { } failure)
             Abandon(failure, effects);
         else if (Progress == SnapshotProgress.Flushing && _disk.IsIdle && _open == 0)
             Progress = SnapshotProgress.Finished;
-        return true;
     }
 
     // A write that completes after the deletion would create the file again.

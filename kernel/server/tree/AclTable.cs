@@ -42,8 +42,7 @@ internal sealed class AclTable
     private readonly HashChains<Entry> _chains;
     private readonly Blobs _blobs;
     private readonly Dictionary<int, AclIndex> _indexes = [];
-    private int[] _unreferenced = new int[16];
-    private int _unreferencedCount;
+    private readonly List<int> _unreferenced = new(16);
     private ulong _lastSerial;
     private long _indexBytes;
 
@@ -113,17 +112,15 @@ internal sealed class AclTable
         if (--entry.References > 0 || entry.Unreferenced)
             return;
         entry.Unreferenced = true;
-        if (_unreferencedCount == _unreferenced.Length)
-            Array.Resize(ref _unreferenced, _unreferencedCount * 2);
-        _unreferenced[_unreferencedCount++] = id;
+        _unreferenced.Add(id);
     }
 
     /// <summary>Frees the lists without references. Must not be called inside a transaction.</summary>
     public void Sweep()
     {
-        while (_unreferencedCount > 0)
+        for (; _unreferenced.Count > 0; _unreferenced.RemoveAt(_unreferenced.Count - 1))
         {
-            var id = _unreferenced[--_unreferencedCount];
+            var id = _unreferenced[^1];
             ref var entry = ref _entries[id];
             entry.Unreferenced = false;
             if (entry.References > 0)

@@ -12,7 +12,6 @@ public class ZooKeeperSnapshotTests
         var acls = json.GetProperty("acls");
         Assert.Equal(json.GetProperty("nodes").EnumerateArray().Select(node => Vectors.Line(node, acls)),
             snapshot.Nodes.Select(ImportedTree.NodeOf).Select(Vectors.Line));
-        Assert.Equal(acls.EnumerateObject().Count(), snapshot.AclCount);
         Assert.Equal(
             json.GetProperty("sessions").EnumerateArray()
                 .Select(s => new ImportedSession(new(Vectors.Long(s.GetProperty("id"))), s.GetProperty("timeout").GetInt32())),

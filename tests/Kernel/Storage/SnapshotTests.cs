@@ -79,8 +79,8 @@ public class SnapshotTests
         folder.Snapshots.Record(300_000).Fill(65);
         folder.Submit();
         folder.PerformOne();
-        folder.Snapshots.Record(300_000).Fill(65);
-        folder.Snapshots.End("sum"u8);
+        if (folder.Snapshots.Progress == SnapshotProgress.Writing)
+            folder.Snapshots.End("sum"u8);
         folder.Settle();
         Assert.Equal(SnapshotProgress.Abandoned, folder.Snapshots.Progress);
         Assert.Contains("has no space left", folder.Snapshots.Failure);

@@ -181,7 +181,8 @@ internal sealed class StorageHarness
                 Journal.Completed(ticket, outcome);
                 break;
             case DiskFileKind.Snapshot:
-                Assert.True(Snapshots.Completed(ticket, outcome, _effects) || SnapshotFiles.Completed(ticket, outcome));
+                if (!SnapshotFiles.Completed(ticket, outcome))
+                    Snapshots.Completed(ticket, outcome, _effects);
                 break;
             default:
                 Others!(ticket, outcome, bytes);

@@ -50,7 +50,7 @@ public class FrameSplitterTests
     {
         var splitter = new FrameSplitter(Max);
         Assert.Equal(FrameKind.Frame, splitter.Next(Framed(new byte[Max]), out _, out var length, out var consumed));
-        Assert.Equal((Max, Max + 4, Max + 4), (length, consumed, splitter.BufferBytesMax));
+        Assert.Equal((Max, Max + 4), (length, consumed));
     }
 
     [Theory]

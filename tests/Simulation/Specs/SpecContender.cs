@@ -139,7 +139,7 @@ internal sealed class SpecContender
         _contender.Step(input, _effects);
         for (var i = 0; i < _effects.Count; i++)
         {
-            ref readonly var effect = ref _effects[i];
+            var effect = _effects[i];
             if (effect.Kind == RecipeEffectKind.Request)
                 _asked.Enqueue((effect.Ticket, effect.Op, _effects.Record(effect).ToArray()));
             else if (effect.Kind == RecipeEffectKind.Acquired)
