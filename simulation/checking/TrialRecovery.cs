@@ -12,19 +12,21 @@ namespace Quorate.Simulation.Checking;
 /// </summary>
 /// <remarks>
 /// The world does not notice a trial. So a trial can damage any file of any member, which <see cref="FaultAtlas"/> cannot allow, and it
-/// needs no crash at the right moment.
+/// needs no crash at the right moment. Some trials follow a start that a disk error has ended, or find files of another release or history.
 /// </remarks>
 internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker, IDiskOwner
 {
-    private const int TrialsMax = 10, EndBytes = 32;
+    private const int TrialsMax = 10, EndBytes = 32, LengthAt = 12, ChainFromEnd = 9;
 
     private readonly EventQueue _events = new();
     private readonly Effects _effects = new();
-    private RandomStream _chance = new(world.Seed, "trial recovery");
+    private RandomStream _chance = new(world.Seed, "trial recovery"), _rare = new(world.Seed, "unusual trial recovery");
     private SimDisk? _disk;
     private Server _server = null!;
     private ClockReading _now;
+    private ulong _seed;
     private int _trials;
+    private bool _requestsFail;
 
     /// <inheritdoc/>
     public override void Inspect(TrueTime now)
@@ -36,18 +38,62 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         if (flushed == LogIndex.Max || raft.Committed == LogIndex.Zero || !raft.IsIntact)
             return;
         (_trials, _now) = (_trials + 1, member.Clock.Read(world.Now));
-        var (sound, files) = (DurableLog.Of(member.Disk), member.Disk.Flushed());
-        var trial = $"In a trial, member {member.Id} starts on a copy of its disk{FlipBit(sound, files)}. It";
+        var (sound, files, held) = (DurableLog.Of(member.Disk), member.Disk.Flushed(), flushed < raft.Committed ? flushed : raft.Committed);
+        (var damage, _seed) = (FlipBit(sound, files), _chance.Next());
+        Try(member, files, damage, () => Judge(member, IsWhole(sound), held));
+        var kind = Swarm.Pick(ref _rare, DiskFileKind.Journal, DiskFileKind.Snapshot, DiskFileKind.Superblock, DiskFileKind.TailMark);
+        var isNeeded = kind == DiskFileKind.Journal ? !sound.IsInSnapshot(sound.Last.Index)
+            : kind != DiskFileKind.Snapshot || sound.NamedSnapshots.Count > 0;
+        var version = kind == DiskFileKind.Superblock && _rare.Below(2) == 0 ? FormatVersion.First - 1 : FormatVersion.Newest + 1;
+        switch (_rare.Below(16))
+        {
+            case < 2:
+                Try(member, files, $"{damage}, after a failed start", () => Judge(member, IsWhole(sound), held, isSecond: true));
+                break;
+            case 2 when isNeeded && Reseal(files = member.Disk.Flushed(), kind, version):
+                Try(member, files, $" with a {kind} of format version {version}", () => Start(member) ? "accepts it."
+                    : _disk!.Flushed().SelectMany(it => it.Bytes).SequenceEqual(files.SelectMany(it => it.Bytes)) ? null : "changes it.");
+                break;
+            // A journal that does not continue the snapshot is dropped, so then nothing is known to be held.
+            case 3 when kind is DiskFileKind.Journal or DiskFileKind.TailMark && Reseal(files = member.Disk.Flushed(), kind, version: null):
+                Try(member, files, $" with a {kind} of another history",
+                    () => Judge(member, isWhole: false, kind == DiskFileKind.Journal ? LogIndex.Zero : held));
+                break;
+        }
+    }
+
+    private void Try(MemberComputer member, (DiskFile Name, byte[] Bytes)[] files, string how, Func<string?> judge)
+    {
+        var trial = $"In a trial, member {member.Id} starts on a copy of its disk{how}. It";
         (_disk ??= new(_events, world.Pool, new() { Stalls = 0 }, new(), new(_events, new(), default), default, default, this)).Load(files);
         try
         {
-            if (Judge(member, sound, held: flushed < raft.Committed ? flushed : raft.Committed) is { } finding)
+            if (judge() is { } finding)
                 Report($"{trial} {finding}");
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             Report($"{trial} throws: {e.Message}{World.StackText(e)}");
         }
+    }
+
+    /// <summary>Gives a block of each file of a kind another version, or else another chain value. Returns whether there was any.</summary>
+    private bool Reseal((DiskFile Name, byte[] Bytes)[] files, DiskFileKind kind, uint? version)
+    {
+        var at = _rare.Below(2) * (kind == DiskFileKind.Superblock ? SuperblockImage.SlotBytes
+            : kind == DiskFileKind.TailMark ? TailMarkState.SlotDistance : 0);
+        var found = Array.FindAll(files, file => file.Name.Kind == kind && file.Bytes.Length > at && file.Bytes[at] != 0);
+        foreach (var (_, bytes) in found)
+            if (kind == DiskFileKind.Snapshot && SnapshotChunk.Read(bytes, out var chunk) == BlockCondition.Valid)
+                chunk.Write(bytes, version!.Value);
+            else if (kind != DiskFileKind.Snapshot)
+            {
+                var (magic, length) = (BitConverter.ToUInt64(bytes, at), BitConverter.ToInt32(bytes, at + LengthAt));
+                var block = bytes.AsSpan(at, SealedBlock.PrefixBytes + length);
+                block[^ChainFromEnd] ^= (byte)(version is null ? 1 : 0);
+                SealedBlock.Seal(block, magic, length, version ?? FormatVersion.First);
+            }
+        return found.Length > 0;
     }
 
     /// <summary>Flips a bit in most trials, and says which. Half are in the newest file, and half at the end of their file.</summary>
@@ -67,16 +113,25 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         return $" with a flipped bit at offset {at} of {DiskRequests.NameOf(name)}";
     }
 
-    private string? Judge(MemberComputer member, DurableLog sound, LogIndex held)
+    private bool IsWhole(DurableLog sound) => DurableLog.Of(_disk!) is var left
+        && left.HasAllUpTo(sound.Last) && (left.IsInSnapshot(LogIndex.Zero.Next) || left.NamedSnapshots.Count == 0);
+
+    /// <summary>Runs a new server until it has read the disk. Returns whether it takes part then.</summary>
+    private bool Start(MemberComputer member, bool requestsFail = false)
     {
-        var left = DurableLog.Of(_disk!);
-        var isWhole = left.HasAllUpTo(sound.Last) && (left.IsInSnapshot(LogIndex.Zero.Next) || left.NamedSnapshots.Count == 0);
+        _requestsFail = requestsFail;
         var limits = member.Limits with { FirstSequenceNumber = world.Scenario.FirstSequenceNumber };
-        _server = new(member.Settings, limits, _chance.Next(), NullTrace.Instance);
+        _server = new(member.Settings, limits, _seed, NullTrace.Instance);
         Step(new() { Now = _now, Kind = InputKind.Tick });
         while (_server.State == ServerState.Recovering && _events.Count > 0)
             _events.Next(TrueTime.Never);
-        if (_server.State is ServerState.Failed or ServerState.Recovering)
+        _disk!.Kill();
+        return _server.State is not (ServerState.Failed or ServerState.Recovering);
+    }
+
+    private string? Judge(MemberComputer member, bool isWhole, LogIndex held, bool isSecond = false)
+    {
+        if (!(isSecond && Start(member, requestsFail: true)) && !Start(member))
             return _server.Failure is not null && !isWhole && (world.Scenario.Members == 1 || world.Scenario.ChangesMembers) ? null
                 : $"does not start: {_server.Failure}";
         var (raft, machine) = (_server.Raft, _server.Machine);
@@ -100,6 +155,8 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
 
     void IDiskOwner.DiskDone(DiskTicket ticket, DiskOutcome outcome, PooledBytes found)
     {
+        if (_requestsFail && found.Length == 0 && _rare.Below(6) == 0)
+            outcome = Swarm.Pick(ref _rare, DiskOutcome.Missing, DiskOutcome.Full, DiskOutcome.Failed, DiskOutcome.Denied);
         Step(new() { Now = _now, Kind = InputKind.DiskDone, Subject = ticket.Value, Outcome = outcome, Bytes = found.Span });
         world.Pool.Return(found);
     }

@@ -35,12 +35,12 @@ internal readonly record struct SnapshotChunk(
     private const int ChecksumAt = 4;
     private const int VersionAt = 8;
 
-    public void Write(Span<byte> header)
+    public void Write(Span<byte> header, uint version = FormatVersion.First)
     {
         var fields = new FieldWriter(header[..HeaderBytes]);
         fields.UInt(Magic);
         fields.UInt(0);
-        fields.UInt(FormatVersion.First);
+        fields.UInt(version);
         fields.UInt((uint)Kind);
         fields.ULong(Snapshot);
         fields.UInt(Number);
