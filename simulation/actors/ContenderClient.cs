@@ -2,6 +2,7 @@ using System.Text;
 using Quorate.Kernel;
 using Quorate.Kernel.Clients;
 using Quorate.Kernel.Recipes;
+using Quorate.Kernel.Wire;
 using Quorate.Simulation.Resources;
 using Quorate.Simulation.Times;
 using Request = Quorate.Simulation.Histories.Request;
@@ -15,6 +16,8 @@ namespace Quorate.Simulation.Actors;
 /// <remarks>After the storm it acquires the lock once more, to show that the queue still moves, and then leaves.</remarks>
 internal sealed class ContenderClient : IActor
 {
+    private static readonly byte[] NoPermissions = [.. AclList.Open[..7], 0, .. AclList.Open[8..]];
+
     private readonly ClientPlan _plan;
     private readonly LockWorkload _workload;
     private readonly IActorPorts _ports;
@@ -173,6 +176,7 @@ internal sealed class ContenderClient : IActor
             return;
         var (mode, sharing) = _workload.Modes[(int)_ports.Random.Below((ulong)_workload.Modes.Count)];
         var hasPatience = _isFinishing || (int)_ports.Random.Below(1000) >= _workload.TimesOut;
+        var (tries, timeout) = (!hasPatience && _workload == LockWorkload.Trier, _plan.SessionTimeout);
         (_sharing, _places, _stepsAsHolder, _ending) = (sharing, mode.Permits, 0, LeaseEndReason.None);
         _contender = new(
             new()
@@ -180,7 +184,9 @@ internal sealed class ContenderClient : IActor
                 Path = Encoding.UTF8.GetBytes(_workload.Queue),
                 LockMode = mode,
                 Data = Encoding.UTF8.GetBytes(Name),
-                WaitUntil = hasPatience ? Instant.Never : Now + _ports.Random.Between(TimeSpan.Zero, _plan.SessionTimeout),
+                WaitUntil = hasPatience ? Instant.Never : Now + (tries ? TimeSpan.Zero : _ports.Random.Between(TimeSpan.Zero, timeout)),
+                TryUntil = tries ? Now + timeout / 3 : Instant.Origin,
+                Acl = tries && _ports.Random.Below(8) == 0 ? NoPermissions : default,
             },
             _ports.Random.Next());
         Feed(_contender, Input(RecipeInputKind.Tick));

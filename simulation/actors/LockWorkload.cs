@@ -98,8 +98,11 @@ internal sealed record LockWorkload
         TimesOut = 200,
     };
 
+    /// <summary>A mixer that still takes a free lock after its timeout, and sometimes creates a znode that nobody may read.</summary>
+    public static LockWorkload Trier { get; } = Mixer with { Name = "trier", TimesOut = 800 };
+
     /// <summary>Workloads beside the ordinary ones.</summary>
-    public static IReadOnlyList<LockWorkload> Special { get; } = [Job, Turns, Mixer];
+    public static IReadOnlyList<LockWorkload> Special { get; } = [Job, Turns, Mixer, Trier];
 
     /// <summary>The lock workloads: leader election, a lock, a read-write lock and a semaphore with two permits.</summary>
     public static IReadOnlyList<LockWorkload> All { get; } =

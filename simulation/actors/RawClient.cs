@@ -17,6 +17,9 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
 {
     public const string Name = "raw";
 
+    /// <summary>The workload that also sends dozens of requests before its session is granted, and claims future zxids.</summary>
+    public const string HastyName = "hasty";
+
     private const int UnanswerableXid = int.MaxValue, UnansweredMax = 4;
 
     private readonly RequestGenerator _requests = new(
@@ -45,7 +48,7 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
             return;
         }
         base.Reconnect();
-        while (!IsFinishing && Session != SessionId.None && Random.Below(2) == 0)
+        while (!IsFinishing && Session != SessionId.None && (Random.Below(2) == 0 || (Plan.Workload == HastyName && Unanswered < 40)))
             SendRequest(_requests.Draw(Random, _step++));
     }
 
@@ -182,7 +185,8 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
         _record.Clear();
         var writer = new JuteWriter(_record);
         var frame = writer.BeginFrame();
-        writer.Raw(new byte[2 * sizeof(int) + sizeof(long)]);   // version, zxid and timeout
+        var zxid = Plan.Workload == HastyName ? Seen.Value + (Any(Random, 1L, 2, 9, 1 << 20) << 32) : 0;
+        writer.Raw([.. Int(0), .. Int((int)(zxid >> 32)), .. Int((int)zxid), .. Int(0)]);   // version, zxid and timeout
         writer.Long(Session.Value);
         writer.Buffer(new byte[Any(Random, 3, ConnectResponse.PasswordLength)]);
         writer.Bool(AcceptsReadOnly);

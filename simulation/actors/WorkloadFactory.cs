@@ -12,7 +12,7 @@ internal static class WorkloadFactory
         Registrant.Name, Evictor.Name, TimeoutNegotiator.Name, SlowReaderClient.Name, ReadOnlyClient.Name,
         .. LockWorkload.Special.Select(static workload => workload.Name), Registrant.SteadyName, Caller.Name, NaiveJob.Name, Writer.Name,
         LatePinger.Name, Flooder.Name, TtlRenewer.Name, Intruder.Name, Registrant.LeavingName, Registrant.ChangingName,
-        FleetClient.Provider, FleetClient.Consumer, FleetClient.Waiter, ScriptedClient.Name, Registrant.FailingName,
+        FleetClient.Provider, FleetClient.Consumer, FleetClient.Waiter, ScriptedClient.Name, Registrant.FailingName, RawClient.HastyName,
     ];
 
     /// <summary>Creates the program of a client, with the progress that it had before its computer crashed.</summary>
@@ -41,7 +41,7 @@ internal static class WorkloadFactory
             ScriptedClient.Name => new ScriptedClient(plan, ports, progress, world.Checkers),
             "probe" => new Probe(plan, ports, world.Checkers),
             Obstructor.Name => new Obstructor(plan, ports, SettingsOf(plan, world)),
-            RawClient.Name => new RawClient(plan, ports, world.Scenario, world.Checkers),
+            RawClient.Name or RawClient.HastyName => new RawClient(plan, ports, world.Scenario, world.Checkers),
             Operator.Name => new Operator(plan, ports, world.ReconfigQueue, world.Checkers),
             _ => new SimClient(ports, Workload.Of(plan), plan.Number, progress, world.Scenario),
         };

@@ -258,7 +258,8 @@ internal sealed class Nemesis : IEventTarget
                 break;
             case FaultKind.Ask:
                 _operatorRequests += member.IsUp ? 1 : 0;
-                member.Ask(fault.Request, (byte)fault.Amount);
+                member.Ask(fault.Request, fault.Request != OperatorRequest.ExpireSession ? [(byte)fault.Amount] : BitConverter.GetBytes(
+                    _world.HistoryCheckers.CommittedHistory.Model.OpenSessions.ElementAtOrDefault(fault.Amount - 1).Value));
                 break;
             case FaultKind.Tamper:
                 member.Disk.Damage.Tamper(member.Disk.Files, fault.FileKind, _world.Members.SelectMany(static any => any.Disk.Files));

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Simulation;
@@ -9,7 +10,7 @@ namespace Quorate.Simulation;
 /// <param name="Op">The operation.</param>
 /// <param name="Record">The fields in the encoding of the protocol.</param>
 /// <param name="Expected">The result that the reply must have, or null for any that the checkers accept.</param>
-internal sealed record ScriptedRequest(string Text, TimeSpan At, OpCode Op, byte[] Record, ErrorCode? Expected)
+internal sealed partial record ScriptedRequest(string Text, TimeSpan At, OpCode Op, byte[] Record, ErrorCode? Expected)
 {
     public static ScriptedRequest Parse(ReadOnlySpan<string> words)
     {
@@ -17,7 +18,9 @@ internal sealed record ScriptedRequest(string Text, TimeSpan At, OpCode Op, byte
             throw new FormatException("a request needs a time and an operation, as in: send 3s delete /a -1");
         ErrorCode? expected = fields is [.., "->", var name] ? ScenarioValueText.ParseName<ErrorCode>(name, "result") : null;
         var writer = new JuteWriter(new());
-        foreach (var field in expected is null ? fields : fields[..^2])
+        var text = Group().Replace(
+            string.Join(' ', expected is null ? fields : fields[..^2]), static it => Repeat(it.Groups[1] + " ", it.Groups[2].Value));
+        foreach (var field in text.Split(' ', StringSplitOptions.RemoveEmptyEntries))
             if (field is "yes" or "no")
                 writer.Bool(field == "yes");
             else if (field is [>= '0' and <= '9' or '-', .., 'L'])
@@ -25,10 +28,15 @@ internal sealed record ScriptedRequest(string Text, TimeSpan At, OpCode Op, byte
             else if (field is [>= '0' and <= '9' or '-', ..])
                 writer.Int(ScenarioValueText.ParseInt(field));
             else
-                writer.Buffer(Encoding.UTF8.GetBytes(field.Split('*') is [var part, var times]
-                    ? string.Concat(Enumerable.Repeat(part, Math.Max(0, ScenarioValueText.ParseInt(times)))) : field.Trim('"')));
+                writer.Buffer(Encoding.UTF8.GetBytes(field.Split('*') is [var part, var times] ? Repeat(part, times) : field.Trim('"')));
         return new(
             string.Join(' ', words), ScenarioValueText.ParseSpan(at), ScenarioValueText.ParseName<OpCode>(op, "request"),
             writer.Arena.Written.ToArray(), expected);
     }
+
+    private static string Repeat(string text, string times) => string.Concat(Enumerable
+        .Range(0, Math.Max(0, ScenarioValueText.ParseInt(times))).Select(i => text.Replace("$", $"{i}", StringComparison.Ordinal)));
+
+    [GeneratedRegex(@"\((.*?)\)\*(\d+)")]
+    private static partial Regex Group();
 }

@@ -22,7 +22,8 @@ internal sealed record ServiceRules(Settings Settings, Limits Limits)
         return new(scenario.SettingsOf(new(1)), scenario.Limits)
         {
             OriginOf = client => scenario.OriginOf(scenario.Servers + IndexOf(client)),
-            RestoresWatches = client => scenario.Clients[IndexOf(client)].Workload is not (RawClient.Name or ScriptedClient.Name),
+            RestoresWatches = client => scenario.Clients[IndexOf(client)].Workload
+                is not (RawClient.Name or RawClient.HastyName or ScriptedClient.Name),
             UsesOlderSetWatches = client => FleetClient.Runs(scenario.Clients[IndexOf(client)]),
         };
 
