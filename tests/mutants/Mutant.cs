@@ -664,6 +664,40 @@ internal enum Mutants
     SemaphoreCountsExcluderAsPermit,
     [Planted("Touches at append", 3, "A follower drops the reply to a closeSession if the leader refuses the session's touch first.")]
     CloseReplyDropped,
+    [Planted("Elections", 3, "A campaign that follows a pre-vote keeps its grants; a forced campaign does not.")]
+    CampaignKeepsPreVoteGrants,
+    [Planted("Confirmation rounds", 3, "A read index of clients joins the round under way, unless another one is requested.")]
+    ReadIndexSharesRunningRound,
+    [Planted("Damaged members", 3, "A received snapshot clears the repair target in the superblock, even if it ends before it.")]
+    InstallClearsRepairTarget,
+    [Planted("Durable before it counts", 1, "Recovery takes a segment for flushed because a later one exists.")]
+    RecoveryTrustsFollowedSegments,
+    [Planted("Installed snapshots", 3, "The receiver of a snapshot does not flush after the last chunk.")]
+    ReceivedSnapshotEndNotFlushed,
+    [Planted("Torn tail or damage", 1, "The header of a new segment names the last written entry as flushed.")]
+    SegmentHeaderWitnessesWritten,
+    [Planted("Catching up", 3, "A leader forgets that its snapshot was unreadable, and begins to send it again.")]
+    DamagedSnapshotOfferedAgain,
+    [Planted("Numbered touch reports", 3, "A follower takes the answer to a later touch report for that to the oldest.")]
+    LaterAnswerConfirmsOldestReport,
+    [Planted("Fair queueing", 3, "A member that forwards proposals keeps its turn until its queue is empty.")]
+    MemberKeepsTurnUntilDrained,
+    [Planted("Confirmed pongs", 3, "A sync whose touch was postponed does not get the number of its round.")]
+    PostponedSyncKeepsNoRound,
+    [Planted("Held connections", 3, "The server goes on touching the session of a connection that is no longer held.")]
+    ReleasedConnectionKeptAlive,
+    [Planted("Settings in the log", 3, "The proposed deletion of a TTL znode does not check its age again.")]
+    TtlAgeNotRecheckedOnApply,
+    [Planted("Shorter timeouts", 3, "An attach replaces the longest timeout that the owner may assume by a shorter one.")]
+    AttachOverwritesOwnerTimeout,
+    [Planted("Silence in the log", 3, "A write that is skipped or refused as moved does not end the silence of its session.")]
+    SkippedWriteKeepsSilence,
+    [Planted("Watch events", 3, "A client takes an event as proof that it has all events up to that zxid.")]
+    EventMovesSetWatchesZxid,
+    [Planted("Recipes", 1, "A contender forgets all predecessors if one is gone before it could be watched.")]
+    MissingPredecessorEmptiesQueue,
+    [Planted("Replaced journals", 3, "Recovery takes a tail mark in the first segment of a new journal for that of the old.")]
+    FirstMarkOfNewJournalIgnored,
 }
 
 /// <summary>The description of a planted bug.</summary>
