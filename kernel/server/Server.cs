@@ -162,6 +162,7 @@ public sealed class Server : IReplica
     internal Membership Membership => _raft.Membership;
     internal TimeSpan ElectionTimeout => _raft.ElectionTimeout;
     internal LogIndex LogEnd => _raft.Log.Last;
+    internal LogPosition Flushed => _context.Journal.Flushed;
     internal long BytesSent => _context.Front?.Statistics.BytesSent ?? 0;
     internal long FramesSent => _context.Front?.Statistics.PacketsSent ?? 0;
     internal bool RefusesClients => _leaderless.RefusesClients;

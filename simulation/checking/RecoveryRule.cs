@@ -1,11 +1,12 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
+using Quorate.Simulation.Disks;
 
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of recovery. A member that has lost committed entries which it had acknowledged knows of the loss, and starts no election. A
-/// member whose disk was never damaged finds no loss, however it crashed.
+/// member whose disk was never damaged finds no loss, however it crashed. What a start counts as flushed survives a loss of power.
 /// </summary>
 internal sealed class RecoveryRule(World world) : Checker
 {
@@ -13,6 +14,14 @@ internal sealed class RecoveryRule(World world) : Checker
 
     /// <inheritdoc/>
     public override void Wiped(ServerId member) => _held[member.Value] = LogIndex.Zero;
+
+    /// <summary>Checks a server that has read its disk. After a kill, it also reads data that only the operating system has.</summary>
+    public void Recovered(MemberComputer member)
+    {
+        if (!member.Disk.HasFailed && member.Server!.Flushed is var end
+            && DurableLog.Of(member.Disk) is { HasSegmentWithoutHeader: false } durable && !durable.HasAllUpTo(end))
+            Report($"Member {member.Id} starts with a log up to entry {end.Index}, of which a loss of power would take a part.");
+    }
 
     /// <summary>Checks a member that sends a message to another.</summary>
     public void Sends(MemberComputer member, ReadOnlySpan<byte> frame)

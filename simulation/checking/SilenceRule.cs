@@ -8,6 +8,7 @@ namespace Quorate.Simulation.Checking;
 /// <summary>
 /// The checker of silence in the log. No ping or sync is confirmed while the committed log says that its session was silent when it was
 /// sent. A new leader would subtract that silence from the timeout, and expire the session before the client's fence.
+/// The leader relies on each write in the log to end the silence, so that must hold also for one that is refused or skipped.
 /// </summary>
 /// <remarks>The early expiry needs a new leader at that moment, and a client that then stays away. So the rule itself is checked.</remarks>
 internal sealed class SilenceRule(HistoryCheckerSettings rules) : HistoryChecker
@@ -32,6 +33,9 @@ internal sealed class SilenceRule(HistoryCheckerSettings rules) : HistoryChecker
             _silences[entry.Command.Session] = TimeSpan.FromMilliseconds(BinaryPrimitives.ReadInt32LittleEndian(entry.Command.Body));
         else
             _silences.Remove(entry.Command.Session);
+        if (entry.Command.Kind is CommandKind.Write or CommandKind.CloseSession or CommandKind.Touched
+            && rules.IsSilentAt(member, entry.Command.Session))
+            Report($"Member {member} has applied entry {entry.Index} of session {entry.Command.Session}, but still takes it for silent.");
     }
 
     /// <inheritdoc/>

@@ -22,6 +22,7 @@ internal static class SpecialWorlds
         >= 2300 and < 2400 => Deployments.WithCutovers(scenario),
         >= 2940 and < 2950 => WithManyStarts(Quiet(scenario)),
         _ when scenario.Choice("swarm overloaded").Below(32) == 0 => WithOverload(Quiet(scenario)),
+        _ when scenario.Seed % 64 == 56 => WithStopsBetweenSegments(Quiet(scenario)),
         _ when scenario.Members < 3 => null,
         _ when scenario.Choice("swarm installs").Below(64) == 0 => WithRestartAtInstall(Quiet(scenario)),
         <= 75 => WithRevertedDisk(Quiet(scenario)),
@@ -43,6 +44,9 @@ internal static class SpecialWorlds
         >= 2400 and < 2410 => Deployments.BusyProcessors(scenario.Seed),
         >= 2410 and < 2430 => Deployments.FarZone(scenario.Seed),
         >= 2895 and < 2920 => WithOnlyVoterAndRival(Quiet(scenario)),
+        _ when scenario.Seed % 64 == 20 => WithDamageAtCatchUp(WithRestartAtInstall(Quiet(scenario))),
+        _ when scenario.Seed % 64 == 26 => WithLateCopies(Quiet(scenario)),
+        _ when scenario.Seed % 64 == 42 => WithSyncsAfterSilence(Quiet(scenario)),
         _ => null,
     };
 
@@ -386,6 +390,55 @@ internal static class SpecialWorlds
         Limits = scenario.Limits with { LogRingEntries = 16 },
         Faults = [Parse("at 2s kill follower for 1s"), Parse("at 2.8s snapshot others"),
             Parse($"at 3s crash others for 9ms on {(scenario.Seed % 3 == 0 ? "snapshotReceived" : "snapshotInstalled")}")],
+    };
+
+    /// <summary>
+    /// Damages what a leader must send to a follower, while no other snapshot is due. Or damages the follower, and restarts it when it has
+    /// installed a snapshot that ends before its loss.
+    /// </summary>
+    private static Scenario WithDamageAtCatchUp(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm catch-up");
+        string[] sender = ["at 2s enable 3 for 100ms campaignNow", "at 2.5s kill 1 for 1.5s", "at 2.5s enable others for 2s evictEntries"];
+        var faults = Pick<string[]>(
+            ref chance,
+            [.. sender, "at 3.5s snapshot others", "at 3.9s rot 3 snapshot"],
+            [.. sender, "at 3.9s rot 3 journal"],
+            ["at 2.5s snapshot others", "at 2.5s enable others for 2s evictEntries", "at 3.5s rot 3 snapshot", "at 3.5s kill 3 for 9ms",
+                "at 3.5s crash 3 for 9ms on snapshotInstalled"]);
+        return scenario with { Members = 3, Core = [new(1), new(2)], Faults = [.. faults.Select(Parse)] };
+    }
+
+    /// <summary>Stops members before they flush batches that span segments. A kill leaves these batches in the page cache.</summary>
+    private static Scenario WithStopsBetweenSegments(Scenario scenario) => scenario with
+    {
+        Settings = new() { SegmentBytes = 4096 },
+        Disk = new() { Flush = TimeSpan.FromMilliseconds(5), Stalls = 0 },
+        Clients = Crowd(4, Writer.Name, TimeSpan.FromMilliseconds(20)),
+        Faults = [.. Enumerable.Range(4, 8).Select(static n =>
+            Parse($"at {500 * n}ms {(n % 3 == 0 ? "crash" : "kill")} others for 9ms before journal"))],
+    };
+
+    /// <summary>Makes a follower forward writes again that are in the log. The copies arrive when their sessions are silent.</summary>
+    private static Scenario WithLateCopies(Scenario scenario) => WithClients(scenario with
+    {
+        Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2) },
+        Network = new() { Datagrams = true },
+        Faults = [Parse("at 3s drop leader -> follower for 1.5s append"), Parse("at 3.1s hold follower -> leader for 1.4s forward"),
+            Parse("at 3.1s pause clients for 1.6s")],
+    }, Writer.Name, 6);
+
+    /// <summary>Lets silent sessions send syncs, while the leader often has no room for the entry that ends a silence.</summary>
+    private static Scenario WithSyncsAfterSilence(Scenario scenario) => scenario with
+    {
+        Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2) },
+        Disk = new() { Flush = TimeSpan.FromMilliseconds(10), Stalls = 0 },
+        Clients = [.. scenario.Clients, .. Enumerable.Range(2, 9).Select(static number => new ClientPlan
+        {
+            Number = number, Workload = ScriptedClient.Name, Script = [.. Enumerable.Repeat(ScriptedRequest.Parse(["2s", "sync", "/"]), 3)],
+            ThinkTime = TimeSpan.FromMilliseconds(1050 + 17 * number), SessionTimeout = TimeSpan.FromSeconds(2),
+        })],
+        Faults = [Parse("at 2s enable others for 3s upkeepFull")],
     };
 
     /// <summary>Cuts off members so briefly that they still hold events when their snapshot arrives.</summary>

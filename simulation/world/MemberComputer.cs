@@ -383,6 +383,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         {
             (_failedStarts, _hasRecovered) = (0, true);
             World.LastCopy?.Recovered(this);
+            World.RecoveryRule?.Recovered(this);
             World.QuorumHealth.Update();
         }
         if (_driver is not null && World.Copy is { } copy)

@@ -62,6 +62,8 @@ internal sealed class World : IEventTarget
                 LedTime = () => QuorumHealth.LedTime,
                 ExpiryLimit = Liveness.ExpiryLimit,
                 HeldSince = HeldSince,
+                IsSilentAt = (member, session) => Members[NodeOf(member)].Server!.Machine is { WritesAreStopped: false, Sessions: var all }
+                    && all.Find(session) is var row and not Kernel.Machines.Sessions.None && all[row].SilentMilliseconds > 0,
                 HasMajorityAnsweredSince = since => QuorumRule?.HasMajorityAnsweredSince(since) != false,
                 TouchTime = TouchTimeOf(scenario),
                 Service = ServiceRules.Of(scenario),

@@ -53,6 +53,15 @@ public sealed class MutantTests(MutantTests.Replay replay) : IClassFixture<Mutan
             StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("MissedCreationLost")]
+    [InlineData("ReplayKeepsChildWatchOfDeletedZnode")]
+    public async Task A_script_that_need_not_restore_its_watches_still_shows_a_missed_event(string mutant)
+    {
+        var scenario = Path.Combine(Root.FullName, "tests", "Simulation", "scenarios", "script-sets-watches.scenario");
+        Assert.Contains("Checker = WatchOrder", (await Run("play", mutant, scenario)).Output, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task The_shipped_kernel_passes() => Assert.Equal(1, (await Run("None", "--seeds", "3", "--members", "1")).Code);
 

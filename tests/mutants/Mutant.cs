@@ -696,8 +696,8 @@ internal enum Mutants
     EventMovesSetWatchesZxid,
     [Planted("Recipes", 1, "A contender forgets all predecessors if one is gone before it could be watched.")]
     MissingPredecessorEmptiesQueue,
-    [Planted("Replaced journals", 3, "Recovery takes a tail mark in the first segment of a new journal for that of the old.")]
-    FirstMarkOfNewJournalIgnored,
+    [Planted("Replaced journals", 3, "Recovery takes a tail mark in the first segment for that of a replaced journal.")]
+    MarkInFirstSegmentIgnored,
 }
 
 /// <summary>The description of a planted bug.</summary>

@@ -1,3 +1,4 @@
+using Quorate.Kernel;
 using Quorate.Simulation.Histories;
 using Quorate.Simulation.Times;
 
@@ -20,6 +21,9 @@ internal sealed record HistoryCheckerSettings(Func<TrueTime> Now, bool ReadsAreL
     /// open.
     /// </summary>
     public Func<SessionId, TrueTime?> HeldSince { get; init; } = static _ => null;
+
+    /// <summary>Returns whether the state of a member says that a session is silent.</summary>
+    public Func<ServerId, SessionId, bool> IsSilentAt { get; init; } = static (_, _) => false;
 
     /// <summary>The longest time that a server needs to touch a session.</summary>
     public TimeSpan TouchTime { get; init; }
