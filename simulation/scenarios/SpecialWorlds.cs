@@ -398,15 +398,20 @@ internal static class SpecialWorlds
     /// </summary>
     private static Scenario WithDamageAtCatchUp(Scenario scenario)
     {
-        var chance = scenario.Choice("swarm catch-up");
-        string[] sender = ["at 2s enable 3 for 100ms campaignNow", "at 2.5s kill 1 for 1.5s", "at 2.5s enable others for 2s evictEntries"];
-        var faults = Pick<string[]>(
-            ref chance,
-            [.. sender, "at 3.5s snapshot others", "at 3.9s rot 3 snapshot"],
-            [.. sender, "at 3.9s rot 3 journal"],
-            ["at 2.5s snapshot others", "at 2.5s enable others for 2s evictEntries", "at 3.5s rot 3 snapshot", "at 3.5s kill 3 for 9ms",
-                "at 3.5s crash 3 for 9ms on snapshotInstalled"]);
-        return scenario with { Members = 3, Core = [new(1), new(2)], Faults = [.. faults.Select(Parse)] };
+        string[] lag = ["at 2s pause c1 for 400ms", "at 2.1s enable 3 for 300ms campaignNow", "at 2.5s kill 1 for 1.5s"];
+        string[] faults = (scenario.Seed / 64 % 3) switch
+        {
+            0 => [.. lag, "at 3.5s snapshot others", "at 3.9s rot 3 snapshot"],
+            1 => ["at 2.5s snapshot others", "at 3.5s rot 3 snapshot", "at 3.5s kill 3 for 9ms",
+                "at 3.5s crash 3 for 9ms on snapshotInstalled"],
+            _ => [.. lag, "at 3.9s rot 3 journal"],
+        };
+        return scenario with
+        {
+            Members = 3,
+            Core = [new(1), new(2)],
+            Faults = [.. faults.Prepend("at 2s enable others for 3s evictEntries").Select(Parse)],
+        };
     }
 
     /// <summary>Stops members before they flush batches that span segments. A kill leaves these batches in the page cache.</summary>
