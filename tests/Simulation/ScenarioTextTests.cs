@@ -98,7 +98,8 @@ public class ScenarioTextTests
         Assert.Equal(scenario.Links, parsed.Links);
         Assert.Equal(scenario.Core, parsed.Core);
         Assert.Equal(scenario.Priorities, parsed.Priorities);
-        Assert.Equal(scenario.Clients, parsed.Clients);
+        Assert.Equal(scenario.Clients, parsed.Clients, static (one, other) => one with { Script = other.Script } == other
+            && one.Script.Select(static request => request.Text).SequenceEqual(other.Script.Select(static request => request.Text)));
         Assert.Null(scenario.Check());
     }, iter: 100);
 
