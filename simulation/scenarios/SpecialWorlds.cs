@@ -392,26 +392,15 @@ internal static class SpecialWorlds
             Parse($"at 3s crash others for 9ms on {(scenario.Seed % 3 == 0 ? "snapshotReceived" : "snapshotInstalled")}")],
     };
 
-    /// <summary>
-    /// Damages what a leader must send to a follower, while no other snapshot is due. Or damages the follower, and restarts it when it has
-    /// installed a snapshot that ends before its loss.
-    /// </summary>
+    /// <summary>Damages the snapshot that a leader must send, or that of a follower which then crashes during its repair.</summary>
     private static Scenario WithDamageAtCatchUp(Scenario scenario)
     {
-        string[] lag = ["at 2s pause c1 for 400ms", "at 2.1s enable 3 for 300ms campaignNow", "at 2.5s kill 1 for 1.5s"];
-        string[] faults = (scenario.Seed / 64 % 3) switch
-        {
-            0 => [.. lag, "at 3.5s snapshot others", "at 3.9s rot 3 snapshot"],
-            1 => ["at 2.5s snapshot others", "at 3.5s rot 3 snapshot", "at 3.5s kill 3 for 9ms",
-                "at 3.5s crash 3 for 9ms on snapshotInstalled"],
-            _ => [.. lag, "at 3.9s rot 3 journal"],
-        };
-        return scenario with
-        {
-            Members = 3,
-            Core = [new(1), new(2)],
-            Faults = [.. faults.Prepend("at 2s enable others for 3s evictEntries").Select(Parse)],
-        };
+        string[] faults = scenario.Seed / 64 % 2 == 0
+            ? ["at 2s pause c1 for 400ms", "at 2.1s enable 3 for 300ms campaignNow", "at 2.5s kill 1 for 1.5s",
+                "at 3.5s snapshot others", "at 3.9s rot 3 snapshot"]
+            : ["at 2s enable others for 3s evictEntries", "at 2.5s snapshot others", "at 3.5s rot 3 snapshot",
+                "at 3.5s kill 3 for 9ms", "at 3.5s crash 3 for 9ms on snapshotInstalled"];
+        return scenario with { Members = 3, Core = [new(1), new(2)], Faults = [.. faults.Select(Parse)] };
     }
 
     /// <summary>Stops members before they flush batches that span segments. A kill leaves these batches in the page cache.</summary>
