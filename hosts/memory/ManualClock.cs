@@ -1,3 +1,5 @@
+using Quorate.Kernel;
+
 namespace Quorate.Hosts.Memory;
 
 /// <summary>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Quorate.Kernel;
 using Quorate.Kernel.Clients;
 using Quorate.Kernel.Discovery;
 using Quorate.Kernel.Wire;

@@ -1,3 +1,4 @@
+using Quorate.Kernel;
 using Quorate.Kernel.Clients;
 
 namespace Quorate.Simulation.Actors;

@@ -1,3 +1,5 @@
+using Quorate.Kernel;
+
 namespace Quorate.Simulation.Actors;
 
 /// <summary>Received bytes that a slow program has not read yet. It reads them in small portions.</summary>

@@ -1,3 +1,4 @@
+using Quorate.Kernel;
 using Quorate.Kernel.Discovery;
 
 namespace Quorate.Simulation.Checking;

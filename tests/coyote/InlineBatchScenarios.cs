@@ -1,6 +1,7 @@
 using Microsoft.Coyote.Specifications;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
 
 namespace Quorate.Tests.Coyote;
 

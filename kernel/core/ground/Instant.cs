@@ -1,4 +1,4 @@
-namespace Quorate;
+namespace Quorate.Kernel;
 
 /// <summary>An instant on the monotonic clock of a computer, in ticks of 100 ns since an arbitrary origin.</summary>
 /// <remarks>Instants of different computers cannot be compared.</remarks>

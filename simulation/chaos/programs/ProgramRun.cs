@@ -1,3 +1,5 @@
+using Quorate.Kernel;
+
 namespace Quorate.Simulation.Programs;
 
 /// <summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Wire;

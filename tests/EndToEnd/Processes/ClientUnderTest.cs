@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Quorate.Kernel;
 using Quorate.Kernel.Clients;
 using Quorate.Tests.Foreign;
 

@@ -32,7 +32,7 @@ public class BootClockTests
         var before = Uptime();
         var clock = whose == "client"
             ? TimeSpan.FromSeconds((double)BootTime.Instance.GetTimestamp() / BootTime.Instance.TimestampFrequency)
-            : SystemClock.Instant() - Quorate.Instant.Origin;
+            : SystemClock.Instant() - Quorate.Kernel.Instant.Origin;
         var after = Uptime() + TimeSpan.FromMilliseconds(10);
         Assert.InRange(clock, before, after);
     }

@@ -1,4 +1,5 @@
 using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts;
 

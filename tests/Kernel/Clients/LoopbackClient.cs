@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Hosts.Memory;
+using Quorate.Kernel;
 using Quorate.Kernel.Clients;
 using Quorate.Kernel.Wire;
 

@@ -1,4 +1,5 @@
 using CsCheck;
+using Quorate.Kernel;
 using Quorate.Kernel.Discovery;
 
 namespace Quorate.Tests.Discovery;

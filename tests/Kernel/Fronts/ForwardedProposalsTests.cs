@@ -1,3 +1,4 @@
+using Quorate.Kernel;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Machines;
 

@@ -1,3 +1,4 @@
+using Quorate.Kernel;
 using Quorate.Kernel.Machines;
 using Quorate.Kernel.Wire;
 

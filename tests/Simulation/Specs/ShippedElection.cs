@@ -1,4 +1,5 @@
 using CsCheck;
+using Quorate.Kernel;
 using Quorate.Kernel.Recipes;
 
 namespace Quorate.Tests.Specs;

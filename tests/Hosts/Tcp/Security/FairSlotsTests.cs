@@ -1,6 +1,7 @@
 using System.Net;
 using CsCheck;
 using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts;
 
