@@ -179,6 +179,9 @@ public sealed record Settings
     /// <summary>The newest format version that the server offers and accepts from members. Tests lower it for an older release.</summary>
     internal uint NewestFormat { get; init; } = FormatVersion.Newest;
 
+    /// <summary>Returns the member, and no secret.</summary>
+    public override string ToString() => $"Settings {{ Id = {Id} }}";
+
     /// <summary>Checks that the settings are valid and consistent.</summary>
     /// <exception cref="ArgumentException">A setting is invalid or contradicts another. The message names it.</exception>
     internal Settings Validated()

@@ -279,6 +279,7 @@ public class ZooConfigTests
         var peers = new PeerOptions { Listen = new("::1", 2888, "server.1"), Secret = "sesame", Tls = tls };
         var options = new ServerOptions { Settings = new() { SuperDigest = "super:sesame" }, Tls = tls, Peers = peers };
         Assert.DoesNotContain("sesame", $"{options} {peers} {tls}", StringComparison.Ordinal);
+        Assert.DoesNotContain("sesame", $"{options.Settings with { SuperDigest = "super:sesame" }}", StringComparison.Ordinal);
     }
 
     [Fact]
