@@ -207,7 +207,7 @@ internal sealed class EnsembleOptionsBuilder
 
     private void CheckAuthentication(Action<LogLevel, string> note)
     {
-        if (Secret is not null || SecretFile is not null || IsEncrypted)
+        if (Secret is not null || SecretFile is not null || (IsEncrypted && !Tls.UnifiesPort))
             return;
         if (Insecure)
             note(LogLevel.Warning,
@@ -216,8 +216,8 @@ internal sealed class EnsembleOptionsBuilder
         else if (_lines.Values.FirstOrDefault(IsRemote) is { } far)
             throw new StartRefusedException(
                 $"{far.Source.Origin}: {far.Source.Key}={far.Source.Value}: members on several machines must authenticate to "
-                + "each other. Set quorate.peerSecretFile=FILE, or sslQuorum=true with its keys, on all of them. On a network that only "
-                + "members can reach, you can set quorate.peerInsecure=true instead.");
+                + "each other. Set quorate.peerSecretFile=FILE, or sslQuorum=true with its keys and without portUnification, on all of "
+                + "them. On a network that only members can reach, you can set quorate.peerInsecure=true instead.");
     }
 
     private string? SecretText()

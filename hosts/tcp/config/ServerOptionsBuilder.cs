@@ -110,6 +110,9 @@ internal sealed class ServerOptionsBuilder
             Http = Http.Build(Note),
             Notes = _notes,
         };
+        if (IsClosed && options.Peers is { Secret: null, Insecure: false, Tls: null or { UnifiesPort: true } })
+            throw Refused(
+                "quorate.closed is true, but every program on this machine could act as a member. Set quorate.peerSecretFile=FILE");
         return options with
         {
             Settings = settings with

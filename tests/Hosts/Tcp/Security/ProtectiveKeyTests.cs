@@ -8,6 +8,7 @@ namespace Quorate.Tests.Hosts;
 public sealed class ProtectiveKeyTests : IDisposable
 {
     private const string Three = "server.1=127.0.0.1:11:12\nserver.2=127.0.0.1:21:22\nserver.3=127.0.0.1:31:32\n";
+    private const string Far = "server.1=one:2888:3888\nserver.2=two:2888:3888\nserver.3=three:2888:3888\n";
     private const string Tls = "secureClientPort=2281\nssl.keyStore.location=/k\n";
     private const string MemberTls = Three + "sslQuorum=true\nssl.quorum.keyStore.location=/k\n";
     private const string Prometheus = "metricsProvider.className=x.PrometheusMetricsProvider\n";
@@ -25,6 +26,9 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(MemberTls + "portUnification=true\nquorum.auth.learnerRequireSasl=true", "quorate.peerSecretFile")]
     [InlineData(MemberTls + "ssl.quorum.context.supplier.class=x.Y", "set ssl.quorum.keyStore.location")]
     [InlineData(MemberTls + "ssl.quorum.ciphersuites=NONSENSE", "at least one suite")]
+    [InlineData(Far + "sslQuorum=true\nssl.quorum.keyStore.location=/k\nportUnification=true", "without portUnification")]
+    [InlineData(Three + "quorate.closed=true", "could act as a member")]
+    [InlineData(MemberTls + "portUnification=true\nquorate.closed=true", "could act as a member")]
     [InlineData(Three + "portUnification=true", "ssl.quorum.keyStore.location is not set")]
     [InlineData("client.portUnification=true", "ssl.keyStore.location is not set")]
     [InlineData("client.portUnification=true\nssl.keyStore.location=/k\nquorate.closed=true", "ssl.trustStore.location is not set")]
@@ -61,6 +65,8 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(Three + "quorum.auth.enableSasl=false\nportUnification=false")]
     [InlineData(Three + "quorum.auth.serverRequireSasl=true\nquorate.peerSecret=0123456789abcdef")]
     [InlineData(MemberTls + "quorum.auth.serverRequireSasl=true")]
+    [InlineData(MemberTls + "quorate.closed=true")]
+    [InlineData(MemberTls + "portUnification=true\nquorate.closed=true\nquorate.peerSecret=0123456789abcdef")]
     [InlineData("-Djute.maxbuffer=4096\n-Dzookeeper.audit.enable=true\naudit.enable=true")]
     [InlineData(Tls + "ssl.authProvider=x509\nssl.ciphersuites=")]
     [InlineData(Tls + "-Djdk.tls.server.protocols=TLSv1.2,TLSv1.3")]
