@@ -53,11 +53,12 @@ internal static class ProtectiveKeys
     public static IEnumerable<string> Names => All.Keys;
 
     /// <summary>Whether the value, given to a key that has an effect, would protect more than the default does.</summary>
-    public static bool Tightens(string key, ConfigValue value) => !Is(value, "false") && key.Split('.')[^1] is var last
+    public static bool Tightens(string key, ConfigValue value) => key == "DigestAuthenticationProvider.enabled" ? Is(value, "false")
+        : !Is(value, "false") && key.Split('.')[^1] is var last
         && (key.EndsWith("trustStore.location", StringComparison.Ordinal) || key is "enforce.auth.enabled" or "audit.enable"
             || last is "closed" or "sslQuorum" or "ciphersuites" or "enabledProtocols" or "crl" or "ocsp"
                 or "clientHostnameVerification" or "sessionRequireClientSASLAuth" or "protocol" or "ensembleAuthName"
-                or "clientPortAddress" or "secureClientPortAddress" or "peerSecret" or "peerSecretFile");
+                or "clientPortAddress" or "secureClientPortAddress" or "peerSecret" or "peerSecretFile" or "forceHttps" or "enforceQuota");
 
     /// <summary>Checks the values of the keys that have no effect.</summary>
     /// <exception cref="StartRefusedException">A value cannot be ignored. The message says what to do.</exception>

@@ -218,12 +218,12 @@ public sealed class ZooConfig
 
     private void Ignore(ConfigValue value)
     {
-        _ignored.Add(value);
         // ZooKeeper has keys with enable, and keys with enabled.
         var meant = KeyLike(value.Key) ?? KeyLike(value.Key is [.. var stem, 'd' or 'D'] ? stem : value.Key + "d");
         if (meant is not null && ProtectiveKeys.Tightens(meant, value) && !_values.Exists(other => other.Key == meant))
             throw value.Refused($"the key is spelled {meant}. Correct it, or the server would run without this protection");
-        if (IgnoredKeys.Reason(value.Key) is { } reason)
+        _ignored.Add(meant is not null && ProtectiveKeys.Names.Contains(meant) ? value with { Key = meant } : value);
+        if ((IgnoredKeys.Reason(value.Key) ?? (meant == value.Key ? "Quorate has no such setting" : null)) is { } reason)
             _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: {reason}.");
         else
             _builder.Note(LogLevel.Warning,

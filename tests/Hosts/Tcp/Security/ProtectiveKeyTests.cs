@@ -48,6 +48,11 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("export SERVER_JVMFLAGS=\"-Xmx1g -Dzookeeper.audit.enable=true\"", "without -D")]
     [InlineData("audit.enabled=true", "spelled audit.enable.")]
     [InlineData("enforce.auth.enable=true", "spelled enforce.auth.enabled")]
+    [InlineData("admin.serverPort=8080\nadmin.forcehttps=true", "spelled admin.forceHttps")]
+    [InlineData("enforcequota=true", "spelled enforceQuota")]
+    [InlineData("digestAuthenticationProvider.enabled=false", "spelled DigestAuthenticationProvider.enabled")]
+    [InlineData(Three + "quorum.auth.enablesasl=true", "quorate.peerSecretFile")]
+    [InlineData(Tls + "ssl.revocationenabled=true", "set ssl.crl=true")]
     [InlineData("closed=true", "spelled quorate.closed")]
     [InlineData("admin.enableServer=true\nadmin.needClientAuth=true", "admin.enableServer=false")]
     [InlineData(Prometheus + "metricsProvider.httpsPort=7443", "Set metricsProvider.httpPort")]
@@ -75,6 +80,11 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("admin.needClientAuth=true\nclient.portUnification=false\ndatadir.autocreate=false")]
     [InlineData(Prometheus + "metricsProvider.httpsPort=7443\nmetricsProvider.httpPort=7000")]
     public void A_harmless_value_is_accepted(string settings) => Assert.NotNull(Config(settings).Build());
+
+    [Fact]
+    public void A_known_key_with_a_harmless_value_is_not_called_unknown() => Assert.Contains(
+        Config("ssl.revocationEnabled=false").Build().Notes,
+        static note => note.Text.Contains("ssl.revocationEnabled is ignored", StringComparison.Ordinal));
 
     [Theory]
     [InlineData("QUORATE_WEIGHT_2", "0")]
