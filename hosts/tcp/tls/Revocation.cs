@@ -22,6 +22,9 @@ internal static class Revocation
     /// <summary>How long an answer of OCSP counts that does not say so itself.</summary>
     private static readonly TimeSpan DefaultValidity = TimeSpan.FromMinutes(15);
 
+    /// <summary>How far an authority's clock may be ahead. An answer from the future would hide all others until its date.</summary>
+    private static readonly TimeSpan ClockSkew = TimeSpan.FromMinutes(15);
+
     private static readonly ConcurrentDictionary<(string Url, string Subject), CachedLookup<Answer>> Answers = new();
 
     private static readonly HttpClient Http = new(new SocketsHttpHandler
@@ -84,6 +87,8 @@ internal static class Revocation
             try
             {
                 var answer = await Task.Run(query);
+                if (answer.Issued > DateTime.UtcNow + ClockSkew)
+                    throw new FormatException("its date is in the future: compare the clocks of this machine and of the authority");
                 return newest = answer.Issued < newest?.Issued ? newest : answer;
             }
             catch (Exception e)
@@ -102,6 +107,7 @@ internal static class Revocation
         // The authority has also signed its other lists, and they do not name the certificate (RFC 5280, 6.3.3).
         var scope = IssuingDistributionPoint.GetInstance(list.GetExtensionValue(X509Extensions.IssuingDistributionPoint)?.GetOctets());
         if (list.GetExtensionValue(X509Extensions.DeltaCrlIndicator) is not null
+            || list.GetCriticalExtensionOids()?.Any(static oid => oid != X509Extensions.IssuingDistributionPoint.Id) == true
             || scope is { OnlySomeReasons: not null } or { OnlyContainsAttributeCerts: true }
             || (isAuthority ? scope?.OnlyContainsUserCerts : scope?.OnlyContainsCACerts) == true
             || (scope?.DistributionPoint?.Name is GeneralNames names && !names.GetNames().Intersect(points).Any()))

@@ -68,13 +68,16 @@ public sealed class RevocationTests : IAsyncDisposable
         var then = DateTimeOffset.UtcNow.AddHours(-2);
         var expired = new CertificateRevocationListBuilder().Build(
             _port.Authority.Authority, 1, then.AddHours(1), HashAlgorithmName.SHA256, null, then);
-        _ = Answer(request => Task.FromResult(request.RawUrl == "/expired" ? expired : List(namesake)));
+        var early = new CertificateRevocationListBuilder().Build(
+            _port.Authority.Authority, 2, then.AddDays(2), HashAlgorithmName.SHA256, null, then.AddDays(1));
+        _ = Answer(request => Task.FromResult(request.RawUrl switch { "/expired" => expired, "/early" => early, _ => List(namesake) }));
         await _port.Start("ssl.crl=true");
         foreach (var (certificate, reason) in new[]
         {
             (_port.Authority.Issue("CN=bare"), "it names no revocation list"),
             (Listed("CN=forged", "forged"), $"{_url}forged gives no valid answer"),
             (Listed("CN=expired", "expired"), "the last answer of its authority has expired"),
+            (Listed("CN=early", "early"), $"{_url}early gives no valid answer (its date is in the future"),
         })
         {
             Assert.False(await _port.Serves(TlsPort.As(certificate)));
@@ -99,6 +102,7 @@ public sealed class RevocationTests : IAsyncDisposable
             ("authorities", $"{Scope}onlyCA=TRUE"),
             ("reasons", $"{Scope}onlysomereasons=superseded"),
             ("delta", "2.5.29.27=critical,ASN1:INTEGER:1"),
+            ("unknown", "1.2.3.4=critical,ASN1:INTEGER:1"),
         })
         {
             folder.Write("ca.cnf", $"[ca]\ndatabase=index\ndefault_md=sha256\ncrl_extensions=list\n[list]\n{extension}\n");
