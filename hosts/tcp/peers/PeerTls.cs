@@ -61,5 +61,5 @@ internal sealed class PeerTls
 
     /// <summary>Whether a certificate matches one of a member's addresses.</summary>
     public bool IsFor(X509Certificate2 certificate, PeerAddress[] addresses) =>
-        !_verifyHosts || Array.Exists(addresses, address => certificate.MatchesHostname(address.Host));
+        !_verifyHosts || Array.Exists(addresses, address => TlsCertificates.Names(certificate, address.Host));
 }

@@ -62,9 +62,13 @@ internal sealed class TlsCertificates
         $"{prefix}keyStore.location={options.KeyStore}",
         [options.KeyStore, options.KeyStorePasswordFile, options.TrustStore, options.TrustStorePasswordFile],
         options.WatchesFiles, () => new(options, prefix),
-        (former, next) => next.FaultAfter(former, memberHosts is not null, memberHosts?.Invoke() ?? former.Names()) is { } fault
+        (former, next) => next.FaultAfter(former, memberHosts is not null, memberHosts?.Invoke() ?? HostsOf(former._chain[0])) is { } fault
             ? $"The certificate {next._chain[0].Subject} {fault}. Correct the files: {Guide}. A restart would use them as they are."
             : null);
+
+    /// <summary>Whether a certificate names a host. As in ZooKeeper, its common name counts only if it lists no hosts at all.</summary>
+    public static bool Names(X509Certificate2 certificate, string host) => Uri.CheckHostName(host) != UriHostNameType.Unknown
+        && certificate.MatchesHostname(host, allowCommonName: HostsOf(certificate).Length == 0);
 
     /// <summary>Returns the faults of a certificate, which its intermediate certificates follow, for all of some key usages.</summary>
     public X509ChainStatusFlags Verify(X509Certificate2[] certificates, params string[] usages)
@@ -149,10 +153,11 @@ internal sealed class TlsCertificates
                 : null);
     }
 
-    private bool IsFor(string host) => Uri.CheckHostName(host) != UriHostNameType.Unknown && _chain[0].MatchesHostname(host);
+    private bool IsFor(string host) => Names(_chain[0], host);
 
-    private string[] Names() => [.. _chain[0].Extensions.OfType<X509SubjectAlternativeNameExtension>().SelectMany(static names =>
-        names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(static address => address.ToString())))];
+    private static string[] HostsOf(X509Certificate2 certificate) =>
+        [.. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().SelectMany(static names =>
+            names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(static address => address.ToString())))];
 
     private static string? PasswordOf(string? password, string? file) =>
         file is null ? password : ConfigValue.ReadFile(file, $"The file with the password, {file},").TrimEnd('\r', '\n');

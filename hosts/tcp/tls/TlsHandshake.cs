@@ -72,7 +72,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
     {
         if (await FindRevoked(AgeForNew, isDoubtEnough: true, cancel) is { } fault)
             throw Refuse(fault);
-        if (client is not null && Certificate is { } shown && !shown.MatchesHostname(client.ToString())
+        if (client is not null && Certificate is { } shown && !TlsCertificates.Names(shown, client.ToString())
             && !await HostConnector.OnOwnThread(() => NamesHostOf(shown, client)).WaitAsync(cancel))
             throw Refuse(About($"names neither {client} nor the host name of that address (ssl.clientHostnameVerification)")!);
     }
@@ -115,7 +115,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
         {
             // The owner of an address chooses its name, so the name must lead back to the address.
             var name = Dns.GetHostEntry(address).HostName;
-            return certificate.MatchesHostname(name) && Dns.GetHostAddresses(name).Contains(address);
+            return TlsCertificates.Names(certificate, name) && Dns.GetHostAddresses(name).Contains(address);
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {

@@ -97,6 +97,7 @@ public sealed class TrustTests : IAsyncDisposable
         Assert.True(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=by address"))));
         Assert.True(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=by name", "elsewhere", "localhost"))));
         Assert.Equal(isServed, await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=client", "elsewhere"))));
+        Assert.Equal(isServed, await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=127.0.0.1", "elsewhere"))));
     }
 
     [Fact]
