@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Hosts.Http;
 
@@ -17,7 +18,8 @@ internal sealed record Page(int Status, string Type, ReadOnlyMemory<byte> Body)
     /// <summary>Creates a page of plain text with the status 200.</summary>
     public static Page Text(string text) => Text(StatusCodes.Status200OK, text);
 
-    public static Page Text(int status, string text) => new(status, "text/plain; charset=utf-8", Encoding.UTF8.GetBytes(text + "\n"));
+    public static Page Text(int status, string text) =>
+        new(status, "text/plain; charset=utf-8", Encoding.UTF8.GetBytes(PrintableText.Escape(text, keepsLines: true) + "\n"));
 
     /// <summary>Creates a page with a JSON object.</summary>
     public static Page Json(Action<Utf8JsonWriter> members, bool isIndented = false, int status = StatusCodes.Status200OK)

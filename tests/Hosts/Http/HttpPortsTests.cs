@@ -90,6 +90,15 @@ public sealed class HttpPortsTests : IDisposable
         Assert.Equal("This ZooKeeper instance is not currently serving requests", await Error(server, "srvr"));
     }
 
+    [Theory]
+    [InlineData("/%1B")]
+    [InlineData("/api/znode/%1B")]
+    public async Task A_text_that_curl_prints_has_no_control_characters(string path)
+    {
+        await using var server = await Start();
+        Assert.Contains("/\\u001b.", (await Get(server, 0, path)).Body, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task The_port_for_metrics_has_no_commands()
     {
