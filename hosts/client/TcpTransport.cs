@@ -12,12 +12,14 @@ public sealed class TcpTransport : ClientTransport
 
     /// <summary>Creates the transport.</summary>
     /// <param name="tls">The TLS options; null for plain TCP. If TargetHost is not set, the name of the server is used.</param>
-    public TcpTransport(SslClientAuthenticationOptions? tls = null) => (_tls, _open) = (tls, Open);
+    public TcpTransport(SslClientAuthenticationOptions? tls = null) => (_tls, _open, ResolvesNames) = (tls, Open, true);
 
     private TcpTransport(Func<ServerAddress, CancellationToken, Task<Socket>> open) => _open = open;
 
     /// <inheritdoc/>
     public override TimeProvider Time => BootTime.Instance;
+
+    internal bool ResolvesNames { get; }
 
     /// <summary>Creates a transport over sockets that you open, such as Unix sockets, or connections through a proxy.</summary>
     /// <param name="open">Returns a socket that is connected to the server.</param>
@@ -32,6 +34,6 @@ public sealed class TcpTransport : ClientTransport
         return link;
     }
 
-    private static Task<Socket> Open(ServerAddress server, CancellationToken cancellationToken) =>
+    internal static Task<Socket> Open(ServerAddress server, CancellationToken cancellationToken) =>
         HostConnector.Connect(server.Host, server.Port, Timeout.InfiniteTimeSpan, cancellationToken);
 }

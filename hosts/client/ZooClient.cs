@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
+using Quorate.Hosts;
 
 namespace Quorate;
 
@@ -54,6 +55,9 @@ public sealed partial class ZooClient : IAsyncDisposable
         _options = options.Validated();
         _servers = Quorate.ConnectionString.Parse(options.ConnectionString);
         _transport = options.TransportTo(_servers);
+        if (_transport is TcpTransport { ResolvesNames: true })
+            foreach (var server in _servers.Servers)
+                HostConnector.Prefetch(server.Host);   // in turn, each slow name would use up an attempt, also at a failover
         _callbacks = new(options.CallbackFailed, _transport);
         _chrootBytes = Encoding.UTF8.GetByteCount(_servers.Chroot);
         _pump = new(this);

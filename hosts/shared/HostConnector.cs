@@ -50,6 +50,10 @@ internal static class HostConnector
         }
     }
 
+    /// <summary>Resolves a name ahead of its use. A failure is left to the attempt to connect.</summary>
+    public static void Prefetch(string host) =>
+        _ = Resolve(host, CancellationToken.None).ContinueWith(static lookup => lookup.Exception, TaskScheduler.Default);
+
     /// <summary>Runs a call of the system's resolver on its own thread. A dead name server would block the pool's threads.</summary>
     public static Task<T> OnOwnThread<T>(Func<T> call) =>
         Task.Factory.StartNew(call, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);

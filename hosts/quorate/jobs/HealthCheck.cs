@@ -17,7 +17,9 @@ internal sealed class HealthCheck(Uri url, bool isHttp)
     /// <summary>Checks until it is cancelled, and reports each change. At first the check counts as failed.</summary>
     public async Task Run(Action<bool> changed, CancellationToken cancel)
     {
-        using var http = isHttp ? new HttpClient(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false }) : null;
+        using var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false };
+        handler.ConnectCallback = async (_, token) => new NetworkStream(await Connect(token), ownsSocket: true);
+        using var http = isHttp ? new HttpClient(handler) : null;
         var silentUntil = JobLink.Now + SilentStart;
         for (bool? wasHealthy = null; ; await Task.Delay(wasHealthy is null ? StartInterval : Interval, cancel))
         {
@@ -33,6 +35,8 @@ internal sealed class HealthCheck(Uri url, bool isHttp)
         }
     }
 
+    private Task<Socket> Connect(CancellationToken cancel) => TcpTransport.Open(new(url.IdnHost, url.Port), cancel);
+
     private async Task<string?> FaultOf(HttpClient? http, CancellationToken cancel)
     {
         using var late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -41,8 +45,7 @@ internal sealed class HealthCheck(Uri url, bool isHttp)
         {
             if (http is null)
             {
-                using var connection = new TcpClient();
-                await connection.ConnectAsync(url.IdnHost, url.Port, late.Token);
+                using var connection = await Connect(late.Token);
                 return null;
             }
             // A connection that is kept would still pass after the program has closed its port.

@@ -97,8 +97,9 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
-            throw new StartRefusedException(Line is not null
-                ? $"{Line}: the host {Host} does not exist. {AnotherHost}."
+            throw new StartRefusedException(e is SocketException { SocketErrorCode: SocketError.TryAgain }
+                ? $"{Line ?? HostKey}: no name server answers for {Host}. Check the name servers, or put the name into /etc/hosts."
+                : Line is not null ? $"{Line}: the host {Host} does not exist. {AnotherHost}."
                 : $"{HostKey}={Host}: no such host. Use an address or a name of this machine.", e);
         }
     }

@@ -9,12 +9,15 @@ import threading
 import time
 import urllib.request
 
+from kazoo.client import KazooClient
+
 QUORATE = sys.argv[1:]
 # What is sent to MIRROR arrives at LOCAL, but not within the call as on the loopback interface. What is sent to DEAD is lost.
 LOCAL, MIRROR, DEAD = "198.18.0.1", "198.18.0.2", "198.18.0.3"
 TUNSETIFF, TUN_WITHOUT_HEADER = 0x400454CA, 0x1001
 delay = 1.5
-names = {b"two": [DEAD, MIRROR]}
+names = {b"two": [DEAD, MIRROR], b"web": [MIRROR]}
+asked = set()
 
 
 def mirror(device):
@@ -28,7 +31,8 @@ def name_server(port):
     while True:
         query, asker = port.recvfrom(512)
         question = query[12:query.index(0, 12) + 5]
-        known = names.get(question[1:1 + question[0]])
+        asked.add(name := question[1:1 + question[0]])
+        known = names.get(name)
         addresses = known if known and question[-3] == 1 else []
         flags = 0x8180 if known else 0x8182 if b"failing" in question else 0x8183   # no error, SERVFAIL, NXDOMAIN
         reply = query[:2] + struct.pack(">HHHI", flags, 1, len(addresses), 0) + question
@@ -95,6 +99,24 @@ try:
     deadline = time.monotonic() + 120
     while "no name server answers for failing.test" not in (added := subprocess.run(add, capture_output=True, text=True)).stderr:
         assert time.monotonic() < deadline, added
+    alone = subprocess.run([*QUORATE, "serve", "--clientPortAddress", "failing.test"], capture_output=True, text=True)
+    assert "no name server answers for failing.test" in alone.stderr, alone
+    # A check ends after 2 s, before the name server answers. The client asks for the names of servers that it does not need yet.
+    delay, spares = 3, {f"spare{i}".encode() for i in range(8)}
+    addresses = ",".join(["127.0.0.1:2182", *(f"{spare.decode()}.test" for spare in spares)])
+    client = KazooClient("127.0.0.1:2182")
+    client.start(120)
+    with socket.create_server((LOCAL, 8000)):
+        register = subprocess.Popen(
+            [*QUORATE, "register", "web", "http://web.test:8000", "--server", addresses, "--drain", "0", "--", "sleep", "300"])
+        try:
+            deadline = time.monotonic() + 120
+            while not ((listed := client.retry(client.exists, "/services/web")) and spares <= asked):
+                assert time.monotonic() < deadline, (listed, asked)
+                time.sleep(0.1)
+        finally:
+            register.terminate()
+            register.wait()
     print("VERDICT ok")
 finally:
     for server in servers:
