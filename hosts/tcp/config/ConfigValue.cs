@@ -76,7 +76,7 @@ internal sealed record ConfigValue(string Key, string Value, string Origin)
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new StartRefusedException(
-                $"{name ?? path} cannot be read: {e.Message} It must be a file that the user {Environment.UserName} may read.", e);
+                $"{name ?? path} cannot be read: {e.Message} It must be a file that the user {FolderAccess.UserName} may read.", e);
         }
     }
 

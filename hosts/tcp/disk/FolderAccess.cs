@@ -10,6 +10,8 @@ internal static partial class FolderAccess
     private const uint Root = 0, Unchanged = uint.MaxValue;
     private const int Read = 4, Write = 2, Denied = 13;
 
+    public static string UserName => Environment.UserName is { Length: > 0 } name ? name : $"{FileStatus.User()}";
+
     /// <summary>Refuses a folder in which this user may not create files, or not change those of the server.</summary>
     /// <remarks>Otherwise the server might start, and stop days later when it first changes such a file.</remarks>
     /// <param name="folder">The full path.</param>
@@ -19,8 +21,7 @@ internal static partial class FolderAccess
     {
         if (OperatingSystem.IsWindows() || (IsDenied(folder) ? folder : FilesOfServer(folder).FirstOrDefault(IsDenied)) is not { } path)
             return;
-        var user = Environment.UserName is { Length: > 0 } name ? name : $"{FileStatus.User()}";
-        var quoted = DataFolder.Quoted(folder);
+        var (user, quoted) = (UserName, DataFolder.Quoted(folder));
         throw new StartRefusedException(
             $"{key}={folder} is not writable for this user: {user} may not change {path}. Choose another folder, or run as root: "
             + $"chown -R {user} {quoted} && chmod -R u+rwX {quoted}");

@@ -118,8 +118,11 @@ internal static class PrivateFiles
             var isShared = isOfZooKeeper || File.GetUnixFileMode(folder).HasFlag(UnixFileMode.StickyBit)
                 || (isOfGroup && FileStatus.Of(folder)?.Owner != FileStatus.User());
             var changed = !isShared && Tighten(folder, others) ? 1 : 0;
-            foreach (var file in new DirectoryInfo(folder).EnumerateFiles())
-                if (file.LinkTarget is null && (!isOfZooKeeper || DataFolder.IsOwn(file.Name)) && Tighten(file.FullName, others))
+            // The server reads a myid or a zoo.cfg of root by the permissions of others.
+            uint? UsersOf(string path) => isOfGroup ? FileStatus.Of(path)?.Group : FileStatus.Of(path)?.Owner;
+            foreach (var file in new DirectoryInfo(folder).EnumerateFiles().Where(static it => it.LinkTarget is null))
+                if ((DataFolder.IsOwn(file.Name) || (!isOfZooKeeper && UsersOf(file.FullName) == UsersOf(folder)))
+                    && Tighten(file.FullName, others))
                     changed++;
             return changed == 0 ? null : new(LogLevel.Warning,
                 $"{key}={folder}: other users of this machine had permissions on the folder or on files in it ({changed} changed). "

@@ -41,6 +41,15 @@ public sealed class VolumeTests : IDisposable
         Assert.Equal("", await Shell("find server zookeeper ! -type s ! -user 1234"));
     }
 
+    [Theory]
+    [InlineData("-o 1234 -g 1234 -m 700"), InlineData("-g 2000 -m 770")]
+    public async Task A_restore_by_root_leaves_the_files_of_root_readable_for_the_server(string owner)
+    {
+        await Shell($"install -d {owner} data; echo 1 > data/myid; touch data/zoo.cfg; chmod 644 data/*");
+        DataFolder.ForRestore(_folder["data"]).Dispose();
+        Assert.Equal("644\n644", await Shell("stat -c %a data/myid data/zoo.cfg"));
+    }
+
     [Fact]
     public async Task The_owner_of_a_folder_can_use_the_socket_of_a_server_that_root_runs_there()
     {
