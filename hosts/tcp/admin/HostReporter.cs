@@ -67,7 +67,8 @@ internal sealed class HostReporter(
         {
             return e.Message;
         }
-        if (disk.FindLost() is { } path)
+        var lockFile = Path.Combine(folder.Path, DataFolder.LockName);
+        if ((disk.FindLost() ?? (File.Exists(lockFile) ? null : lockFile)) is { } path)
             return $"{path} was deleted or moved while the server uses it. If it was moved, move it back. Otherwise make a backup "
                 + "(quorate snapshot), restart this server before any other, and do what its log and quorate status say.";
         var (id, file) = (options.Settings.Id, DataFolder.Quoted(Path.Combine(folder.Path, "myid")));

@@ -13,7 +13,7 @@ namespace Quorate.Hosts.Tcp;
 /// </remarks>
 internal sealed class DataFolder : IDisposable
 {
-    private const string LockName = "quorate.lock";
+    internal const string LockName = "quorate.lock";
     private const string HolderName = "quorate.pid";
     private const string ZooKeeperName = "version-2";
 

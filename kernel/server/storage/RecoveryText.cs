@@ -7,8 +7,8 @@ internal static class RecoveryText
     private const string Restore = "Restore the data folder from a copy; quorate inspect shows which parts are readable.";
 
     // An older copy of the superblock would bring back an old vote.
-    private const string Rejoin = "A member of an ensemble must rejoin as a new one. " + Replace
-        + " For a single server, restore a backup: quorate restore.";
+    private const string Rejoin = "A member of an ensemble must rejoin as a new one. A dataLogDir counts as a part of its data folder. "
+        + Replace + " For a single server, restore a backup: quorate restore.";
 
     public const string SetAsideFolder = "the folder set-aside";
 
@@ -60,7 +60,7 @@ internal static class RecoveryText
 
     public static string OtherMember(ulong segment, ulong birth, ulong expected) =>
         $"journal segment {segment} was written by another member (birth {birth:x16}, the superblock says {expected:x16}). "
-        + "Put the files of one member into this folder.";
+        + "Put the files of one member into this folder. After a restore, move the old files out of dataLogDir.";
 
     public static string OtherPosition(in SnapshotPointer pointer, LogIndex found) =>
         $"snapshot {pointer.Number}, offset 0: it ends at entry {found}, the superblock says {pointer.Position.Index}.";

@@ -39,6 +39,8 @@ internal sealed class LiteralOperator : IAsyncDisposable
         ("same lines", "Add the server lines of all members|check that the configuration has the server lines", static (at, _) =>
             at.Lines.Length < 3 ? () => SetLines(at) : null),
         ("write myid", @"If it is to be member (\d), write \1 into the file myid", (at, words) => at == Of(words) ? () => SetId(at) : null),
+        ("empty with journal", "A dataLogDir counts as a part of its data folder. Move everything but myid out", static (at, _) =>
+            at.Settings.TryGetValue("dataLogDir", out var journal) ? () => StartEmpty(at, journal) : null),
         ("empty", "Otherwise move everything but myid out|Move everything but myid out", static (at, _) => () => StartEmpty(at)),
         ("empty", @"Member (\d) belongs to another ensemble.* stop it, move everything but myid", (_, words) =>
             Of(words).IsLost ? () => StartEmpty(Of(words)) : null),
@@ -190,9 +192,11 @@ internal sealed class LiteralOperator : IAsyncDisposable
         return machine.Start();
     }
 
-    private static async Task StartEmpty(Machine machine)
+    private static async Task StartEmpty(Machine machine, string? journal = null)
     {
         await machine.Empty();
+        if (journal is not null)
+            Array.ForEach(Directory.GetFiles(journal), File.Delete);
         await machine.Start();
     }
 

@@ -34,6 +34,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     [Theory]
     [InlineData("superblock")]
     [InlineData("journal-*")]
+    [InlineData("quorate.lock")]
     public async Task A_file_of_a_running_member_is_moved(string name)
     {
         var (path, elsewhere) = (Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!, _operator[3].Files["moved"]);
@@ -71,6 +72,19 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         File.Delete(Path.Combine(_operator[3].Data, "superblock"));
         await _operator[3].Start();
         await _operator.Recovers(at: 3, "empty", "replace");
+    }
+
+    [Fact]
+    public async Task The_data_folder_is_lost_and_the_journal_in_another_folder_is_left()
+    {
+        _operator[3].Settings["dataLogDir"] = _operator[3].Files["journal"];
+        await _operator[3].Stop();
+        Directory.CreateDirectory(_operator[3].Files["journal"]);
+        foreach (var file in Directory.GetFiles(_operator[3].Data, "journal-*"))
+            File.Move(file, Path.Combine(_operator[3].Files["journal"], Path.GetFileName(file)));
+        await _operator[3].Empty();
+        await _operator[3].Start();
+        await _operator.Recovers(at: 3, "empty with journal", "replace");
     }
 
     [Theory]
