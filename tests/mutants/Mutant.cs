@@ -698,6 +698,32 @@ internal enum Mutants
     MissingPredecessorEmptiesQueue,
     [Planted("Replaced journals", 3, "Recovery takes a tail mark in the first segment for that of a replaced journal.")]
     MarkInFirstSegmentIgnored,
+    [Planted("Watch events", 3, "A client that sets its watches again in several frames drops the path at each split.")]
+    RearmDropsPathAtSplit,
+    [Planted("Members without a leader", 3, "A client whose session check gets no new session asks the same server for ever.")]
+    SessionCheckPinsServer,
+    [Planted("The tree", 3, "The deletion of an ephemeral at the end of its session keeps the pzxid of the parent.")]
+    SessionEndKeepsPzxid,
+    [Planted("Silence in the log", 3, "An attach does not end the silence that the log has recorded for its session.")]
+    AttachKeepsSilence,
+    [Planted("Fair queueing", 3, "The newest waiting connection takes the place of the one that was served.")]
+    WaitingSwapRemove,
+    [Planted("Confirmed pongs", 3, "After a change of leaders, a follower does not report the sessions of waiting pongs again.")]
+    DeposedLeaderSkipsTouch,
+    [Planted("Silence in the log", 3, "A new leader starts no timers for the last sessions of a table with free rows.")]
+    TimersOnlyUpToCount,
+    [Planted("Forwarded proposals", 3, "A proposal that is skipped for a known gap still counts as logged, and is not sent again.")]
+    SecondGapStaysLogged,
+    [Planted("Confirmation rounds", 3, "The read index is what the leader has applied instead of what it has committed.")]
+    ReadIndexFromApplied,
+    [Planted("Damaged members", 3, "A start that finds no damage clears a repair target that the log has not reached.")]
+    CleanRestartEndsRepair,
+    [Planted("Durable before it counts", 3, "A write of the superblock counts for generations that were requested during it.")]
+    MergedSuperblockWriteIsDurable,
+    [Planted("Catching up", 3, "After a failed transfer of a snapshot, the leader makes no other attempt.")]
+    FailedSnapshotKeepsWaiting,
+    [Planted("Confirmation rounds", 3, "Any read index joins the round under way, unless another one is requested.")]
+    ReadJoinsRunningRound,
 }
 
 /// <summary>The description of a planted bug.</summary>
