@@ -23,6 +23,8 @@ internal static class SpecialWorlds
         >= 2940 and < 2950 => WithManyStarts(Quiet(scenario)),
         _ when scenario.Choice("swarm overloaded").Below(32) == 0 => WithOverload(Quiet(scenario)),
         _ when scenario.Seed % 64 == 56 => WithStopsBetweenSegments(Quiet(scenario)),
+        _ when scenario.Members == 1 && scenario.Seed % 32 == 25 =>
+            WithGrowth(Quiet(scenario), 2500 + scenario.Choice("swarm growth").Below(600)),
         _ when scenario.Members < 3 => null,
         _ when scenario.Choice("swarm installs").Below(64) == 0 => WithRestartAtInstall(Quiet(scenario)),
         <= 75 => WithRevertedDisk(Quiet(scenario)),
@@ -47,6 +49,8 @@ internal static class SpecialWorlds
         _ when scenario.Seed % 64 == 20 => WithDamageAtCatchUp(WithRestartAtInstall(Quiet(scenario))),
         _ when scenario.Seed % 64 == 26 => WithLateCopies(Quiet(scenario)),
         _ when scenario.Seed % 64 == 42 => WithSyncsAfterSilence(Quiet(scenario)),
+        _ when scenario.Seed % 64 == 48 => WithLeaderBehind(Quiet(scenario)),
+        _ when scenario.Seed % 64 == 55 => WithLostForwards(Quiet(scenario)),
         _ => null,
     };
 
@@ -433,6 +437,34 @@ internal static class SpecialWorlds
             ThinkTime = TimeSpan.FromMilliseconds(1050 + 17 * number), SessionTimeout = TimeSpan.FromSeconds(2),
         })],
         Faults = [Parse("at 2s enable others for 3s upkeepFull")],
+    };
+
+    /// <summary>Lets a single server grow. During or after the change it is cut off with an entry of its own, and restarts.</summary>
+    private static Scenario WithGrowth(Scenario scenario, int cutAt) => WithOperator(scenario) with
+    {
+        Spares = 2,
+        Faults = [Parse("at 2.5s reconfig 2,3 add"), Parse($"at {cutAt}ms cut 1 | others for 1.5s"),
+            Parse($"at {cutAt + 200}ms {(cutAt % 2 == 0 ? "kill" : "crash")} 1 for 100ms")],
+    };
+
+    /// <summary>Lets the followers apply and answer writes long before their leader does. A sync must still show these writes.</summary>
+    private static Scenario WithLeaderBehind(Scenario scenario) => WithClients(scenario with
+    {
+        BatchTime = TimeSpan.FromMilliseconds(4),
+        Limits = Scenario.SmallLimits with { RequestsPerConnection = 16 },
+        Clients = [.. Crowd(4, Flooder.Name, TimeSpan.FromMilliseconds(200)).Select(static plan => plan with { Operations = 100 })],
+        Faults = [Parse("at 2s enable leader for 3s slowApply")],
+    }, "syncers", 4);
+
+    /// <summary>Loses forwarded proposals and their copies, while later ones arrive. With few clients, no later loss hides one.</summary>
+    private static Scenario WithLostForwards(Scenario scenario) => scenario with
+    {
+        Settings = new() { ElectionTimeout = TimeSpan.FromMilliseconds(150), HeartbeatInterval = TimeSpan.FromMilliseconds(50) },
+        Disk = new() { Stalls = 0 },
+        Network = new() { Datagrams = true, Floor = TimeSpan.FromMilliseconds(5) },
+        Clients = Crowd(3, BatchWriter.Name, TimeSpan.FromMilliseconds(10)),
+        Faults = [.. Enumerable.Range(0, 160).Select(n =>
+            Parse($"at {2000 + 25 * n + scenario.Choice($"swarm drop {n}").Below(15)}ms drop others -> leader for 10ms forward"))],
     };
 
     /// <summary>Cuts off members so briefly that they still hold events when their snapshot arrives.</summary>

@@ -1,0 +1,23 @@
+using Quorate.Simulation.Histories;
+
+namespace Quorate.Simulation.Actors;
+
+/// <summary>A client that sends three writes at short intervals and waits for all. No later write reveals the loss of the last.</summary>
+internal sealed class BatchWriter(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
+{
+    public const string Name = "batcher";
+
+    private int _sent;
+
+    protected override void Act()
+    {
+        if (Unanswered > 0 && _sent % 3 == 0)
+            Ping(4 * Plan.ThinkTime);
+        else
+        {
+            _sent++;
+            SendRequest(new Request.Delete("/absent"));
+            Sleep(Ports.Random.Between(TimeSpan.Zero, 2 * Plan.ThinkTime));
+        }
+    }
+}
