@@ -99,23 +99,10 @@ internal static class SpecialWorlds
         var clients = new List<ClientPlan>();
         var faults = new List<Fault>();
         for (var number = 1; number <= Writers; number++)
-            clients.Add(new()
-            {
-                Number = number,
-                Workload = number == 1 ? "pipeline" : Flooder.Name,
-                Operations = 1_000_000,
-                ThinkTime = TimeSpan.FromMilliseconds(50),
-                SessionTimeout = TimeSpan.FromSeconds(8),
-            });
+            clients.Add(Endless(number, number == 1 ? "pipeline" : Flooder.Name, TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(8)));
         for (var number = Writers + 1; number <= Writers + Others; number++)
         {
-            clients.Add(new()
-            {
-                Number = number,
-                Operations = 1_000_000,
-                ThinkTime = TimeSpan.FromMilliseconds(400),
-                SessionTimeout = TimeSpan.FromSeconds(2),
-            });
+            clients.Add(Endless(number, "probe", TimeSpan.FromMilliseconds(400), TimeSpan.FromSeconds(2)));
             var isDead = number % 2 == 0;
             for (var at = 200 + chance.Below(1000); at < storm.TotalMilliseconds; at += isDead ? (int)storm.TotalMilliseconds : 4000)
                 faults.Add(Parse($"at {2000 + at}ms pause c{number} for {(isDead ? 16_000 : 1000 + chance.Below(900))}ms"));
@@ -184,12 +171,7 @@ internal static class SpecialWorlds
     }, LatePinger.Name, 12);
 
     private static List<ClientPlan> Crowd(int count, string workload, TimeSpan thinkTime) =>
-    [
-        .. Enumerable.Range(1, count).Select(number => new ClientPlan
-        {
-            Number = number, Workload = workload, Operations = 1_000_000, ThinkTime = thinkTime, SessionTimeout = TimeSpan.FromSeconds(8),
-        }),
-    ];
+        [.. Enumerable.Range(1, count).Select(number => Endless(number, workload, thinkTime, TimeSpan.FromSeconds(8)))];
 
     /// <summary>Returns a healthy world with a steady writer, whose journals keep all entries.</summary>
     private static Scenario Quiet(Scenario scenario) => new()

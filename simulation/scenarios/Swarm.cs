@@ -145,15 +145,13 @@ internal static class Swarm
                 Join("syncers", 8, Pick(ref chance, 10, 40));
         return scenario with { Clients = clients };
 
-        void Join(string workload, int session, int think) => clients.Add(new()
-        {
-            Number = clients.Count + 1,
-            Workload = workload,
-            Operations = 1_000_000,
-            ThinkTime = TimeSpan.FromMilliseconds(think),
-            SessionTimeout = TimeSpan.FromSeconds(session),
-        });
+        void Join(string workload, int session, int think) =>
+            clients.Add(Endless(clients.Count + 1, workload, TimeSpan.FromMilliseconds(think), TimeSpan.FromSeconds(session)));
     }
+
+    /// <summary>Returns a client that works until the storm ends.</summary>
+    public static ClientPlan Endless(int number, string workload, TimeSpan thinkTime, TimeSpan sessionTimeout) =>
+        new() { Number = number, Workload = workload, Operations = 1_000_000, ThinkTime = thinkTime, SessionTimeout = sessionTimeout };
 
     /// <summary>Returns one of the values, each with the same probability.</summary>
     internal static T Pick<T>(ref RandomStream chance, params ReadOnlySpan<T> values) => values[chance.Below(values.Length)];
@@ -260,14 +258,9 @@ internal static class Swarm
         var workloads = new RandomStream(seed, "swarm workloads");
         var clients = new ClientPlan[1 + chance.Below(6)];
         for (var i = 0; i < clients.Length; i++)
-            clients[i] = new()
-            {
-                Number = i + 1,
-                Workload = Pick(ref workloads, ["probe", .. Workload.Names]),
-                Operations = 1_000_000,
-                ThinkTime = TimeSpan.FromMilliseconds(Pick(ref chance, 2, 20, 100)),
-                SessionTimeout = TimeSpan.FromSeconds(Pick(ref chance, 2, 4, 8)),
-            };
+            clients[i] = Endless(
+                i + 1, Pick(ref workloads, ["probe", .. Workload.Names]),
+                TimeSpan.FromMilliseconds(Pick(ref chance, 2, 20, 100)), TimeSpan.FromSeconds(Pick(ref chance, 2, 4, 8)));
         return clients;
     }
 }
