@@ -1,11 +1,9 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
@@ -42,7 +40,8 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
     /// <exception cref="StartRefusedException">The port cannot be bound. The message says what to change.</exception>
     public HttpPort(ListenAddress address, TimeSpan idleTimeout, Limits limits, Func<HttpRequest, Task<Page>> find, ILogger log)
     {
-        var socket = address.Bind(limits.HttpConnections);
+        var socket = address.Bind(backlog: 512);
+        socket.NoDelay = true;   // accepted sockets inherit it
         (_find, _log) = (find, log);
         _slots = new(limits.HttpConnections, timeoutWhenFull: TimeSpan.Zero);
         Endpoint = (IPEndPoint)socket.LocalEndPoint!;
@@ -52,10 +51,7 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
         options.Limits.MaxRequestBodySize = 0;
         options.Limits.MaxRequestBufferSize = 64 << 10;
         options.Listen(Endpoint, listen => listen.Use(next => connection => Serve(connection, next, limits)));
-        var sockets = new SocketTransportOptions { CreateBoundListenSocket = _ => socket };
-        _kestrel = new(
-            Options.Create(options), new SocketTransportFactory(Options.Create(sockets), NullLoggerFactory.Instance),
-            NullLoggerFactory.Instance);
+        _kestrel = new(Options.Create(options), new HttpAcceptor(socket, limits.ReservedDescriptors), NullLoggerFactory.Instance);
     }
 
     public IPEndPoint Endpoint { get; }
@@ -94,13 +90,6 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
     /// <summary>Serves a connection. At the limit an old one is closed: after refused probes, Kubernetes ends the server.</summary>
     private async Task Serve(ConnectionContext connection, ConnectionDelegate next, Limits limits)
     {
-        // The last descriptors are for files, here as for clients of the server.
-        if (FileDescriptors.Refuse(connection.Features.GetRequiredFeature<IConnectionSocketFeature>().Socket, limits.ReservedDescriptors)
-            is not null)
-        {
-            connection.Abort();
-            return;
-        }
         _slots.TryTake(connection, ((IPEndPoint)connection.RemoteEndPoint!).Address, SystemClock.Instant(), isNext: true, out var evicted);
         evicted?.Abort();
         if (evicted is not null && _logLimiter.Allows(nameof(HttpLog.Evicted)))

@@ -9,7 +9,7 @@ namespace Quorate.Hosts.Tcp;
 internal sealed class ClientListener : IListener
 {
     /// <summary>The delay after a failed accept, for example when the process has no file descriptor left.</summary>
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+    public static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// The size of the system's send and receive buffers for a connection. By default they grow to megabytes, so that a client which does

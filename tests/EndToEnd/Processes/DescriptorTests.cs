@@ -65,6 +65,35 @@ public sealed class DescriptorTests
         Assert.Equal(0, await server.Terminate(cancel));
     }
 
+    /// <summary>The connections arrive while the server is stopped, so it finds all at once.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task A_burst_at_the_HTTP_port_does_not_end_the_server()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "other systems have short queues of connections");
+        var (cancel, http) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
+        var settings = new Dictionary<string, string>(Settings)
+        {
+            ["admin.enableServer"] = "true",
+            ["admin.serverPort"] = $"{http}",
+            ["quorate.maxHttpConnections"] = $"{2 * Descriptors}",
+        };
+        await using var server = new LimitedProcess(settings, Descriptors);
+        await server.Start(cancel);
+        using var client = await RawClient.Connect(server.Port, Timeout, cancel);
+        server.Signal(Signals.Stop);
+        var burst = Enumerable.Range(0, Descriptors).Select(_ => new TcpClient("127.0.0.1", http)).ToList();
+        server.Signal(Signals.Continue);
+        try
+        {
+            await WriteSegments(client, "/a", cancel);
+            Assert.Equal(0, await burst[^1].Client.ReceiveAsync(new byte[1], cancel));
+        }
+        finally
+        {
+            burst.ForEach(static connection => connection.Dispose());
+        }
+    }
+
     [Fact(Timeout = 300_000)]
     public async Task Without_free_descriptors_writes_wait_and_the_server_continues()
     {

@@ -1,0 +1,49 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Hosts.Http;
+
+/// <summary>Accepts connections for Kestrel, and closes one that takes a reserved descriptor before it accepts the next.</summary>
+/// <remarks>Kestrel's own listener accepts a whole burst first. The runtime ends the process if it then needs a new thread.</remarks>
+internal sealed class HttpAcceptor(Socket socket, int? reservedDescriptors) : IConnectionListenerFactory, IConnectionListener
+{
+    private readonly SocketConnectionContextFactory _connections = new(new(), NullLogger.Instance);
+
+    public EndPoint EndPoint { get; } = socket.LocalEndPoint!;
+
+    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) => new(this);
+
+    public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
+    {
+        while (true)
+            try
+            {
+                var accepted = await socket.AcceptAsync(cancellationToken);
+                if (FileDescriptors.Refuse(accepted, reservedDescriptors) is null)
+                    return _connections.Create(accepted);
+                accepted.Dispose();
+            }
+            catch (Exception e) when (e is SocketException or ObjectDisposedException)
+            {
+                if (socket.SafeHandle.IsClosed)
+                    return null;
+                await Task.Delay(ClientListener.RetryDelay, cancellationToken);
+            }
+    }
+
+    public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
+    {
+        socket.Dispose();
+        return default;
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _connections.Dispose();
+        return UnbindAsync();
+    }
+}
