@@ -55,6 +55,9 @@ public interface ITrace
     /// <summary>Reports that this leader has decided to close a silent session.</summary>
     internal void SessionTimedOut(SessionId session) { }
 
+    /// <summary>Reports that this leader hands over because of priorities.</summary>
+    internal void HandsOver(ServerId successor) { }
+
     /// <summary>Reports an applied entry.</summary>
     internal void Applied(in AppliedEntry entry) { }
 

@@ -17,7 +17,7 @@ internal sealed class Liveness(World world) : Checker
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     /// <summary>When a member last was not leaderless, was not stopping, and heard its leader or a follower.</summary>
-    private record struct LastSeen(TrueTime Led, TrueTime NotStopping, TrueTime Heard);
+    private record struct LastSeen(TrueTime Led, TrueTime NotStopping, TrueTime Heard, bool HadLeader = false, bool MustStop = false);
 
     private readonly Settings _settings = world.Scenario.Settings;
     private readonly TrueTime[,] _heard = new TrueTime[world.Scenario.Servers, world.Scenario.Servers];   // by receiver and sender
@@ -135,6 +135,9 @@ internal sealed class Liveness(World world) : Checker
             Justify(_settings.ElectionTimeoutMax);
     }
 
+    /// <summary>Records that a member has read a request to stop.</summary>
+    public void MustStop(MemberComputer member) => _last[member.Node].MustStop = true;
+
     /// <summary>Counts a disk request as load, like a frame or a further kilobyte in it.</summary>
     public void CountLoad() => _load++;
 
@@ -144,7 +147,9 @@ internal sealed class Liveness(World world) : Checker
     /// <inheritdoc/>
     public override void Became(ServerId member, Role role, Term term, ServerId leader)
     {
-        _roleChangedAt = _last[world.NodeOf(member)].Led = world.Now;
+        ref var last = ref _last[world.NodeOf(member)];
+        last.Led = last.HadLeader || leader != default ? world.Now : last.Led;   // a failed election does not end a time without a leader
+        (_roleChangedAt, last.HadLeader) = (world.Now, leader != default);
         if (_firstElection == default && role == Role.Candidate)
             _firstElection = (term, world.Now);
         if (_firstElection != default && (term > _firstElection.Term || (role == Role.Candidate && term < _firstElection.Term)))
@@ -223,10 +228,10 @@ internal sealed class Liveness(World world) : Checker
             && now - last.Heard > OnAnyClock(3 * _settings.ElectionTimeoutMax);
         if (!member.IsHealthy || !(hearsNobody || member.Server!.State == ServerState.Looking))
             last.Led = now;
-        if (member is not { IsHealthy: true, Server.State: ServerState.Stopping, Disk.Waiting: 0 })
+        if (!last.MustStop || member is not { IsHealthy: true, Disk.Waiting: 0 })
             last.NotStopping = now;
         Demand("OrderlyStop", TrueTime.Later(last.NotStopping, member.PausedUntil), 2 * _settings.ElectionTimeout + Second + Slack, member,
-            "has been stopping with an idle disk");
+            "has had to stop, and its disk is idle");
         if (world.Scenario.Members > 1 && SettledSince(member) < last.Heard && member.Server!.ElectionTimeout > AllowedTimeout)
             Demand("RaisedTimeout", SettledSince(member), Slack, member, "keeps a raised election timeout, but has seen no such delay");
     }

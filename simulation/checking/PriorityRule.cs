@@ -14,13 +14,10 @@ internal sealed class PriorityRule(World world) : Checker
     public override void Became(ServerId member, Role role, Term term, ServerId leader) =>
         _probationFrom[(member, default)] = ClockOf(member);
 
-    /// <inheritdoc/>
-    public override void Noted(ServerId member, NoteLevel level, string text)
+    /// <summary>Checks a hand-over when it begins.</summary>
+    public void HandsOver(ServerId member, ServerId to)
     {
-        if (!text.Contains("has a higher priority", StringComparison.Ordinal))
-            return;
-        var leader = world.Members[world.NodeOf(member)];
-        var successor = world.Members[world.NodeOf(leader.Server!.Raft.TransferTo)];
+        var (leader, successor) = (world.Members[world.NodeOf(member)], world.Members[world.NodeOf(to)]);
         var from = Instant.Later(_probationFrom[(member, default)], _probationFrom.GetValueOrDefault((member, successor.Id)));
         if (successor.Settings.Priority <= leader.Settings.Priority)
             Report($"Member {member} hands over to member {successor.Id}, whose priority is not higher.");

@@ -429,6 +429,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Processor.CountInput();
         _driver.Deliver(in input);
         Check(work, input.Kind);
+        if (input is { Kind: InputKind.Operator, Subject: (ulong)OperatorRequest.Stop })
+            World.Liveness.MustStop(this);
     }
 
     private void Check(in StepWork work, InputKind? input)
@@ -529,6 +531,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     }
 
     void ITrace.Truncated(LogIndex keep) => World.Checkers.Truncated(Id, keep);
+
+    void ITrace.HandsOver(ServerId successor) => World.PriorityRule?.HandsOver(Id, successor);
 
     void ITrace.SessionTimedOut(SessionId session) => World.HistoryCheckers.Expiry.TimedOut(session, Id, Taken);
 

@@ -71,7 +71,7 @@ internal sealed class World : IEventTarget
         HistoryCheckers.CommittedHistory.Model.FirstSequenceNumber = scenario.FirstSequenceNumber;
         DiskFirst = checkers is null ? new(this) : null;
         QuorumRule = DiskFirst is null ? null : new(this, DiskFirst);
-        RecoveryRule = checkers is null ? new(this) : null;
+        (RecoveryRule, PriorityRule) = checkers is null ? (new RecoveryRule(this), new PriorityRule(this)) : default;
         LastCopy = checkers is null ? new(this, _logAgreement) : null;
         EventDelay = checkers is null ? new(this) : null;
         FaultAtlas = new(this);
@@ -150,6 +150,8 @@ internal sealed class World : IEventTarget
 
     /// <summary>The checker of what members know after a restart, or null if other checkers were given.</summary>
     public RecoveryRule? RecoveryRule { get; }
+
+    public PriorityRule? PriorityRule { get; }
 
     /// <summary>The checker of deletions, or null if other checkers were given.</summary>
     public LastCopy? LastCopy { get; }
@@ -460,7 +462,7 @@ internal sealed class World : IEventTarget
         new ElectionSafety(), new CommitRule(), _logAgreement, _treeAgreement, new ZxidOrder(Scenario.Limits.ZxidCounter),
         new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), DiskFirst!, Liveness,
         QuorumRule!, RecoveryRule!, LastCopy!, new Rest(this), FormatRule, new RestoreOrder(),
-        new PriorityRule(this), new TrialRecovery(this, _treeAgreement),
+        PriorityRule!, new TrialRecovery(this, _treeAgreement),
         .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, _fleets, new Expectations(this), new FinalTree(this), EventDelay!,
     ];
 

@@ -57,6 +57,7 @@ internal sealed partial class Raft
             return;
         (best.HandedOver, best.ProbationEnd) = ((Math.Min(best.HandedOver.Count + 1, DoublingsMax), now.Instant), Instant.Never);
         trace.Note(NoteLevel.Information, 0, $"Member {best.Id} has a higher priority: {best.Priority}, this member {settings.Priority}.");
+        trace.HandsOver(best.Id);
     }
 
     private bool IsHealthy(Progress peer, Instant now) =>

@@ -19,9 +19,6 @@ internal sealed partial class Raft
     /// <summary>Whether leadership is being transferred. Proposals wait until the transfer ends.</summary>
     public bool IsTransferring => _transferTo != default;
 
-    /// <summary>The member that is to take over; default if there is no transfer.</summary>
-    public ServerId TransferTo => _transferTo;
-
     private bool IsTimeoutNowDue => _isTimeoutNowPending && !HasMembershipToApply;
 
     /// <summary>Begins to transfer leadership to the best successor. Returns false if there is none.</summary>
