@@ -724,6 +724,16 @@ internal enum Mutants
     FailedSnapshotKeepsWaiting,
     [Planted("Confirmation rounds", 3, "Any read index joins the round under way, unless another one is requested.")]
     ReadJoinsRunningRound,
+    [Planted("Damaged members", 3, "A damaged member never ends its recovery if another one has connected in the meantime.")]
+    LinkStallsRecovery,
+    [Planted("Members without a leader", 3, "A member without a leader reports its role and waits anew, and closes no connection.")]
+    NewRoleRestartsWait,
+    [Planted("Members without a leader", 3, "A follower ignores a request to stop.")]
+    FollowerIgnoresStop,
+    [Planted("Members without a leader", 3, "A follower that has lost a leader never serves again.")]
+    FollowerNeverServesAgain,
+    [Planted("Reconfigurations", 3, "A leader that has held back proposals for a reconfig never takes any again.")]
+    ReconfigStopsProposalsForEver,
 }
 
 /// <summary>The description of a planted bug.</summary>
