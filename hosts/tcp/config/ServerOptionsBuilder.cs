@@ -209,7 +209,7 @@ internal sealed class ServerOptionsBuilder
 
     private TimeSpan BuildHeartbeat(TimeSpan shortestSession)
     {
-        var longest = shortestSession / 6;
+        var longest = TimeSpan.FromTicks(shortestSession.Ticks / 6);   // rounded down
         if (Milliseconds(Heartbeat) is not { } heartbeat)
             return longest < Settings.HeartbeatInterval ? longest : Settings.HeartbeatInterval;
         return heartbeat <= longest ? heartbeat : throw Refused(string.Create(CultureInfo.InvariantCulture,

@@ -519,6 +519,10 @@ public class ZooConfigTests
         Assert.Equal(TimeSpan.FromMilliseconds(20), Read(Least + "minSessionTimeout=120").Settings.HeartbeatInterval);
 
     [Fact]
+    public void A_sixth_of_the_shortest_session_timeout_is_rounded_down() =>
+        Assert.Equal(TimeSpan.FromTicks(666_666), Read(Least + "minSessionTimeout=400").Settings.HeartbeatInterval);
+
+    [Fact]
     public void A_missing_file_is_refused_by_name() =>
         Assert.Contains("/no/such/zoo.cfg", Assert.Throws<StartRefusedException>(() => new ZooConfig().AddFile("/no/such/zoo.cfg")).Message,
             StringComparison.Ordinal);
