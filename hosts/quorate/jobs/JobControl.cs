@@ -11,15 +11,16 @@ internal sealed class JobControl : IDisposable
     public const ulong Stops = 0b111 << 19;   // the set of SIGTSTP, SIGTTIN and SIGTTOU
     private const int State = 1, Parent = 2, Group = 3, Session = 4, Terminal = 5;
 
-    /// <summary>A process in the holder's group that blocks the signals of job control. They are pending until SIGCONT.</summary>
-    private readonly Companion? _member = Companion.Start(["/bin/cat"], []);
     private readonly string[] _own = StatOf("self");
     private bool _wasStopped;
+
+    /// <summary>A process in the holder's group, but not its child. Signals stay pending, those of job control until SIGCONT.</summary>
+    public Companion? Member { get; } = Companion.Start(["/bin/cat"], []);
 
     /// <summary>Leaves the holder's group, which is 0 if it lies outside the PID namespace.</summary>
     public void LeaveGroup()
     {
-        if (_member is null || _own[Terminal] is "0" || _own[Group] is "0" || UnixProcess.EnterGroup(0, 0) != 0)
+        if (Member is null || _own[Terminal] is "0" || _own[Group] is "0" || UnixProcess.EnterGroup(0, 0) != 0)
             UnixProcess.EnterNewSession();
     }
 
@@ -34,8 +35,7 @@ internal sealed class JobControl : IDisposable
     /// <summary>Returns SIGSTOP or SIGCONT if job control has stopped or continued the holder since the last call.</summary>
     public int? Follow()
     {
-        var isAsked = _member is not null && (UnixProcess.SignalsOf($"{_member.Id}", "ShdPnd") & Stops) != 0;
-        var holder = isAsked ? StatOf(_own[Parent]) : [];
+        var holder = Member is not null && (UnixProcess.SignalsOf($"{Member.Id}", "ShdPnd") & Stops) != 0 ? StatOf(_own[Parent]) : [];
         // Linux hangs up a group that becomes orphaned while it is stopped.
         if (holder is not [] && IsOrphaned(holder))
             LeaveSession(_wasStopped ? [UnixProcess.Hangup, UnixProcess.Continue] : [UnixProcess.Continue]);
@@ -44,7 +44,7 @@ internal sealed class JobControl : IDisposable
         return null;
     }
 
-    public void Dispose() => _member?.Dispose();
+    public void Dispose() => Member?.Dispose();
 
     private bool IsOrphaned(string[] process) =>
         process is [] || (process[Group] == _own[Group] ? IsOrphaned(StatOf(process[Parent])) : process[Session] != _own[Session]);

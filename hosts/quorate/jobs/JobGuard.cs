@@ -126,8 +126,8 @@ internal sealed class JobGuard : IDisposable
                 break;
             case ["signal", var number, var toGroup]:
                 var signal = JobLink.Number(number);
-                var isInGroup = _tree is not null && UnixProcess.GroupOf(_tree.Root) == _group;
-                var hasArrived = bool.Parse(toGroup) && isInGroup && (_missed & UnixProcess.SetOf(signal)) == 0;
+                var hasArrived = bool.Parse(toGroup) && _tree is not null && UnixProcess.GroupOf(_tree.Root) == _group
+                    && (UnixProcess.SignalsOf($"{_control.Member?.Id}", "ShdPnd") & ~_missed & UnixProcess.SetOf(signal)) != 0;
                 var pass = bool.Parse(toGroup) && _start.IsApart ? JobAction.PassToGroup : JobAction.Pass;
                 _supervisor.Signalled(signal, hasArrived ? null : pass);
                 _missed &= ~UnixProcess.SetOf(signal);

@@ -157,7 +157,8 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         program job 'for s in HUP INT QUIT USR2 TERM; do trap "echo $s >>got" $s; done; echo >up; until [ -e end ]; do sleep 0.02; done'
         touch got; set -m; $LOCK {{wrapper}} ./job 2>/dev/null & set +m; holder=$!; read <up
         send() { kill -$1 -- $2; until [ $(wc -l <got) -ge $3 ]; do sleep 0.02; done; }
-        send INT -$holder 1; send HUP $holder 2; send INT $holder 3; send QUIT $holder 4; send USR2 -$holder 5; send TERM $holder 6
+        send INT -$holder 1; send HUP $holder 2; send INT $holder 3; send QUIT $holder 4; send USR2 -$holder 5
+        pkill -P $holder; send TERM $holder 6   # a signal to the children of quorate is none to the group
         touch end; wait $holder; code=$?; echo $(<got) $code
         """));
 }
