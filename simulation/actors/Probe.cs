@@ -82,8 +82,7 @@ internal sealed class Probe : IActor
         _attached = false;
         _frames.Clear();
         _session.Ask(_zxid, _arena);
-        _next = Now + _plan.SessionTimeout / 8;   // a server that does not reply may be down for good
-        NextDeadline = _next;
+        NextDeadline = _next = Now + _session.Patience(isCalm: _finishing);
     }
 
     /// <summary>Gives up the outstanding request, whose outcome is unknown, and connects to another member after a while.</summary>

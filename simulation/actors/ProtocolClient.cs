@@ -112,7 +112,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     /// </summary>
     protected void Dial(TimeSpan timeout)
     {
-        Pause(plan.SessionTimeout / 8);
+        Pause(_session.Patience(isCalm: IsFinishing));
         _asked = Now;
         _session.Ask(_zxid, _arena, timeout, AcceptsReadOnly);
     }
