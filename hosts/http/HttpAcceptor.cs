@@ -31,7 +31,7 @@ internal sealed class HttpAcceptor(Socket socket, int? reservedDescriptors) : IC
             {
                 if (socket.SafeHandle.IsClosed)
                     return null;
-                await Task.Delay(ClientListener.RetryDelay, cancellationToken);
+                await Task.Delay(SocketListener.RetryDelay, cancellationToken);
             }
     }
 

@@ -6,11 +6,8 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>
 /// A port for clients, plain or TLS. It is bound by the constructor, so that a port in use is reported before the server starts.
 /// </summary>
-internal sealed class ClientListener : IListener
+internal sealed class ClientListener : SocketListener
 {
-    /// <summary>The delay after a failed accept, for example when the process has no file descriptor left.</summary>
-    public static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
-
     /// <summary>
     /// The size of the system's send and receive buffers for a connection. By default they grow to megabytes, so that a client which does
     /// not read could fill them with replies and further requests.
@@ -18,7 +15,6 @@ internal sealed class ClientListener : IListener
     private const int SendBufferBytes = 256 << 10;
     private const int ReceiveBufferBytes = 128 << 10;
 
-    private readonly Socket _socket;
     private readonly ConnectionLimiter _limiter;
     private readonly ClientServices _services;
     private readonly TlsAcceptor? _tls;
@@ -26,51 +22,23 @@ internal sealed class ClientListener : IListener
     /// <summary>Binds the port.</summary>
     /// <exception cref="StartRefusedException">The port is in use, or the address does not belong to this machine.</exception>
     public ClientListener(ListenAddress address, int backlog, ConnectionLimiter limiter, ClientServices services, TlsAcceptor? tls)
+        : base(address.Bind(backlog), services.Log)
     {
         _limiter = limiter;
         _services = services;
         _tls = tls;
-        _socket = address.Bind(backlog);
-        _socket.SendBufferSize = SendBufferBytes;         // inherited by accepted sockets
-        _socket.ReceiveBufferSize = ReceiveBufferBytes;
-        Local = (IPEndPoint)_socket.LocalEndPoint!;
+        Listening.SendBufferSize = SendBufferBytes;         // inherited by accepted sockets
+        Listening.ReceiveBufferSize = ReceiveBufferBytes;
     }
 
     /// <summary>Whether a port with TLS also accepts clients without it.</summary>
     public bool AcceptsPlain { get; init; }
 
-    /// <summary>The endpoint on which the port listens.</summary>
-    public IPEndPoint Local { get; }
-
-    /// <summary>Accepts connections until the listener is disposed.</summary>
-    public async Task Run()
+    public override async Task Run()
     {
         HostLog.Listening(_services.Log, _tls is null ? Local.ToString() : $"{Local} ({(AcceptsPlain ? "plain and TLS" : "TLS")})");
-        while (true)
-        {
-            try
-            {
-                var accepting = _socket.AcceptAsync();
-                // A new connection runs batches inline. So a series of them must not keep the thread that polls all sockets, and the
-                // first must not run under the lock of the caller.
-                if (accepting.IsCompleted)
-                    await Task.Yield();
-                Admit(await accepting);
-            }
-            catch (SocketException e) when (e.SocketErrorCode is not (SocketError.OperationAborted or SocketError.NotSocket))
-            {
-                HostLog.AcceptFailed(_services.Log, Local.ToString(), e.Message);
-                await Task.Delay(RetryDelay);
-            }
-            catch (Exception e) when (e is SocketException or ObjectDisposedException)
-            {
-                return;
-            }
-        }
+        await Accept(Admit);
     }
-
-    /// <summary>Stops accepting connections.</summary>
-    public void Dispose() => _socket.Dispose();
 
     private void Admit(Socket socket)
     {

@@ -4,59 +4,23 @@ using System.Security.Authentication;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Accepts connections from other members.</summary>
-internal sealed class PeerListener : IListener
+/// <summary>Accepts connections from other members. The constructor binds the port.</summary>
+/// <exception cref="StartRefusedException">The port is in use, or the address does not belong to this machine.</exception>
+internal sealed class PeerListener(ListenAddress address, PeerServices services, Func<ServerId, PeerSlot> slots)
+    : SocketListener(address.Bind(Backlog), services.Log)
 {
     private const int Backlog = 128;
 
     /// <summary>The timeout of a handshake while others wait, so that unauthenticated peers cannot block members.</summary>
     private static readonly TimeSpan TimeoutWhenFull = TimeSpan.FromMilliseconds(200);
 
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+    private readonly HandshakeLimiter _handshakes = new(services.Limits.PeerHandshakes, TimeoutWhenFull);
 
-    private readonly Socket _socket;
-    private readonly PeerServices _services;
-    private readonly Func<ServerId, PeerSlot> _slots;
-    private readonly HandshakeLimiter _handshakes;
-
-    /// <summary>Binds the port.</summary>
-    /// <exception cref="StartRefusedException">The port is in use, or the address does not belong to this machine.</exception>
-    public PeerListener(ListenAddress address, PeerServices services, Func<ServerId, PeerSlot> slots)
+    public override async Task Run()
     {
-        _services = services;
-        _handshakes = new(services.Limits.PeerHandshakes, TimeoutWhenFull);
-        _slots = slots;
-        _socket = address.Bind(Backlog);
-        Local = (IPEndPoint)_socket.LocalEndPoint!;
+        HostLog.PeersExpected(services.Log, Local.ToString());
+        await Accept(socket => _ = Serve(socket));
     }
-
-    /// <summary>The endpoint on which the port listens.</summary>
-    public IPEndPoint Local { get; }
-
-    /// <summary>Accepts connections until the listener is disposed.</summary>
-    public async Task Run()
-    {
-        HostLog.PeersExpected(_services.Log, Local.ToString());
-        while (true)
-        {
-            try
-            {
-                _ = Serve(await _socket.AcceptAsync());
-            }
-            catch (SocketException e) when (e.SocketErrorCode is not (SocketError.OperationAborted or SocketError.NotSocket))
-            {
-                HostLog.AcceptFailed(_services.Log, Local.ToString(), e.Message);
-                await Task.Delay(RetryDelay);
-            }
-            catch (Exception e) when (e is SocketException or ObjectDisposedException)
-            {
-                return;
-            }
-        }
-    }
-
-    /// <summary>Stops accepting connections. Links stay open.</summary>
-    public void Dispose() => _socket.Dispose();
 
     private async Task Serve(Socket socket)
     {
@@ -75,7 +39,7 @@ internal sealed class PeerListener : IListener
         HandshakeSlot? turn = null;
         try
         {
-            if (FileDescriptors.Refuse(socket, _services.Limits.ReservedDescriptors, isFromMember: true) is { } shortage)
+            if (FileDescriptors.Refuse(socket, services.Limits.ReservedDescriptors, isFromMember: true) is { } shortage)
                 return Refuse("anyone", shortage);
             turn = _handshakes.Begin(socket);
             if (turn is null)
@@ -91,7 +55,7 @@ internal sealed class PeerListener : IListener
         }
         catch (Exception e)
         {
-            HostLog.PeerBroke(_services.Log, e, caller);
+            HostLog.PeerBroke(services.Log, e, caller);
             return null;
         }
         finally
@@ -102,13 +66,13 @@ internal sealed class PeerListener : IListener
 
     private async Task<PeerSocket?> Handshake(Socket socket, string caller)
     {
-        _services.Prepare(socket);
+        services.Prepare(socket);
         var isNear = PeerServices.IsLocal(socket);
-        var (transport, tls) = _services.Tls is not null
-            && (!_services.AcceptsPlain || await HandshakeStream.Begins(socket, PeerLinks.HandshakeTimeout))
-            ? await _services.Tls.Authenticate(socket, host: null)
+        var (transport, tls) = services.Tls is not null
+            && (!services.AcceptsPlain || await HandshakeStream.Begins(socket, PeerLinks.HandshakeTimeout))
+            ? await services.Tls.Authenticate(socket, host: null)
             : (new PlainTransport(socket), null);
-        var greeting = new PeerHandshake(_services.Self, transport);
+        var greeting = new PeerHandshake(services.Self, transport);
         var fault = await greeting.Respond();
         if (fault == PeerFault.ProbeOnly)
             return null;
@@ -117,18 +81,18 @@ internal sealed class PeerListener : IListener
         if (fault != PeerFault.None)
             return Refuse(caller, PeerFaults.Describe(fault));
 
-        var slot = _slots(greeting.Peer);
-        if (tls is null && !isNear && !_services.AcceptsRemote)
+        var slot = slots(greeting.Peer);
+        if (tls is null && !isNear && !services.AcceptsRemote)
             return Refuse(caller, PeerFaults.Describe(await greeting.Refuse(PeerFault.NotAuthenticated)));
-        if (tls is not null && !_services.Tls!.IsFor(tls.Certificate!, slot.Addresses))
+        if (tls is not null && !services.Tls!.IsFor(tls.Certificate!, slot.Addresses))
             return Refuse(caller, PeerFaults.Describe(await greeting.Refuse(PeerFault.WrongCertificate)));
 
         var place = AddressOf(socket);
         (var link, fault) = await slot.Link(greeting.ProcessId, async () =>
         {
             await greeting.Accept();
-            return _services.Link(greeting, place, transport, tls);
-        }, () => NewAddressCheck.Listens(slot, greeting.ProcessId, _services));
+            return services.Link(greeting, place, transport, tls);
+        }, () => NewAddressCheck.Listens(slot, greeting.ProcessId, services));
         if (fault != PeerFault.None)
             Refuse(caller, $"{PeerFaults.Describe(await greeting.Refuse(fault))} (the connected one is at {slot.LinkedAddress})");
         return link;
@@ -137,8 +101,8 @@ internal sealed class PeerListener : IListener
     private PeerSocket? Refuse(string caller, string why)
     {
         // Limit the rate per address and reason; the port differs each time.
-        if (_services.LogLimiter.Allows(caller[..Math.Max(0, caller.LastIndexOf(':'))] + why))
-            HostLog.CallerRefused(_services.Log, caller, why);
+        if (services.LogLimiter.Allows(caller[..Math.Max(0, caller.LastIndexOf(':'))] + why))
+            HostLog.CallerRefused(services.Log, caller, why);
         return null;
     }
 

@@ -1,0 +1,44 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>A bound socket with its accept loop.</summary>
+internal abstract class SocketListener(Socket socket, ILogger log) : IListener
+{
+    /// <summary>The delay after a failed accept, for example when the process has no file descriptor left.</summary>
+    public static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+
+    public IPEndPoint Local { get; } = (IPEndPoint)socket.LocalEndPoint!;
+
+    protected Socket Listening { get; } = socket;
+
+    public abstract Task Run();
+
+    public void Dispose() => Listening.Dispose();
+
+    /// <summary>Passes on each new connection until the listener is disposed.</summary>
+    protected async Task Accept(Action<Socket> admit)
+    {
+        while (true)
+            try
+            {
+                var accepting = Listening.AcceptAsync();
+                // A new connection runs batches inline. So a series of them must not keep the thread that polls all sockets, and the
+                // first must not run under the lock of the caller.
+                if (accepting.IsCompleted)
+                    await Task.Yield();
+                admit(await accepting);
+            }
+            catch (SocketException e) when (e.SocketErrorCode is not (SocketError.OperationAborted or SocketError.NotSocket))
+            {
+                HostLog.AcceptFailed(log, Local.ToString(), e.Message);
+                await Task.Delay(RetryDelay);
+            }
+            catch (Exception e) when (e is SocketException or ObjectDisposedException)
+            {
+                return;
+            }
+    }
+}
