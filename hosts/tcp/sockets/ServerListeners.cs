@@ -7,29 +7,21 @@ namespace Quorate.Hosts.Tcp;
 /// The listeners of a server: for members, for clients, and for clients with TLS. The configuration sets their ports. A reconfig can
 /// change the first two while the server runs.
 /// </summary>
-internal sealed class ServerListeners : IDisposable
+/// <remarks><see cref="Bind()"/> binds the ports.</remarks>
+/// <param name="options">The options of the server.</param>
+/// <param name="peers">Binds a port for members; null in an ensemble of one.</param>
+/// <param name="clients">Binds a port for clients, with TLS or without.</param>
+/// <param name="log">The log.</param>
+internal sealed class ServerListeners(
+    ServerOptions options, Func<ListenAddress, IListener>? peers, Func<ListenAddress, bool, IListener> clients, ILogger log) : IDisposable
 {
     private readonly object _gate = new();
-    private readonly ServerOptions _options;
-    private readonly ILogger _log;
-    private readonly RebindableListener? _peers, _clients, _secureClients;
+    private readonly RebindableListener? _peers = peers is null ? null : new(peers, log);
+    private readonly RebindableListener? _clients = options.Clients is null ? null : new(at => clients(at, false), log);
+    private readonly RebindableListener? _secureClients = options.SecureClients is null ? null : new(at => clients(at, true), log);
     private MemberList? _list;
     private string? _disagreement;
     private bool _isBound;
-
-    /// <summary>Creates the listeners; <see cref="Bind()"/> binds their ports.</summary>
-    /// <param name="options">The options of the server.</param>
-    /// <param name="peers">Binds a port for members; null in an ensemble of one.</param>
-    /// <param name="clients">Binds a port for clients, with TLS or without.</param>
-    /// <param name="log">The log.</param>
-    public ServerListeners(
-        ServerOptions options, Func<ListenAddress, IListener>? peers, Func<ListenAddress, bool, IListener> clients, ILogger log)
-    {
-        (_options, _log) = (options, log);
-        _peers = peers is null ? null : new(peers, log);
-        _clients = options.Clients is null ? null : new(address => clients(address, false), log);
-        _secureClients = options.SecureClients is null ? null : new(address => clients(address, true), log);
-    }
 
     /// <summary>The endpoints for clients: plain, then TLS.</summary>
     public IReadOnlyList<IPEndPoint> Clients =>
@@ -53,10 +45,10 @@ internal sealed class ServerListeners : IDisposable
     {
         // A name server may be slow, and the kernel thread takes the lock.
         var list = Volatile.Read(ref _list);
-        Bind(_clients, MemberListPorts.Clients(_options, list));
-        Bind(_secureClients, _options.SecureClients);
+        Bind(_clients, MemberListPorts.Clients(options, list));
+        Bind(_secureClients, options.SecureClients);
         // Last, because a running ZooKeeper has its peer port only while it leads.
-        Bind(_peers, _peers is null ? null : MemberListPorts.Peers(_options, list));
+        Bind(_peers, _peers is null ? null : MemberListPorts.Peers(options, list));
         lock (_gate)
         {
             _isBound = true;
@@ -97,12 +89,12 @@ internal sealed class ServerListeners : IDisposable
             _list = list;
             if (_isBound)
             {
-                Move(_peers, MemberListPorts.Peers(_options, list), former);
-                Move(_clients, MemberListPorts.Clients(_options, list), former);
+                Move(_peers, MemberListPorts.Peers(options, list), former);
+                Move(_clients, MemberListPorts.Clients(options, list), former);
             }
-            var disagreement = MemberListPorts.Disagreement(_options, list);
+            var disagreement = MemberListPorts.Disagreement(options, list);
             if (disagreement is not null && disagreement != _disagreement)
-                HostLog.Note(_log, LogLevel.Warning, disagreement);
+                HostLog.Note(log, LogLevel.Warning, disagreement);
             _disagreement = disagreement;
         }
     }
@@ -130,8 +122,8 @@ internal sealed class ServerListeners : IDisposable
     {
         if (listener is null || address is null)
             return;
-        var isReleased = former is not null && MemberListPorts.IsUsedByAnother(_options, former, address.Port)
-            && !MemberListPorts.IsUsedByAnother(_options, _list!, address.Port);
+        var isReleased = former is not null && MemberListPorts.IsUsedByAnother(options, former, address.Port)
+            && !MemberListPorts.IsUsedByAnother(options, _list!, address.Port);
         listener.Move(address, mayBeSwapped: isReleased);
     }
 }

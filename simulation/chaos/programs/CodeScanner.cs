@@ -16,17 +16,14 @@ namespace Quorate.Simulation.Programs;
 [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "What was trimmed away is not read; nothing depends on it.")]
 [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "As above.")]
 [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "As above.")]
-internal sealed class CodeScanner
+internal sealed class CodeScanner(UserCode own)
 {
     private const BindingFlags Declared =
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
-    private readonly UserCode _own;
     private readonly Queue<(MethodBase Method, bool IsOfHash)> _toRead = new();
     private readonly HashSet<(MethodBase Method, bool IsOfHash)> _methods = [];
     private readonly HashSet<object> _targets = new(ReferenceEqualityComparer.Instance);
-
-    private CodeScanner(UserCode own) => _own = own;
 
     /// <summary>Returns a description of the first call that leaves the simulation, or null.</summary>
     /// <param name="test">Describes the world.</param>
@@ -69,7 +66,7 @@ internal sealed class CodeScanner
     /// <param name="isOfHash">Whether GetHashCode calls the method.</param>
     private void Add(MethodBase method, bool isOfHash = false)
     {
-        if (method.DeclaringType is not { } type || !_own.Has(type) || Definition(method) is not { } definition)
+        if (method.DeclaringType is not { } type || !own.Has(type) || Definition(method) is not { } definition)
             return;
         isOfHash |= HashCodes.IsImplementation(definition);
         if (!_methods.Add((definition, isOfHash)))
