@@ -6,7 +6,8 @@ namespace Quorate.Hosts.Tcp;
 /// <remarks>A query must not change the server, and must be short: clients wait for it.</remarks>
 internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
 {
-    private readonly ConcurrentQueue<Query> _waiting = new();
+    /// <summary>The queries. Each gets the server, or null if that has ended.</summary>
+    private readonly ConcurrentQueue<Action<Server?>> _waiting = new();
 
     /// <summary>Where the requests of clients are counted, while operators watch them. Kernel thread only.</summary>
     public List<RequestCounts> Counts { get; } = [];
@@ -15,12 +16,24 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
     /// <exception cref="ServerEndedException">The server has ended.</exception>
     public Task<T> Ask<T>(Func<Server, T> read)
     {
-        var query = new Query<T>(read);
-        _waiting.Enqueue(query);
+        var answer = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _waiting.Enqueue(Query);
         // If the queue is still open, the kernel thread sees the query: it ends the remaining ones after it has closed the queue.
         if (!mailbox.PutUrgent(QueuedInput.WakeUp))
-            query.End();
-        return query.Answer;
+            Query(null);
+        return answer.Task;
+
+        void Query(Server? server)
+        {
+            try
+            {
+                answer.TrySetResult(read(server ?? throw new ServerEndedException()));
+            }
+            catch (Exception e)
+            {
+                answer.TrySetException(e);
+            }
+        }
     }
 
     /// <summary>Carries out a query that waits. Between two queries, clients are served. Kernel thread only.</summary>
@@ -28,7 +41,7 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
     {
         if (!_waiting.TryDequeue(out var query))
             return;
-        query.Run(server);
+        query(server);
         if (!_waiting.IsEmpty)
             mailbox.PutUrgent(QueuedInput.WakeUp);
     }
@@ -37,34 +50,6 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
     public void End()
     {
         while (_waiting.TryDequeue(out var query))
-            query.End();
-    }
-
-    private abstract class Query
-    {
-        public abstract void Run(Server server);
-
-        public abstract void End();
-    }
-
-    private sealed class Query<T>(Func<Server, T> read) : Query
-    {
-        private readonly TaskCompletionSource<T> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public Task<T> Answer => _answer.Task;
-
-        public override void Run(Server server)
-        {
-            try
-            {
-                _answer.TrySetResult(read(server));
-            }
-            catch (Exception e)
-            {
-                _answer.TrySetException(e);
-            }
-        }
-
-        public override void End() => _answer.TrySetException(new ServerEndedException());
+            query(null);
     }
 }
