@@ -29,9 +29,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
     private readonly object _gate = new();
     private readonly AutoResetEvent _wakeUp = new(false);
     private readonly Queue<TaskCompletionSource> _waitingProducers = new();
-    private T[] _ring = new T[16];
-    private int _first;
-    private int _count;
+    private readonly Queue<T> _items = new();
     private long _weight;
     private IInlineConsumer<T>? _inline;
     private bool _isWaiting;   // the queue is empty, and the consumer has no reason to wake
@@ -47,7 +45,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
         get
         {
             lock (_gate)
-                return _closed && _count == 0;
+                return _closed && _items.Count == 0;
         }
     }
 
@@ -57,7 +55,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
         get
         {
             lock (_gate)
-                return _count + _waitingProducers.Count;
+                return _items.Count + _waitingProducers.Count;
         }
     }
 
@@ -146,7 +144,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
         {
             if (_closed)
                 return false;
-            if (_count >= capacity || _weight >= weightMax)
+            if (_items.Count >= capacity || _weight >= weightMax)
             {
                 var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 _waitingProducers.Enqueue(turn);
@@ -167,7 +165,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
         lock (_gate)
         {
             _inline = inline;
-            return _isWaiting = _count == 0 && !_closed;
+            return _isWaiting = _items.Count == 0 && !_closed;
         }
     }
 
@@ -219,9 +217,7 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
     /// <summary>Adds an item. Returns whether the consumer must be signalled; one signal is enough for any number of items.</summary>
     private bool Add(in T item)
     {
-        if (_count == _ring.Length)
-            Grow();
-        _ring[(_first + _count++) & (_ring.Length - 1)] = item;
+        _items.Enqueue(item);
         _weight += item.MemorySize;
         var signals = _isWaiting && !_isProcessingInline;
         _isWaiting = false;
@@ -230,20 +226,17 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
 
     private int RemoveInto(T[] into)
     {
-        var taken = Math.Min(into.Length, _count);
+        var taken = Math.Min(into.Length, _items.Count);
         for (var i = 0; i < taken; i++)
             into[i] = Remove();
-        if (_waitingProducers.Count > 0 && _count <= capacity / 2 && _weight <= weightMax / 2)
-            ReleaseProducers(capacity - _count);
+        if (_waitingProducers.Count > 0 && _items.Count <= capacity / 2 && _weight <= weightMax / 2)
+            ReleaseProducers(capacity - _items.Count);
         return taken;
     }
 
     private T Remove()
     {
-        var item = _ring[_first];
-        _ring[_first] = default;
-        _first = (_first + 1) & (_ring.Length - 1);
-        _count--;
+        var item = _items.Dequeue();
         _weight -= item.MemorySize;
         return item;
     }
@@ -252,14 +245,5 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
     {
         for (; atMost > 0 && _waitingProducers.TryDequeue(out var turn); atMost--)
             turn.SetResult();
-    }
-
-    private void Grow()
-    {
-        var larger = new T[_ring.Length * 2];
-        for (var i = 0; i < _count; i++)
-            larger[i] = _ring[(_first + i) & (_ring.Length - 1)];
-        _ring = larger;
-        _first = 0;
     }
 }
