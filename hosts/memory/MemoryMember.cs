@@ -106,7 +106,7 @@ public sealed class MemoryMember
     {
         IsPaused = false;
         while (!IsDown && _pausedInputs.TryDequeue(out var mail))
-            _driver.Deliver(new() { Now = _ensemble.Now, Kind = mail.Kind, Subject = mail.Subject, Bytes = mail.Bytes });
+            Deliver(mail.Kind, mail.Subject, mail.Bytes);
     });
 
     /// <summary>
@@ -229,12 +229,12 @@ public sealed class MemoryMember
         _driver.Deliver(in input);
     }
 
-    internal void Deliver(InputKind kind, ulong subject, ReadOnlySpan<byte> bytes)
+    internal void Deliver(InputKind kind, ulong subject, ReadOnlySpan<byte> bytes, DiskOutcome outcome = default)
     {
         if (IsPaused && kind != InputKind.Tick)
             _pausedInputs.Enqueue((kind, subject, bytes.ToArray()));
         if (Runs)
-            _driver.Deliver(new() { Now = _ensemble.Now, Kind = kind, Subject = subject, Bytes = bytes });
+            _driver.Deliver(new() { Now = _ensemble.Now, Kind = kind, Subject = subject, Bytes = bytes, Outcome = outcome });
     }
 
     /// <summary>Settles the server once, with the queued inputs from the disk and the connections.</summary>
@@ -245,14 +245,7 @@ public sealed class MemoryMember
             return false;
         EndBatch();
         while (_completions.TryDequeue(out var done))
-            _driver.Deliver(new()
-            {
-                Now = _ensemble.Now,
-                Kind = InputKind.DiskDone,
-                Subject = done.Ticket.Value,
-                Bytes = done.Found,
-                Outcome = done.Outcome,
-            });
+            Deliver(InputKind.DiskDone, done.Ticket.Value, done.Found, done.Outcome);
         EndBatch();
         return _completions.Count > 0 || _scheduler.HasWork || IsDue();
     }
