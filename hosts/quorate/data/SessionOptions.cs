@@ -102,12 +102,9 @@ internal sealed class SessionOptions
             ? (scheme, Encoding.UTF8.GetBytes(credential))
             : throw new ArgumentException($"The identity '{identity}' has no scheme. Expected: digest:user:password."));
 
-    private static Option<string?> PemFile(string name, string variable, string description) => new(name)
-    {
-        Description = $"{description} Without it, {variable} counts.",
-        HelpName = "PEM_FILE",
-        DefaultValueFactory = _ => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } file ? file : null,
-    };
+    private static Option<string?> PemFile(string name, string variable, string description) => ValueOption.Of<string?>(
+        name, "PEM_FILE", $"{description} Without it, {variable} counts.",
+        () => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } file ? file : null);
 
     private SslClientAuthenticationOptions? TlsOf(ParseResult parsed) =>
         (parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key)) switch

@@ -52,12 +52,9 @@ internal static class Simulate
         };
         var draw = ValueOption.Of<string?>("--draw", "FILE",
             "Draws the run as an HTML page. With several seeds, the run of the seed that failed.");
-        var drawFrom = new Option<string?>("--draw-from")
-        {
-            Description = "The time from which messages are drawn, as in 12.5s, or 03:12:04.5 for a recording. Default: around the "
-                + "violation, the first fault, or the longest wait of a client.",
-            HelpName = "TIME",
-        };
+        var drawFrom = ValueOption.Of<string?>("--draw-from", "TIME",
+            "The time from which messages are drawn, as in 12.5s, or 03:12:04.5 for a recording. Default: around the "
+            + "violation, the first fault, or the longest wait of a client.");
         var log = new Option<bool>("--log") { Description = "Prints the log of all members and the injected faults, for a single run." };
         var command = new Command(Name, """
             Runs the shipped kernel in a simulated world with drifting clocks, partitions, pauses, crashes and bad disks, and checks it.
