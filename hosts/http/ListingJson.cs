@@ -4,7 +4,6 @@ using System.Text.Json;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Kernel.Fronts;
-using Quorate.Kernel.Wire;
 
 namespace Quorate.Hosts.Http;
 

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
-using Quorate.Kernel.Ground;
 
 namespace Quorate.Hosts.Tcp;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using Quorate.Kernel.Ground;
 
 namespace Quorate.Hosts.Tcp;
 

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Quorate.Kernel;
 
 namespace Quorate.Hosts.Tcp;
 
