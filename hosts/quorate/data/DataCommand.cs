@@ -44,9 +44,11 @@ internal static class DataCommand
         command.SetAction(async (parsed, _) =>
         {
             using var interrupt = new InterruptSignal();
+            var hasSession = false;
             try
             {
                 await using var opened = SessionOptions.Shared is null ? await session.ConnectAsync(parsed, interrupt.Token) : null;
+                hasSession = true;
                 using var output = new DataOutput(parsed.GetValue(json));
                 await run(opened ?? SessionOptions.Shared!, parsed, output, interrupt.Token);
                 return 0;
@@ -58,7 +60,8 @@ internal static class DataCommand
             catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
             {
                 await Console.Error.WriteLineAsync($"quorate: {e.Message}");
-                return e is UnknownOutcomeException or ConnectionLossException or SessionExpiredException ? Unanswered : Refused;
+                return e is UnknownOutcomeException or ConnectionLossException or SessionExpiredException
+                    || (e is StartRefusedException && !hasSession) ? Unanswered : Refused;
             }
         });
         return command;

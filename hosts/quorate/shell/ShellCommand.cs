@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
 using Quorate.Cli.Data;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Shell;
 
@@ -27,7 +28,7 @@ internal static partial class ShellCommand
             {
                 return await Run(root(), session, parsed);
             }
-            catch (Exception e) when (e is ZooException or ArgumentException)
+            catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
             {
                 await Console.Error.WriteLineAsync($"quorate: {e.Message}");
                 return 2;

@@ -145,6 +145,18 @@ public sealed class OperatorCommandTests
         }
     }
 
+    [Theory(Timeout = 300_000)]
+    [InlineData("ls")]
+    [InlineData("shell")]
+    public async Task A_command_on_znodes_ends_with_2_if_no_server_runs_on_its_folder(string command)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        var (code, _, errors) = await QuorateProcess.Run(cancel, command, "--dir", folder.Path);
+        Assert.Equal(2, code);
+        Assert.StartsWith($"quorate: No server runs on {folder.Path}. ", errors, StringComparison.Ordinal);
+    }
+
     [Fact(Timeout = 300_000)]
     public async Task A_folder_without_a_server_is_named()
     {
