@@ -171,7 +171,7 @@ internal static class Members
         {
             var (text, isDone) = await attempt();
             if (!isDone && waited.Elapsed.TotalSeconds >= seconds)
-                return await OperatorCommand.Refuse($"Not done after {seconds} s (--wait). {text} Then repeat this command.");
+                return await OperatorCommand.Refuse($"Not done after {seconds} s (--wait). {text} Then repeat or correct this command.");
             if (text != last)
                 Array.ForEach((last = text).Split('\n'), output.Line);
             if (isDone)

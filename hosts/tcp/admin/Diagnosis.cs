@@ -59,6 +59,11 @@ internal static class Diagnosis
             && options.Peers?.Listen.Host is { } host and not "localhost" && !IPAddress.TryParse(host, out _))
             yield return $"Members on other machines cannot connect, because {host} is {listening.Address} on this one. "
                 + "Correct /etc/hosts or set quorumListenOnAllIPs=true, and restart the server.";
+        foreach (var member in list is { IsReconfigured: false } ? status.Members : [])
+            if (PeerAddress.TryParse(member.Host?.Clients ?? "", out var open) && PeerAddress.TryParse(member.ClientAddress, out var listed)
+                && open.Port != listed.Port && options.Settings.Ensemble.Any(it => it.Id.Value == member.Id && it.ClientAddress is not ""))
+                yield return $"The members differ in server.{member.Id}: it listens for clients on port {open.Port}, but the member list "
+                    + $"has {listed.Port}. Give all members the same server lines, and restart them one at a time.";
     }
 
     /// <summary>Returns a few sentences if a repair has left folders with files that are set aside.</summary>
@@ -132,7 +137,7 @@ internal static class Diagnosis
             $"is not connected to member {string.Join(", ", others)}. If that lasts, run quorate status on its machine.",
         { Lag: > LagMax } => $"lacks {member.Lag} entries. It catches up, or its disk or network is too slow.",
         { IsBehind: true } => "does not keep up with the leader: it catches up or is being repaired, or its disk hangs. "
-            + "If that lasts, its log says why.",
+            + "If that lasts, read its log, and run quorate status on the machine of the leader.",
         _ => null,
     };
 }

@@ -56,8 +56,7 @@ internal static class MemberListPorts
             + (list.IsReconfigured
                 ? "The list is used, because a reconfig has changed it. Correct the server lines."
                 : "The server lines are used until a reconfig changes the list. Use the same server lines on all members, and add "
-                    + "those that "
-                    + "are missing in the list: quorate members add.");
+                    + "those that are missing in the list: quorate members add.");
     }
 
     /// <summary>

@@ -33,6 +33,33 @@ public sealed class DiagnosisTests : IDisposable
         Assert.Equal(isProblem, Diagnosis.SetupProblems(waiting, FirstOfThree(host), list: null, IPEndPoint.Parse(address)).Any());
     }
 
+    [Theory]
+    [InlineData("*:2182", false, true)]
+    [InlineData("[::1]:2182", false, true)]
+    [InlineData("*:2181", false, false)]
+    [InlineData("", false, false)]
+    [InlineData("*:2182", true, false)]
+    public void A_member_that_listens_on_another_client_port_than_the_list_has_is_a_problem(string bound, bool isChanged, bool isProblem)
+    {
+        _folder.Write("myid", "1");
+        var options = new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"""
+            dataDir={_folder.Path}
+            quorate.peerInsecure=true
+            server.1=127.0.0.1:2887:3887;2180
+            server.2=127.0.0.1:2888:3888;2181
+            server.3=127.0.0.1:2889:3889;2183
+            """)).Build();
+        var second = new MemberStatus
+        {
+            Id = 2,
+            PeerAddress = "127.0.0.1:2888:3888",
+            ClientAddress = "0.0.0.0:2181",
+            Host = new(0, null, null, Clients: bound),
+        };
+        var status = new ServerStatus { Id = 1, DataDir = _folder.Path, Members = [second] };
+        Assert.Equal(isProblem, Diagnosis.SetupProblems(status, options, new([], isChanged), listening: null).Any());
+    }
+
     private ServerOptions FirstOfThree(string host)
     {
         var lines = Enumerable.Range(1, 3).Select(id => $"server.{id}={host}:{ServerProcess.FreePort()}:3888");
