@@ -8,8 +8,13 @@ internal static class Recordings
 {
     private const int Differs = 1;
 
-    /// <summary>Skips what cannot be read, such as lost+found in a data folder.</summary>
-    private static readonly EnumerationOptions AtAnyDepth = new() { RecurseSubdirectories = true, IgnoreInaccessible = true };
+    /// <summary>Skips what cannot be read, such as lost+found in a data folder, and links, which another user may have planted.</summary>
+    private static readonly EnumerationOptions AtAnyDepth = new()
+    {
+        RecurseSubdirectories = true,
+        IgnoreInaccessible = true,
+        AttributesToSkip = FileAttributes.Hidden | FileAttributes.System | FileAttributes.ReparsePoint,
+    };
 
     /// <summary>Whether a path is a recording, a redacted copy or a folder. A scenario is always a file.</summary>
     public static bool IsRecording(string path) =>
@@ -72,5 +77,6 @@ internal static class Recordings
     private static bool IsRedacted(string path) => path.EndsWith(RedactedWriter.Extension, StringComparison.Ordinal);
 
     private static IEnumerable<string> FilesIn(string folder) => Directory.EnumerateFiles(folder, "*", AtAnyDepth)
-        .Where(static path => IsRedacted(path) || path.EndsWith(RecordingFormat.Extension, StringComparison.Ordinal));
+        .Where(static path => IsRedacted(path) || path.EndsWith(RecordingFormat.Extension, StringComparison.Ordinal))
+        .Where(static path => FileStatus.Of(path) is not { IsRegular: false });   // a pipe would block the reader
 }

@@ -112,6 +112,19 @@ public sealed class HostileInputTests : IDisposable
             Assert.Contains("is a pipe", (await QuorateProcess.Run(cancel, command)).Errors, StringComparison.Ordinal);
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task The_search_for_recordings_opens_no_link_and_no_pipe()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var shell = Shell($"cd {_folder.Path} && mkdir private planted && echo private > private/a.recording && cd planted "
+            + "&& ln -s ../private folder && ln -s ../private/a.recording b.recording && mkfifo c.recording");
+        await shell.WaitForExitAsync(cancel);
+        Assert.True(File.Exists(_folder["planted/b.recording"]));
+        var run = await QuorateProcess.Run(cancel, "redact", _folder["planted"], "--to", _folder["copy"]);
+        Assert.Contains("no recording found", run.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("a file is skipped", run.Errors, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_link_of_another_user_in_the_place_of_a_configuration_is_refused()
     {
