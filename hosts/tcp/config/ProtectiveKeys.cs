@@ -53,10 +53,11 @@ internal static class ProtectiveKeys
     public static IEnumerable<string> Names => All.Keys;
 
     /// <summary>Whether the value, given to a key that has an effect, would protect more than the default does.</summary>
-    public static bool Tightens(string key, ConfigValue value) => key == "DigestAuthenticationProvider.enabled" ? Is(value, "false")
+    public static bool Tightens(string key, ConfigValue value) =>
+        key is "DigestAuthenticationProvider.enabled" or "admin.enableServer" or "datadir.autocreate" ? Is(value, "false")
         : !Is(value, "false") && key.Split('.')[^1] is var last
         && (key.EndsWith("trustStore.location", StringComparison.Ordinal) || key is "enforce.auth.enabled" or "audit.enable"
-            || last is "closed" or "sslQuorum" or "ciphersuites" or "enabledProtocols" or "crl" or "ocsp"
+            || last is "closed" or "sslQuorum" or "ciphersuites" or "enabledProtocols" or "crl" or "ocsp" or "secureClientPort"
                 or "clientHostnameVerification" or "sessionRequireClientSASLAuth" or "protocol" or "ensembleAuthName"
                 or "clientPortAddress" or "secureClientPortAddress" or "peerSecret" or "peerSecretFile" or "forceHttps" or "enforceQuota");
 
