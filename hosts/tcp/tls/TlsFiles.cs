@@ -101,7 +101,7 @@ internal static partial class TlsFiles
                 [.. store.GetCertificateChain(own).Select(static it => X509CertificateLoader.LoadCertificate(it.GetEncoded()))],
                 PemEncoding.WriteString("PRIVATE KEY", secret.GetEncoded()), null, key);
         }
-        catch (Exception e) when (e is IOException or OutOfMemoryException)   // the reader allocates any length that the file names
+        catch (Exception e) when (e is IOException or OutOfMemoryException or ArgumentException)   // the reader believes any length
         {
             throw new FormatException($"{key}.password is wrong for this JKS file or its key, or the file is damaged ({e.Message})", e);
         }

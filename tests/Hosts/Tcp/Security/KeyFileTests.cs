@@ -47,6 +47,13 @@ public sealed class KeyFileTests : IDisposable
     }
 
     [Fact]
+    public void A_JKS_file_that_is_cut_off_is_reported_as_damaged()
+    {
+        File.WriteAllBytes(_folder["store"], Convert.FromHexString("feedfeed" + "00000002" + "7fffffff"));
+        Assert.Contains("the file is damaged", Refusal(_folder["store"], null), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void PEM_blocks_are_found_in_any_order_without_line_breaks_and_among_other_text()
     {
         var (root, own) = (_authority.Authority.ExportCertificatePem(), Certificates.Pem(_authority.Issue("CN=server"), Password));
