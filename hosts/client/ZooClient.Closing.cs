@@ -33,7 +33,7 @@ public sealed partial class ZooClient
         closer._client.CloseOnly(session, password.Span);
         foreach (var (scheme, credential) in identities ?? [])
             _ = closer.Present(scheme, credential);
-        closer.Process(new() { Kind = EventKind.Tick });
+        closer.Process(closer.Tick);
         return await closer.AwaitClose(cancellationToken).ConfigureAwait(IsSimulated);
     }
 

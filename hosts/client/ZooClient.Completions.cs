@@ -19,7 +19,7 @@ public sealed partial class ZooClient : ICompletionOwner
     void ICompletionOwner.ProcessSubmitted()
     {
         if (!_submitted.IsEmpty)
-            Process(default);
+            Process(static () => { });
     }
 
     void ICompletionOwner.RunCompletions()

@@ -7,35 +7,13 @@ public sealed partial class ZooClient
     private static readonly TimeSpan ReadingTime = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan ClockCheckInterval = TimeSpan.FromSeconds(1);
 
-    private enum EventKind : byte
-    {
-        None,
-        Tick,
-        Opened,
-        Received,
-        Closed,
-        Abandon,
-        RecipeBegins,
-        RecipeLeaves,
-        RecipesEnd,
-        LockReleased,
-    }
-
-    /// <summary>An event for the client session.</summary>
-    private readonly ref struct ClientEvent
-    {
-        public EventKind Kind { get; init; }
-        public Link? Link { get; init; }
-        public ReadOnlySpan<byte> Bytes { get; init; }
-        public string? Reason { get; init; }
-        public ContenderHandle? Recipe { get; init; }
-    }
+    private void Process(Action handleEvent) => Process(static handle => handle(), handleEvent);
 
     /// <summary>
     /// Processes submitted requests and an event, and carries out the effects. Callers are notified by the completion pump, never here: a
     /// connection's thread must continue to read, and the lock is held. Never throws.
     /// </summary>
-    private void Process(ClientEvent happening)
+    private void Process<T>(Action<T> handleEvent, T argument) where T : allows ref struct
     {
         lock (_gate)
             try
@@ -44,7 +22,7 @@ public sealed partial class ZooClient
                 TakeSubmitted();
                 if (_failure is null)
                 {
-                    Take(happening);
+                    handleEvent(argument);
                     Perform();
                     Arm();
                 }
@@ -93,42 +71,23 @@ public sealed partial class ZooClient
         return (ulong)ticket;
     }
 
-    private void Take(ClientEvent happening)
+    private void Tick()
     {
-        switch (happening.Kind)
-        {
-            case EventKind.Tick when ReadsFirst():
-                break;
-            case EventKind.Tick:
-                _client.Step(new() { Now = Now, Kind = ClientInputKind.Tick }, _effects);
-                break;
-            case EventKind.Opened:
-                if (happening.Link == _link)
-                    LocalAddress = _link!.Transport!.LocalAddress;
-                _client.Step(new() { Now = Now, Kind = ClientInputKind.Opened, Subject = happening.Link!.Number }, _effects);
-                break;
-            case EventKind.Received when happening.Link == _link:
-                TakeFrames(_link!, happening.Bytes);
-                break;
-            case EventKind.Closed when happening.Link == _link:
-                Lose(_link!, happening.Reason ?? "the server closed the connection");
-                break;
-            case EventKind.Abandon:
-                Abandon();
-                break;
-            case EventKind.RecipeBegins:
-                Begin(happening.Recipe!);
-                break;
-            case EventKind.RecipeLeaves:
-                Leave(happening.Recipe!);
-                break;
-            case EventKind.RecipesEnd:
-                EndRecipes();
-                break;
-            case EventKind.LockReleased:
-                WithdrawGuarded(Now, happening.Recipe);
-                break;
-        }
+        if (!ReadsFirst())
+            _client.Step(new() { Now = Now, Kind = ClientInputKind.Tick }, _effects);
+    }
+
+    private void Opened(Link link)
+    {
+        if (link == _link)
+            LocalAddress = link.Transport!.LocalAddress;
+        _client.Step(new() { Now = Now, Kind = ClientInputKind.Opened, Subject = link.Number }, _effects);
+    }
+
+    private void Closed(Link link, string? reason)
+    {
+        if (link == _link)
+            Lose(link, reason ?? "the server closed the connection");
     }
 
     /// <summary>Abandons the session, whatever the server replies.</summary>
@@ -160,6 +119,8 @@ public sealed partial class ZooClient
 
     private void TakeFrames(Link link, ReadOnlySpan<byte> bytes)
     {
+        if (link != _link)
+            return;
         var now = Now;
         while (link.Inbox.TryTake(ref bytes, out var frame))
             _client.Step(new() { Now = now, Kind = ClientInputKind.Frame, Subject = link.Number, Bytes = frame }, _effects);
@@ -351,6 +312,8 @@ public sealed partial class ZooClient
     /// <summary>A connection, with the received part of the next frame.</summary>
     private sealed class Link(ZooClient client, ulong number, ServerAddress server, int frameBytesMax) : ILinkOwner
     {
+        private Action<ReadOnlySpan<byte>>? _takeFrames;   // kept, so that a reply allocates nothing
+
         public ulong Number => number;
 
         public ServerAddress Server => server;
@@ -359,11 +322,11 @@ public sealed partial class ZooClient
 
         public FrameInbox Inbox { get; } = new(frameBytesMax);
 
-        void ILinkOwner.Opened() => client.Process(new() { Kind = EventKind.Opened, Link = this });
+        void ILinkOwner.Opened() => client.Process(() => client.Opened(this));
 
         void ILinkOwner.Received(ReadOnlySpan<byte> bytes) =>
-            client.Process(new() { Kind = EventKind.Received, Link = this, Bytes = bytes });
+            client.Process(_takeFrames ??= received => client.TakeFrames(this, received), bytes);
 
-        void ILinkOwner.Closed(string reason) => client.Process(new() { Kind = EventKind.Closed, Link = this, Reason = reason });
+        void ILinkOwner.Closed(string reason) => client.Process(() => client.Closed(this, reason));
     }
 }

@@ -73,9 +73,7 @@ public sealed partial class ZooClient : IAsyncDisposable
             SetWatchesBytes = Math.Min(RearmingBytes, options.MaxRequestBytes),
         };
         _client = new(settings, options.Seed ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
-        _timer = _transport.Time.CreateTimer(
-            static client => ((ZooClient)client!).Process(new() { Kind = EventKind.Tick }),
-            this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = _transport.Time.CreateTimer(_ => Process(Tick), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Opens a session.</summary>
@@ -91,7 +89,7 @@ public sealed partial class ZooClient : IAsyncDisposable
         var client = new ZooClient(options);
         try
         {
-            client.Process(new() { Kind = EventKind.Tick });
+            client.Process(client.Tick);
             await client.Open(cancellationToken).ConfigureAwait(IsSimulated);
             client.WriteSessionFile();
             if (!options.CallerClosesPredecessors)
@@ -182,7 +180,7 @@ public sealed partial class ZooClient : IAsyncDisposable
             }
         if (State == SessionState.Expired && _failure is null)
             DeleteSessionFile();
-        Process(new() { Kind = EventKind.Abandon });
+        Process(Abandon);
         await _timer.DisposeAsync().ConfigureAwait(IsSimulated);
     }
 
@@ -195,7 +193,7 @@ public sealed partial class ZooClient : IAsyncDisposable
             if (_runs.Count == 0)
                 return;
         }
-        Process(new() { Kind = EventKind.RecipesEnd });
+        Process(EndRecipes);
         var told = new TaskCompletionSource<bool>();
         Deliver(new TaskResult<bool>(told, true));   // after the completions for the holders
         await told.Task.ConfigureAwait(IsSimulated);

@@ -12,7 +12,7 @@ public sealed partial class ZooClient
     /// <summary>
     /// Ends the outstanding transactions of a lock or leadership that was released, once the release is confirmed or has timed out.
     /// </summary>
-    internal void Withdraw(ContenderHandle handle) => Process(new() { Kind = EventKind.LockReleased, Recipe = handle });
+    internal void Withdraw(ContenderHandle handle) => Process(() => WithdrawGuarded(Now, handle));
 
     /// <summary>Whether the lock or leadership of an operation has ended, so that it must not be sent.</summary>
     private bool IsTooLate(ClientOperation operation, Instant now) =>

@@ -39,11 +39,11 @@ public sealed partial class ZooClient
         Check("/");
         if (_failure is { } failure)
             throw ClientErrors.ClientFailed(OpCode.Create, null, failure);
-        Process(new() { Kind = EventKind.RecipeBegins, Recipe = run });
+        Process(() => Begin(run));
     }
 
     /// <summary>Cancels a recipe, or releases what it holds.</summary>
-    internal void Stop(ContenderHandle run) => Process(new() { Kind = EventKind.RecipeLeaves, Recipe = run });
+    internal void Stop(ContenderHandle run) => Process(() => Leave(run));
 
     /// <summary>Whether a contender holds its lock now, by the current fence.</summary>
     internal bool MayAct(Contender contender)
