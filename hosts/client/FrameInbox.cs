@@ -17,25 +17,16 @@ internal sealed class FrameInbox(int frameBytesMax)
     /// </summary>
     public bool TryTake(ref ReadOnlySpan<byte> bytes, out ReadOnlySpan<byte> frame)
     {
-        frame = default;
-        if (IsTooLong)
-            return false;
-        if (_length == 0)
+        if (_length == 0 && SizeOf(bytes) is { } received && received <= bytes.Length)
         {
-            if (TryCut(bytes, out frame))
-            {
-                bytes = bytes[(sizeof(int) + frame.Length)..];
-                return true;
-            }
-            Keep(ref bytes, bytes.Length);
-            return false;
+            frame = bytes[sizeof(int)..received];
+            bytes = bytes[received..];
+            return true;
         }
+        frame = default;
         if (_length < sizeof(int))
             Keep(ref bytes, sizeof(int) - _length);
-        if (_length < sizeof(int))
-            return false;
-        var whole = sizeof(int) + BinaryPrimitives.ReadInt32BigEndian(_partial);
-        if (!IsAcceptable(whole - sizeof(int)))
+        if (SizeOf(_partial.AsSpan(0, _length)) is not { } whole)
             return false;
         Keep(ref bytes, whole - _length);
         if (_length < whole)
@@ -45,22 +36,13 @@ internal sealed class FrameInbox(int frameBytesMax)
         return true;
     }
 
-    private bool TryCut(ReadOnlySpan<byte> bytes, out ReadOnlySpan<byte> frame)
+    /// <summary>Returns the size of a frame with its length; null if the length is incomplete or not acceptable.</summary>
+    private int? SizeOf(ReadOnlySpan<byte> start)
     {
-        frame = default;
-        if (bytes.Length < sizeof(int))
-            return false;
-        var length = BinaryPrimitives.ReadInt32BigEndian(bytes);
-        if (!IsAcceptable(length) || bytes.Length < sizeof(int) + length)
-            return false;
-        frame = bytes.Slice(sizeof(int), length);
-        return true;
-    }
-
-    private bool IsAcceptable(int length)
-    {
+        if (!BinaryPrimitives.TryReadInt32BigEndian(start, out var length))
+            return null;
         IsTooLong = length < 0 || length > frameBytesMax;
-        return !IsTooLong;
+        return IsTooLong ? null : sizeof(int) + length;
     }
 
     private void Keep(ref ReadOnlySpan<byte> bytes, int count)
