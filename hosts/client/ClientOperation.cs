@@ -73,19 +73,15 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
         Release();
     }
 
-    public ValueTask<T> AsTask(ZooClient client, CancellationToken cancel)
+    /// <summary>Lets <paramref name="cancel"/> end the caller's wait. Returns the token for the caller's ValueTask.</summary>
+    public short Register(ZooClient client, CancellationToken cancel)
     {
-        var task = new ValueTask<T>(this, _core.Version);
-        Register(client, cancel);
-        return task;
-    }
-
-    /// <summary>Returns a task without a result for the caller.</summary>
-    public ValueTask AsPlainTask(ZooClient client, CancellationToken cancel)
-    {
-        var task = new ValueTask(this, _core.Version);
-        Register(client, cancel);
-        return task;
+        if (cancel.CanBeCanceled)
+        {
+            (_client, _cancel) = (client, cancel);
+            _registration = cancel.UnsafeRegister(static operation => ((ClientOperation<T>)operation!).GiveUp(), this);
+        }
+        return _core.Version;
     }
 
     public override void Answered(in ServerReply answer)
@@ -136,14 +132,6 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
 
     public void OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         _core.OnCompleted(continuation, state, token, flags);
-
-    private void Register(ZooClient client, CancellationToken cancel)
-    {
-        if (!cancel.CanBeCanceled)
-            return;
-        (_client, _cancel) = (client, cancel);
-        _registration = cancel.UnsafeRegister(static operation => ((ClientOperation<T>)operation!).GiveUp(), this);
-    }
 
     /// <summary>Ends the caller's wait. Its continuation does not run on the thread that cancelled.</summary>
     private void GiveUp()

@@ -357,9 +357,7 @@ public sealed partial class ZooClient
             return problem is null ? ValueTask.FromCanceled<T>(cancellationToken) : ValueTask.FromException<T>(problem);
         if (ClientTelemetry.IsObserved)
             return Observed(operation, cancellationToken);
-        var task = operation.AsTask(this, cancellationToken);
-        Submit(operation);
-        return task;
+        return new(operation, Submit(operation, cancellationToken));
     }
 
     private ValueTask BeginPlain(ClientOperation<Nothing> operation, CancellationToken cancellationToken)
@@ -368,16 +366,13 @@ public sealed partial class ZooClient
             return problem is null ? ValueTask.FromCanceled(cancellationToken) : ValueTask.FromException(problem);
         if (ClientTelemetry.IsObserved)
             return new(Observed(operation, cancellationToken).AsTask());
-        var task = operation.AsPlainTask(this, cancellationToken);
-        Submit(operation);
-        return task;
+        return new(operation, Submit(operation, cancellationToken));
     }
 
     private async ValueTask<T> Observed<T>(ClientOperation<T> operation, CancellationToken cancellationToken)
     {
         using var observation = ClientTelemetry.Begin(operation.Op, operation.Path, Time);
-        var task = operation.AsTask(this, cancellationToken);
-        Submit(operation);
+        var task = new ValueTask<T>(operation, Submit(operation, cancellationToken));
         try
         {
             return await task.ConfigureAwait(IsSimulated);

@@ -269,9 +269,12 @@ public sealed partial class ZooClient : IAsyncDisposable
             return question(_client);
     }
 
-    private void Submit(ClientOperation operation)
+    /// <returns>The token for the caller's ValueTask.</returns>
+    private short Submit<T>(ClientOperation<T> operation, CancellationToken cancellationToken)
     {
+        var token = operation.Register(this, cancellationToken);
         _submitted.Enqueue(operation);
         _pump.Schedule();
+        return token;
     }
 }
