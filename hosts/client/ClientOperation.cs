@@ -10,6 +10,8 @@ internal abstract class ClientOperation : ICompletion
     /// <summary>The record of the request.</summary>
     public Arena Record { get; } = new(256, RecordKept);
 
+    public JuteWriter Writer => new(Record);
+
     public OpCode Op { get; protected set; }
 
     /// <summary>The path that the caller gave.</summary>

@@ -53,7 +53,7 @@ public sealed partial class ZooClient
             return new(ZnodePath.Read(created.Path, answer.ChrootBytes), created.Stat);
         });
         operation.IsSequential = isSequential;
-        CreateRecords.Write(new(operation.Record), _servers.Chroot, path, data.Span, kind, acl, timeToLive);
+        CreateRecords.Write(operation.Writer, _servers.Chroot, path, data.Span, kind, acl, timeToLive);
         return Begin(operation, cancellationToken);
     }
 
@@ -70,9 +70,8 @@ public sealed partial class ZooClient
     /// <exception cref="NotEmptyException">The znode has children.</exception>
     public ValueTask DeleteAsync(string path, int version = AnyVersion, CancellationToken cancellationToken = default)
     {
-        Check(path);
-        var operation = _plainOperations.Rent(OpCode.Delete, path, static (in _, ref _) => default);
-        Named(operation).Int(version);
+        var operation = Named(_plainOperations, OpCode.Delete, path, static (in _, ref _) => default);
+        operation.Writer.Int(version);
         return BeginPlain(operation, cancellationToken);
     }
 
@@ -91,11 +90,9 @@ public sealed partial class ZooClient
     public ValueTask<Stat> SetDataAsync(
         string path, ReadOnlyMemory<byte> data, int version = AnyVersion, CancellationToken cancellationToken = default)
     {
-        Check(path);
-        var operation = _stats.Rent(OpCode.SetData, path, static (in _, ref reader) => Stat.Read(ref reader));
-        var writer = Named(operation);
-        writer.Buffer(data.Span);
-        writer.Int(version);
+        var operation = Named(_stats, OpCode.SetData, path, static (in _, ref reader) => Stat.Read(ref reader));
+        operation.Writer.Buffer(data.Span);
+        operation.Writer.Int(version);
         return Begin(operation, cancellationToken);
     }
 
@@ -105,39 +102,24 @@ public sealed partial class ZooClient
         Begin(Listing(path, watch: false), cancellationToken);
 
     /// <summary>Returns the number of all descendants of a znode.</summary>
-    public ValueTask<int> CountDescendantsAsync(string path, CancellationToken cancellationToken = default)
-    {
-        Check(path);
-        var operation = _counts.Rent(OpCode.GetAllChildrenNumber, path, static (in _, ref reader) => reader.Int());
-        Named(operation);
-        return Begin(operation, cancellationToken);
-    }
+    public ValueTask<int> CountDescendantsAsync(string path, CancellationToken cancellationToken = default) =>
+        Begin(Named(_counts, OpCode.GetAllChildrenNumber, path, static (in _, ref reader) => reader.Int()), cancellationToken);
 
     /// <summary>Returns the paths of this session's ephemeral znodes that begin with a prefix: <c>/a</c> also matches <c>/ab</c>.</summary>
-    public ValueTask<IReadOnlyList<string>> GetEphemeralsAsync(string prefix = "/", CancellationToken cancellationToken = default)
-    {
-        Check(prefix);
-        var operation = _names.Rent(OpCode.GetEphemerals, prefix, static (in answer, ref reader) =>
-            Names(PathList.Read(ref reader), answer.ChrootBytes));
-        Named(operation);
-        return Begin(operation, cancellationToken);
-    }
+    public ValueTask<IReadOnlyList<string>> GetEphemeralsAsync(string prefix = "/", CancellationToken cancellationToken = default) =>
+        Begin(Named(_names, OpCode.GetEphemerals, prefix, static (in answer, ref reader) =>
+            Names(PathList.Read(ref reader), answer.ChrootBytes)), cancellationToken);
 
     /// <summary>Returns the access control list of a znode.</summary>
-    public ValueTask<ZnodeAcl> GetAclAsync(string path, CancellationToken cancellationToken = default)
-    {
-        Check(path);
-        var operation = _acls.Rent(OpCode.GetAcl, path, static (in _, ref reader) =>
+    public ValueTask<ZnodeAcl> GetAclAsync(string path, CancellationToken cancellationToken = default) =>
+        Begin(Named(_acls, OpCode.GetAcl, path, static (in _, ref reader) =>
         {
             var reply = AclReply.Read(ref reader);
             var rules = new List<AclRule>(reply.Acl.Count);
             foreach (var entry in reply.Acl)
                 rules.Add(new(entry.Permissions, Encoding.UTF8.GetString(entry.Scheme), Encoding.UTF8.GetString(entry.Id)));
             return new(rules, reply.Stat);
-        });
-        Named(operation);
-        return Begin(operation, cancellationToken);
-    }
+        }), cancellationToken);
 
     /// <summary>
     /// Sets the access control list of a znode, and returns the new Stat. <paramref name="aclVersion"/> is compared with Stat.Aversion.
@@ -147,24 +129,17 @@ public sealed partial class ZooClient
         string path, IReadOnlyList<AclRule> acl, int aclVersion = AnyVersion, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(acl);
-        Check(path);
-        var operation = _stats.Rent(OpCode.SetAcl, path, static (in _, ref reader) => Stat.Read(ref reader));
-        var writer = Named(operation);
-        CreateRecords.WriteAcl(writer, acl);
-        writer.Int(aclVersion);
+        var operation = Named(_stats, OpCode.SetAcl, path, static (in _, ref reader) => Stat.Read(ref reader));
+        CreateRecords.WriteAcl(operation.Writer, acl);
+        operation.Writer.Int(aclVersion);
         return Begin(operation, cancellationToken);
     }
 
     /// <summary>
     /// Waits until the server of this session has applied all writes that were acknowledged before the call. Later reads see them.
     /// </summary>
-    public ValueTask SyncAsync(CancellationToken cancellationToken = default)
-    {
-        Check("/");
-        var operation = _plainOperations.Rent(OpCode.Sync, "/", static (in _, ref _) => default);
-        Named(operation);
-        return BeginPlain(operation, cancellationToken);
-    }
+    public ValueTask SyncAsync(CancellationToken cancellationToken = default) =>
+        BeginPlain(Named(_plainOperations, OpCode.Sync, "/", static (in _, ref _) => default), cancellationToken);
 
     /// <summary>
     /// Adds an identity to the session; for the scheme digest, the credential is <c>user:password</c>. The client sends it again after each
@@ -176,7 +151,7 @@ public sealed partial class ZooClient
         ArgumentNullException.ThrowIfNull(scheme);
         Check("/");
         var operation = _plainOperations.Rent(OpCode.Auth, null, static (in _, ref _) => default);
-        RequestRecord.Auth(new(operation.Record), Encoding.UTF8.GetBytes(scheme), credential.Span);
+        RequestRecord.Auth(operation.Writer, Encoding.UTF8.GetBytes(scheme), credential.Span);
         if (_sessionFile is not null)
             _presented.Enqueue((scheme, credential.ToArray()));
         return BeginPlain(operation, cancellationToken);
@@ -216,7 +191,7 @@ public sealed partial class ZooClient
         ArgumentNullException.ThrowIfNull(change);
         Check("/");
         var operation = _configs.Rent(OpCode.Reconfig, null, EnsembleConfig.Read);
-        change.Write(new(operation.Record));
+        change.Write(operation.Writer);
         return Begin(operation, cancellationToken);
     }
 
@@ -240,22 +215,20 @@ public sealed partial class ZooClient
 
     private ClientOperation<Stat?> Existence(string path, bool watch)
     {
-        Check(path);
-        var operation = _existences.Rent(OpCode.Exists, path, static (in answer, ref reader) =>
+        var operation = Named(_existences, OpCode.Exists, path, static (in answer, ref reader) =>
             answer.Error == ErrorCode.NoNode ? (Stat?)null : Stat.Read(ref reader), acceptedError: ErrorCode.NoNode);
-        Named(operation).Bool(watch);
+        operation.Writer.Bool(watch);
         return operation;
     }
 
     private ClientOperation<ZnodeData> Content(string path, bool watch)
     {
-        Check(path);
-        var operation = _datas.Rent(OpCode.GetData, path, static (in _, ref reader) =>
+        var operation = Named(_datas, OpCode.GetData, path, static (in _, ref reader) =>
         {
             var reply = DataReply.Read(ref reader);
             return new(reply.Data.ToArray(), reply.Stat);
         });
-        Named(operation).Bool(watch);
+        operation.Writer.Bool(watch);
         return operation;
     }
 
@@ -264,21 +237,19 @@ public sealed partial class ZooClient
     {
         Check("/");
         var operation = _configs.Rent(OpCode.GetData, EnsembleConfig.Path, EnsembleConfig.Read);
-        var writer = new JuteWriter(operation.Record);
-        ZnodePath.Write(writer, "", EnsembleConfig.Path);
-        writer.Bool(watch);
+        ZnodePath.Write(operation.Writer, "", EnsembleConfig.Path);
+        operation.Writer.Bool(watch);
         return operation;
     }
 
     private ClientOperation<ZnodeChildren> Listing(string path, bool watch)
     {
-        Check(path);
-        var operation = _lists.Rent(OpCode.GetChildren2, path, static (in _, ref reader) =>
+        var operation = Named(_lists, OpCode.GetChildren2, path, static (in _, ref reader) =>
         {
             var reply = ChildrenReply.Read(ref reader, OpCode.GetChildren2);
             return new(Names(reply.Children, chrootBytes: 0, areNames: true), reply.Stat);
         });
-        Named(operation).Bool(watch);
+        operation.Writer.Bool(watch);
         return operation;
     }
 
@@ -301,7 +272,7 @@ public sealed partial class ZooClient
         {
             var ancestor = end < 0 ? path : path[..end];
             var operation = _plainOperations.Rent(op, ancestor, static (in _, ref _) => default, acceptedError: ErrorCode.NodeExists);
-            CreateRecords.Write(new(operation.Record), chroot, ancestor, default, kind, null, null);
+            CreateRecords.Write(operation.Writer, chroot, ancestor, default, kind, null, null);
             try
             {
                 await Begin(operation, cancellationToken).ConfigureAwait(IsSimulated);
@@ -328,12 +299,14 @@ public sealed partial class ZooClient
         return names;
     }
 
-    /// <summary>Begins the record of an operation with its path.</summary>
-    private JuteWriter Named(ClientOperation operation)
+    /// <summary>Checks a path, and returns an operation whose record begins with it.</summary>
+    private ClientOperation<T> Named<T>(
+        OperationPool<T> pool, OpCode op, string path, ReplyReader<T> reader, ErrorCode acceptedError = ErrorCode.Ok)
     {
-        var writer = new JuteWriter(operation.Record);
-        ZnodePath.Write(writer, _servers.Chroot, operation.Path!);
-        return writer;
+        Check(path);
+        var operation = pool.Rent(op, path, reader, acceptedError);
+        ZnodePath.Write(operation.Writer, _servers.Chroot, path);
+        return operation;
     }
 
     private void Check(string path, bool isSequential = false)

@@ -56,8 +56,8 @@ public sealed partial class ZooClient
     /// </summary>
     private ValueTask<Nothing> BeginWatch(ZnodeWatch watch, CancellationToken cancellationToken)
     {
-        var operation = _plainOperations.Rent(OpCode.AddWatch, watch.Path, static (in _, ref _) => default);
-        Named(operation).Int((int)(watch.IsRecursive ? AddWatchMode.Recursive : AddWatchMode.Persistent));
+        var operation = Named(_plainOperations, OpCode.AddWatch, watch.Path, static (in _, ref _) => default);
+        operation.Writer.Int((int)(watch.IsRecursive ? AddWatchMode.Recursive : AddWatchMode.Persistent));
         lock (_gate)
         {
             var key = (watch.Absolute, watch.IsRecursive);
@@ -73,10 +73,9 @@ public sealed partial class ZooClient
     /// </summary>
     public ValueTask<bool> HasWatchAsync(string path, WatcherType type, CancellationToken cancellationToken = default)
     {
-        Check(path);
-        var operation = _answers.Rent(
-            OpCode.CheckWatches, path, static (in answer, ref _) => answer.Error == ErrorCode.Ok, acceptedError: ErrorCode.NoWatcher);
-        Named(operation).Int((int)type);
+        var operation = Named(_answers, OpCode.CheckWatches, path, static (in answer, ref _) =>
+            answer.Error == ErrorCode.Ok, acceptedError: ErrorCode.NoWatcher);
+        operation.Writer.Int((int)type);
         return Begin(operation, cancellationToken);
     }
 
@@ -88,14 +87,12 @@ public sealed partial class ZooClient
     /// <exception cref="NoWatcherException">There is no such watch.</exception>
     public ValueTask RemoveWatchesAsync(string path, WatcherType type, CancellationToken cancellationToken = default)
     {
-        Check(path);
-        var absolute = Absolute(path);
-        var operation = _plainOperations.Rent(OpCode.RemoveWatches, path, static (in _, ref _) => default);
-        Named(operation).Int((int)type);
+        var operation = Named(_plainOperations, OpCode.RemoveWatches, path, static (in _, ref _) => default);
+        operation.Writer.Int((int)type);
         operation.Granted = error =>
         {
             if (error is ErrorCode.Ok or ErrorCode.NoWatcher)
-                Forget(absolute, type);
+                Forget(Absolute(path), type);
         };
         return BeginPlain(operation, cancellationToken);
     }
@@ -108,7 +105,7 @@ public sealed partial class ZooClient
     {
         Check(paths[0]);
         var operation = _plainOperations.Rent(OpCode.SetWatches, paths[0], static (in _, ref _) => default);
-        var writer = new JuteWriter(operation.Record);
+        var writer = operation.Writer;
         writer.Long(since.Value);
         writer.Int(paths.Length);
         foreach (var path in paths)
@@ -179,7 +176,8 @@ public sealed partial class ZooClient
                 return null;
             var operation = _plainOperations.Rent(
                 OpCode.RemoveWatches, watch.Path, static (in _, ref _) => default, acceptedError: ErrorCode.NoWatcher);
-            Named(operation).Int((int)type);
+            ZnodePath.Write(operation.Writer, _servers.Chroot, watch.Path);   // not Named, which refuses once disposal has begun
+            operation.Writer.Int((int)type);
             return Begin(operation, CancellationToken.None).AsTask();
         }
     }
