@@ -42,7 +42,7 @@ public sealed class DistributedQueue
 
     /// <summary>Returns the number of items.</summary>
     public ValueTask<int> CountAsync(CancellationToken cancellationToken = default) =>
-        new(_sessions.Run(client => Count(client, cancellationToken), cancellationToken));
+        new(_sessions.Run(async client => (await Items(client, cancellationToken).ConfigureAwait(IsSimulated)).Count, cancellationToken));
 
     /// <summary>Takes the first item. Returns null if the queue is empty.</summary>
     /// <param name="cancellationToken">Cancels the call. If an item is being taken already, the call completes and returns it.</param>
@@ -68,9 +68,6 @@ public sealed class DistributedQueue
         return (await client.CreateBelowContainers(path, item, ZnodeKind.PersistentSequential, cancellationToken)
             .ConfigureAwait(IsSimulated)).Path;
     }
-
-    private async Task<int> Count(ZooClient client, CancellationToken cancellationToken) =>
-        (await Items(client, cancellationToken).ConfigureAwait(IsSimulated)).Count;
 
     private async Task<byte[]?> TryDequeue(ZooClient client, CancellationToken cancellationToken)
     {

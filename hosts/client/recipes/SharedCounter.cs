@@ -30,27 +30,14 @@ public sealed class SharedCounter
     /// <summary>Returns the current value.</summary>
     /// <exception cref="InvalidDataException">The znode does not contain a number.</exception>
     public ValueTask<long> GetAsync(CancellationToken cancellationToken = default) =>
-        new(_sessions.Run(client => Get(client, cancellationToken), cancellationToken));
+        new(_sessions.Run(async client => (await Read(client, cancellationToken).ConfigureAwait(IsSimulated)).Value, cancellationToken));
 
     /// <summary>Adds to the value, and returns the sum. Retries if other clients change the value at the same time.</summary>
     /// <exception cref="UnknownOutcomeException">The connection was lost. The value may have been changed.</exception>
     /// <exception cref="ConnectionLossException">The connection was lost. The value was not changed.</exception>
     /// <exception cref="OverflowException">The sum is too large or too small.</exception>
     /// <exception cref="InvalidDataException">The znode does not contain a number.</exception>
-    public ValueTask<long> AddAsync(long difference, CancellationToken cancellationToken = default) =>
-        new(_sessions.Run(client => Add(client, difference, cancellationToken), cancellationToken));
-
-    /// <summary>Sets the value if it is <paramref name="expected"/>. Returns false if it is not.</summary>
-    /// <exception cref="UnknownOutcomeException">The connection was lost. The value may have been changed.</exception>
-    /// <exception cref="ConnectionLossException">The connection was lost. The value was not changed.</exception>
-    /// <exception cref="InvalidDataException">The znode does not contain a number.</exception>
-    public ValueTask<bool> TrySetAsync(long expected, long value, CancellationToken cancellationToken = default) =>
-        new(_sessions.Run(client => TrySet(client, expected, value, cancellationToken), cancellationToken));
-
-    private async Task<long> Get(ZooClient client, CancellationToken cancellationToken) =>
-        (await Read(client, cancellationToken).ConfigureAwait(IsSimulated)).Value;
-
-    private async Task<long> Add(ZooClient client, long difference, CancellationToken cancellationToken)
+    public ValueTask<long> AddAsync(long difference, CancellationToken cancellationToken = default) => new(_sessions.Run(async client =>
     {
         while (true)
         {
@@ -59,19 +46,24 @@ public sealed class SharedCounter
             if (await TryWrite(client, sum, version, cancellationToken).ConfigureAwait(IsSimulated))
                 return sum;
         }
-    }
+    }, cancellationToken));
 
-    private async Task<bool> TrySet(ZooClient client, long expected, long value, CancellationToken cancellationToken)
-    {
-        while (true)
+    /// <summary>Sets the value if it is <paramref name="expected"/>. Returns false if it is not.</summary>
+    /// <exception cref="UnknownOutcomeException">The connection was lost. The value may have been changed.</exception>
+    /// <exception cref="ConnectionLossException">The connection was lost. The value was not changed.</exception>
+    /// <exception cref="InvalidDataException">The znode does not contain a number.</exception>
+    public ValueTask<bool> TrySetAsync(long expected, long value, CancellationToken cancellationToken = default) =>
+        new(_sessions.Run(async client =>
         {
-            var (present, version) = await Read(client, cancellationToken).ConfigureAwait(IsSimulated);
-            if (present != expected)
-                return false;
-            if (await TryWrite(client, value, version, cancellationToken).ConfigureAwait(IsSimulated))
-                return true;
-        }
-    }
+            while (true)
+            {
+                var (present, version) = await Read(client, cancellationToken).ConfigureAwait(IsSimulated);
+                if (present != expected)
+                    return false;
+                if (await TryWrite(client, value, version, cancellationToken).ConfigureAwait(IsSimulated))
+                    return true;
+            }
+        }, cancellationToken));
 
     /// <summary>Returns the value and its version; no version if the znode does not exist.</summary>
     private async Task<(long Value, int? Version)> Read(ZooClient client, CancellationToken cancellationToken)
