@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -22,9 +23,8 @@ internal sealed class TcpLink(
     private readonly CancellationTokenSource _closed = new();
     private Socket? _socket;
     private Stream? _stream;
-    private byte[] _gathered = new byte[4 << 10];
-    private byte[] _sending = new byte[4 << 10];
-    private int _length;
+    private ArrayBufferWriter<byte> _gathered = new(4 << 10);
+    private ArrayBufferWriter<byte> _sending = new(4 << 10);
     private string? _sendFault;
     private bool _isSending;
     private volatile bool _isClosing;
@@ -40,10 +40,7 @@ internal sealed class TcpLink(
         {
             if (_isClosing)
                 return;
-            if (_gathered.Length - _length < bytes.Length)
-                Array.Resize(ref _gathered, Math.Max(_gathered.Length * 2, _length + bytes.Length));
-            bytes.CopyTo(_gathered.AsSpan(_length));
-            _length += bytes.Length;
+            _gathered.Write(bytes);
             if (_isSending)
                 return;
             _isSending = true;
@@ -164,8 +161,8 @@ internal sealed class TcpLink(
         lock (_gate)
         {
             (_gathered, _sending) = (_sending, _gathered);
-            bytes = _sending.AsMemory(0, _length);
-            _length = 0;
+            bytes = _sending.WrittenMemory;
+            _gathered.ResetWrittenCount();
             if (bytes.Length > 0)
                 return true;
             _isSending = false;
