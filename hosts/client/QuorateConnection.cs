@@ -32,10 +32,8 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     private bool _isDisposed;
 
     /// <summary>A session, and the link to the next one.</summary>
-    private sealed class SessionNode(ZooClient? client)
+    private sealed record SessionNode(ZooClient? Client)
     {
-        public ZooClient? Client => client;
-
         public TaskCompletionSource<SessionNode> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 

@@ -4,7 +4,6 @@ namespace Quorate;
 internal readonly ref struct ServerReply
 {
     public required ErrorCode Error { get; init; }
-    public required Zxid Zxid { get; init; }
     public required ReadOnlySpan<byte> Body { get; init; }
 
     /// <summary>The length of the chroot, which readers remove from paths.</summary>

@@ -15,14 +15,11 @@ namespace Quorate;
 public sealed class ZnodeWatch : IAsyncEnumerable<ZnodeEvent>, IAsyncDisposable
 {
     private readonly ZooClient _client;
-    private readonly Channel<ZnodeEvent> _events;
+    private readonly Channel<ZnodeEvent> _events = Channel.CreateUnbounded<ZnodeEvent>();
     private readonly int _eventsMax;
 
-    internal ZnodeWatch(ZooClient client, string path, string absolute, bool isRecursive, int eventsMax)
-    {
+    internal ZnodeWatch(ZooClient client, string path, string absolute, bool isRecursive, int eventsMax) =>
         (_client, Path, Absolute, IsRecursive, _eventsMax) = (client, path, absolute, isRecursive, eventsMax);
-        _events = Channel.CreateUnbounded<ZnodeEvent>();
-    }
 
     /// <summary>The path of the znode.</summary>
     public string Path { get; }
@@ -61,12 +58,6 @@ public sealed class ZnodeWatch : IAsyncEnumerable<ZnodeEvent>, IAsyncDisposable
     }
 
     internal ValueTask<bool> WaitToReadAsync(CancellationToken cancellationToken) => _events.Reader.WaitToReadAsync(cancellationToken);
-
-    internal void Resume()
-    {
-        if (ReportsResumption)
-            AddEvent(Resumption);
-    }
 
     internal void AddEvent(ZnodeEvent what)
     {

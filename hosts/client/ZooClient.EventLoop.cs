@@ -239,8 +239,7 @@ public sealed partial class ZooClient
             try
             {
                 operation.Granted?.Invoke(effect.Error);
-                operation.Answered(
-                    new() { Error = effect.Error, Zxid = effect.Zxid, Body = _effects.Bytes(effect), ChrootBytes = _chrootBytes });
+                operation.Answered(new() { Error = effect.Error, Body = _effects.Bytes(effect), ChrootBytes = _chrootBytes });
             }
             catch (Exception problem)
             {
@@ -251,7 +250,7 @@ public sealed partial class ZooClient
 
     private void Become(SessionState state)
     {
-        State = state;
+        _state = state;
         _stateChanges.Enqueue(state);
         if (state == SessionState.Connected)
         {

@@ -276,7 +276,8 @@ public sealed partial class ZooClient
     {
         foreach (var watches in _lasting.Values)
             foreach (var watch in watches)
-                watch.Resume();
+                if (watch.ReportsResumption)
+                    watch.AddEvent(ZnodeWatch.Resumption);
     }
 
     private void EndWatches(SessionState state)

@@ -120,11 +120,7 @@ public sealed partial class ZooClient : IAsyncDisposable
     public event Action<SessionState>? StateChanged;
 
     /// <summary>The state of the session, as far as the client knows.</summary>
-    public SessionState State
-    {
-        get => _state;
-        private set => _state = value;
-    }
+    public SessionState State => _state;
 
     /// <summary>
     /// The local address of the last connection. Other computers on that network can reach this computer there. Null if the transport has

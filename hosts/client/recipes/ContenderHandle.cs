@@ -3,7 +3,7 @@ using System.Text;
 namespace Quorate;
 
 /// <summary>A contender for a lock or a leadership, with the caller that waits for it to be acquired, lost or released.</summary>
-internal sealed class ContenderHandle : IDisposable
+internal sealed class ContenderHandle : ICompletion, IDisposable
 {
     private readonly ZooClient _client;
     private readonly Contender _contender;
@@ -155,7 +155,7 @@ internal sealed class ContenderHandle : IDisposable
         if (!_isAcquired)
             _client.Deliver(
                 why is null ? new TaskResult<ContenderHandle?>(_acquired, null) : new TaskFailure<ContenderHandle?>(_acquired, why));
-        _client.Deliver(new EndCompletion(this));
+        _client.Deliver(this);
     }
 
     /// <summary>Returns the exception for a caller that waits; null if others held the lock until its timeout.</summary>
@@ -185,8 +185,5 @@ internal sealed class ContenderHandle : IDisposable
         Dispose();
     }
 
-    private sealed class EndCompletion(ContenderHandle handle) : ICompletion
-    {
-        public void Complete() => handle.ReportEnd();
-    }
+    void ICompletion.Complete() => ReportEnd();
 }

@@ -60,10 +60,8 @@ public sealed class TreeCache : IAsyncDisposable
     }
 
     /// <summary>A snapshot, and the link to the next one.</summary>
-    private sealed class SnapshotNode(TreeSnapshot snapshot)
+    private sealed record SnapshotNode(TreeSnapshot Snapshot)
     {
-        public TreeSnapshot Snapshot => snapshot;
-
         public TaskCompletionSource<SnapshotNode> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
