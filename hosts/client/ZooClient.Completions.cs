@@ -12,6 +12,8 @@ public sealed partial class ZooClient : ICompletionOwner
     private int _isReportingStates;
     private SessionState _countedState;
 
+    internal Callbacks Callbacks { get; }
+
     bool ICompletionOwner.HasCompletions => !_completions.IsEmpty || !_stateChanges.IsEmpty;
 
     void ICompletionOwner.Run(IThreadPoolWorkItem work) => _transport.Run(work);
@@ -26,7 +28,7 @@ public sealed partial class ZooClient : ICompletionOwner
     {
         ReportStates();
         for (var left = CompletionsPerRun; left > 0 && _completions.TryDequeue(out var next); left--)
-            RunCompletion(next);
+            Callbacks.Call(static completion => completion.Complete(), next);
     }
 
     internal void Deliver(ICompletion what)
@@ -35,25 +37,10 @@ public sealed partial class ZooClient : ICompletionOwner
         _pump.Schedule();
     }
 
-    /// <summary>Reports an exception that a callback of the application has thrown.</summary>
-    internal void Report(Exception problem) => _callbacks.Report(problem);
-
     private void Count(SessionState state)
     {
         ClientTelemetry.Became(state, before: _countedState);
         _countedState = state;
-    }
-
-    private void RunCompletion(ICompletion next)
-    {
-        try
-        {
-            next.Complete();
-        }
-        catch (Exception problem)
-        {
-            Report(problem);
-        }
     }
 
     /// <summary>
@@ -64,7 +51,7 @@ public sealed partial class ZooClient : ICompletionOwner
         while (!_stateChanges.IsEmpty && Interlocked.Exchange(ref _isReportingStates, 1) == 0)
         {
             while (_stateChanges.TryDequeue(out var state))
-                _callbacks.Call(StateChanged, state);
+                Callbacks.Call(StateChanged, state);
             Interlocked.Exchange(ref _isReportingStates, 0);
         }
     }

@@ -29,7 +29,6 @@ public sealed partial class ZooClient : IAsyncDisposable
     private readonly ZooClientOptions _options;
     private readonly ConnectionString _servers;
     private readonly ClientTransport _transport;
-    private readonly Callbacks _callbacks;
     private readonly Lock _gate = new();
     private readonly CompletionPump _pump;
     private readonly Kernel.Clients.ClientSession _client;
@@ -58,7 +57,7 @@ public sealed partial class ZooClient : IAsyncDisposable
         if (_transport is TcpTransport { ResolvesNames: true })
             foreach (var server in _servers.Servers)
                 HostConnector.Prefetch(server.Host);   // in turn, each slow name would use up an attempt, also at a failover
-        _callbacks = new(options.CallbackFailed, _transport);
+        Callbacks = new(options.CallbackFailed, _transport);
         _chrootBytes = Encoding.UTF8.GetByteCount(_servers.Chroot);
         _pump = new(this);
         StateChanged += Count;

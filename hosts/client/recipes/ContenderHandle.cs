@@ -174,14 +174,7 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
     {
         if (Interlocked.Exchange(ref _isEndReported, 1) != 0)
             return;
-        try
-        {
-            _ended.Cancel();
-        }
-        catch (Exception problem)
-        {
-            _client.Report(problem);
-        }
+        _client.Callbacks.Call(static ended => ended.Cancel(), _ended);
         Dispose();
     }
 

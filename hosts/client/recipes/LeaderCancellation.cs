@@ -55,7 +55,7 @@ internal sealed class LeaderCancellation : IAsyncDisposable
         }
         catch (AggregateException problem)
         {
-            _lease.Client.Report(problem);
+            _lease.Client.Callbacks.Report(problem);
         }
     }
 }
