@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -11,9 +12,10 @@ namespace Quorate;
 /// Bytes that are queued during a send go with the next one, so a higher load needs fewer system calls per request. The client limits the
 /// queue by limiting its requests. Reads and writes take no cancellation token: closing the stream ends them.
 /// </remarks>
+[SuppressMessage("Design", "CA1001", Justification = "The token source has no timer, so it holds nothing to dispose of.")]
 internal sealed class TcpLink(
     ServerAddress server, ILinkOwner owner, Func<ServerAddress, CancellationToken, Task<Socket>> open, SslClientAuthenticationOptions? tls)
-    : IClientLink, IDisposable
+    : IClientLink
 {
     private const int ReceiveBytes = 64 << 10;
 
@@ -64,8 +66,6 @@ internal sealed class TcpLink(
         Abort();
     }
 
-    public void Dispose() => _closed.Dispose();
-
     private async Task Run()
     {
         var reason = "the server closed the connection";
@@ -85,7 +85,6 @@ internal sealed class TcpLink(
         }
         if (!_isClosing)
             owner.Closed(reason);
-        Dispose();
     }
 
     private string Reason(Exception problem) => problem switch
@@ -196,14 +195,7 @@ internal sealed class TcpLink(
     /// <summary>Ends all work: connecting by the token, reading and writing by closing the stream.</summary>
     private void Abort()
     {
-        try
-        {
-            _closed.Cancel();
-        }
-        catch (ObjectDisposedException)
-        {
-            // The connection has ended already.
-        }
+        _closed.Cancel();
         Stream? stream;
         lock (_gate)
             stream = _stream;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
 
@@ -98,7 +99,8 @@ public sealed class MemoryTransport : ClientTransport
             : null;
 
     /// <summary>A connection to a member.</summary>
-    private sealed class Link(MemoryTransport transport, MemoryMember? member, ILinkOwner owner) : IClientLink, IDisposable
+    [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer, so it holds nothing to dispose of.")]
+    private sealed class Link(MemoryTransport transport, MemoryMember? member, ILinkOwner owner) : IClientLink
     {
         private readonly CancellationTokenSource _closed = new();
         private volatile MemoryConnection? _connection;
@@ -119,7 +121,6 @@ public sealed class MemoryTransport : ClientTransport
             if (reason is not null)
                 owner.Closed(reason);
             transport.Forget(this);
-            Dispose();
         }
 
         public void Send(ReadOnlySpan<byte> bytes)
@@ -133,14 +134,7 @@ public sealed class MemoryTransport : ClientTransport
         public void Close()
         {
             _isClosing = true;
-            try
-            {
-                _closed.Cancel();
-            }
-            catch (ObjectDisposedException)
-            {
-                // The member has closed the connection already.
-            }
+            _closed.Cancel();
         }
 
         /// <summary>Continues after the end of a partition.</summary>
@@ -151,8 +145,6 @@ public sealed class MemoryTransport : ClientTransport
             _isBroken = true;
             Close();
         }
-
-        public void Dispose() => _closed.Dispose();
 
         /// <summary>Transfers frames until the connection ends. Returns the reason; null if the owner has closed it.</summary>
         private async Task<string?> TransferFrames()
