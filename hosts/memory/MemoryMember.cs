@@ -16,8 +16,8 @@ public sealed class MemoryMember
     private readonly MemoryOptions _options;
     private readonly Settings _settings;
     private readonly MemoryDisk _disk;
-    private Driver<MemoryPorts> _driver;
-    private ClientScheduler<MemoryPorts> _scheduler;
+    private Driver<Ports> _driver;
+    private ClientScheduler<Ports> _scheduler;
     private bool _diskHangs;
     private ulong _lastConnection;
     private ulong _starts;
@@ -168,30 +168,13 @@ public sealed class MemoryMember
     {
         _diskHangs = false;
         while (_heldDiskRequests.TryDequeue(out var waiting))
-            Disk(waiting.Request, waiting.Bytes);
+            BeginDiskRequest(waiting.Request, waiting.Bytes);
     });
 
     internal void Ask(OperatorRequest request, ReadOnlyMemory<byte> bytes) =>
         _ensemble.Settled(() => Deliver(InputKind.Operator, (ulong)request, bytes.Span));
 
-    internal void Reply(ConnectionId id, ReadOnlySpan<byte> frames)
-    {
-        if (!_connections.TryGetValue(id.Value, out var connection))
-            return;
-        connection.Client.Deliver(frames);
-        _scheduler.Replied(connection);
-    }
-
-    internal void HangUp(ConnectionId id)
-    {
-        if (!_connections.TryGetValue(id.Value, out var connection))
-            return;
-        connection.IsHungUp = true;
-        _scheduler.HungUp(connection);
-        Close(connection);
-    }
-
-    internal void Disk(in Effect request, ReadOnlySpan<byte> bytes)
+    private void BeginDiskRequest(in Effect request, ReadOnlySpan<byte> bytes)
     {
         if (_diskHangs)
         {
@@ -201,14 +184,6 @@ public sealed class MemoryMember
         var (outcome, found) = _disk.Perform(request, bytes);
         _completions.Enqueue((request.Ticket, outcome, found));
     }
-
-    internal void Throttle(ConnectionId id, bool hold)
-    {
-        if (_connections.TryGetValue(id.Value, out var connection))
-            _scheduler.Throttle(connection, hold);
-    }
-
-    internal void Send(ServerId to, ReadOnlySpan<byte> frame) => _ensemble.SendFrame(Id, to, frame);
 
     internal void Receive(MemoryConnection connection, byte[] bytes) => _ensemble.Settled(() =>
     {
@@ -221,13 +196,6 @@ public sealed class MemoryMember
         if (!connection.IsClosed)
             Close(_connections[connection.Id.Value]);
     });
-
-    internal void Deliver(in Input input)
-    {
-        if (input.Kind == InputKind.ClientClosed)
-            _connections.Remove(input.Subject);
-        _driver.Deliver(in input);
-    }
 
     internal void Deliver(InputKind kind, ulong subject, ReadOnlySpan<byte> bytes, DiskOutcome outcome = default)
     {
@@ -263,7 +231,7 @@ public sealed class MemoryMember
         (IsDown, IsPaused) = (true, false);
     }
 
-    private (Driver<MemoryPorts>, ClientScheduler<MemoryPorts>) NewProcess() => (
+    private (Driver<Ports>, ClientScheduler<Ports>) NewProcess() => (
         new(new(_settings, _options.Limits, _options.Seed + _settings.Id.Value - 1 + (_starts++ << 8), _options.Trace), new(this)),
         new(_settings, _options.Limits, new(this)));
 
@@ -304,5 +272,43 @@ public sealed class MemoryMember
             return false;
         Deliver(InputKind.Tick, 0, default);
         return true;
+    }
+
+    /// <summary>The kernel's ports: replies and frames go to queues, and disk requests complete at once, as the next inputs.</summary>
+    private readonly struct Ports(MemoryMember member) : IPorts, IClientPorts
+    {
+        public void Send(ServerId to, ReadOnlySpan<byte> frame) => member._ensemble.SendFrame(member.Id, to, frame);
+
+        public void Reply(ConnectionId to, ReadOnlySpan<byte> frames)
+        {
+            if (!member._connections.TryGetValue(to.Value, out var end))
+                return;
+            end.Client.Deliver(frames);
+            member._scheduler.Replied(end);
+        }
+
+        public void HangUp(ConnectionId connection)
+        {
+            if (!member._connections.TryGetValue(connection.Value, out var end))
+                return;
+            end.IsHungUp = true;
+            member._scheduler.HungUp(end);
+            member.Close(end);
+        }
+
+        public void Throttle(ConnectionId connection, bool hold)
+        {
+            if (member._connections.TryGetValue(connection.Value, out var end))
+                member._scheduler.Throttle(end, hold);
+        }
+
+        public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => member.BeginDiskRequest(request, bytes);
+
+        public void Deliver(ScheduledConnection? connection, in Input input)
+        {
+            if (input.Kind == InputKind.ClientClosed)
+                member._connections.Remove(input.Subject);
+            member._driver.Deliver(in input);
+        }
     }
 }
