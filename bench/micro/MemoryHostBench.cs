@@ -22,7 +22,7 @@ public class MemoryHostBench
     public int StartAndConnect()
     {
         using var ensemble = MemoryEnsemble.Start();
-        var connection = ensemble.Connect();
+        var connection = ensemble.Members[0].Connect();
         connection.Send(Connect);
         return connection.TryReceive(out var response)
             ? response.Length

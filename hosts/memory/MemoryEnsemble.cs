@@ -95,12 +95,6 @@ public sealed class MemoryEnsemble : IDisposable
 
     internal ClockReading Now => _time.Now;
 
-    /// <summary>Opens a client connection to the first member, as if from <paramref name="address"/>.</summary>
-    internal MemoryConnection Connect(string address = "127.0.0.1") => _members[0].Connect(address);
-
-    /// <summary>Asks the first member to stop or to write a snapshot.</summary>
-    internal void Ask(OperatorRequest request) => _members[0].Ask(request);
-
     /// <summary>
     /// Starts another server, with an empty disk unless one was given for its id. If <see cref="Settings.ReconfigEnabled"/> is set, it
     /// follows the ensemble as a non-member until a reconfig adds it.

@@ -15,7 +15,6 @@ public sealed class MemoryMember
     private readonly MemoryEnsemble _ensemble;
     private readonly MemoryOptions _options;
     private readonly Settings _settings;
-    private readonly MemoryDisk _disk;
     private Driver<Ports> _driver;
     private ClientScheduler<Ports> _scheduler;
     private bool _diskHangs;
@@ -49,7 +48,7 @@ public sealed class MemoryMember
     internal MemoryMember(MemoryEnsemble ensemble, Settings settings, MemoryOptions options, MemoryDisk disk)
     {
         Id = settings.Id;
-        (_ensemble, _settings, _options, _disk) = (ensemble, settings, options, disk);
+        (_ensemble, _settings, _options, Disk) = (ensemble, settings, options, disk);
         (_driver, _scheduler) = NewProcess();
     }
 
@@ -73,6 +72,8 @@ public sealed class MemoryMember
 
     /// <summary>Whether requests are waiting for a disk that hangs.</summary>
     internal bool DiskIsAsked => _ensemble.Settled(() => _heldDiskRequests.Count > 0);
+
+    internal MemoryDisk Disk { get; }
 
     internal Server Server => _driver.Server;
 
@@ -117,7 +118,7 @@ public sealed class MemoryMember
     {
         End();
         if (power)
-            _disk.LoseUnflushed();
+            Disk.LoseUnflushed();
         _ensemble.Unlink(this);
     });
 
@@ -141,23 +142,7 @@ public sealed class MemoryMember
     {
         if (!IsDown)
             throw new InvalidOperationException($"Member {Id} is running. Call Kill() before you replace its disk.");
-        _disk.Wipe();
-    }
-
-    internal MemoryDisk CopyDisk() => _ensemble.Settled(() =>
-    {
-        var copy = new MemoryDisk();
-        copy.CopyFrom(_disk);
-        return copy;
-    })!;
-
-    /// <summary>Kills the process, replaces its disk by a copy, and restarts the member.</summary>
-    internal void RestartOn(MemoryDisk copy)
-    {
-        if (!IsDown)
-            Kill();
-        _disk.CopyFrom(copy);
-        Restart();
+        Disk.Wipe();
     }
 
     /// <summary>Makes the disk hang: requests wait until <see cref="ReleaseDisk"/>.</summary>
@@ -181,7 +166,7 @@ public sealed class MemoryMember
             _heldDiskRequests.Enqueue((request, bytes.ToArray()));
             return;
         }
-        var (outcome, found) = _disk.Perform(request, bytes);
+        var (outcome, found) = Disk.Perform(request, bytes);
         _completions.Enqueue((request.Ticket, outcome, found));
     }
 
