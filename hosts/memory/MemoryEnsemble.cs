@@ -24,17 +24,16 @@ public sealed class MemoryEnsemble : IDisposable
     private readonly List<MemoryMember> _members = [];
     private readonly SortedSet<(byte From, byte To)> _cut = [];
     private readonly MemoryOptions _options;
-    private readonly MemoryTime _time;
     private readonly Timer? _timer;
     private string? _domain;
     private bool _disposed;
 
     private MemoryEnsemble(MemoryOptions options, int members)
     {
-        (_options, _time) = (options, options.Time);
+        _options = options;
         for (byte id = 1; id <= members; id++)
             _members.Add(new(this, SettingsOf(options.Settings, id, members), options, DiskOf(options, id)));
-        _timer = _time.RunsByItself ? new(_ => Tick()) : null;
+        _timer = Time is ManualTime ? null : new(_ => Tick());
     }
 
     /// <summary>Starts a server, or several members of an ensemble. Returns when they serve clients.</summary>
@@ -91,9 +90,9 @@ public sealed class MemoryEnsemble : IDisposable
     internal ServerState State => _members[0].State;
 
     /// <summary>The time of the members and their clients.</summary>
-    public MemoryTime Time => _time;
+    public MemoryTime Time => _options.Time;
 
-    internal ClockReading Now => _time.Now;
+    internal ClockReading Now => Time.Now;
 
     /// <summary>
     /// Starts another server, with an empty disk unless one was given for its id. If <see cref="Settings.ReconfigEnabled"/> is set, it
@@ -152,7 +151,7 @@ public sealed class MemoryEnsemble : IDisposable
     {
         var id = new byte[sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(id, session.Value);
-        if (_time.RunsByItself)
+        if (Time is not ManualTime)
             SpinWait.SpinUntil(() => Leader is not null, ElectionTimeout);
         var leader = Leader ?? throw new InvalidOperationException("There is no leader, and only a leader can close a session.");
         leader.Ask(OperatorRequest.ExpireSession, id);
@@ -167,7 +166,7 @@ public sealed class MemoryEnsemble : IDisposable
     /// <exception cref="TimeoutException">A client has not processed its messages within half a minute of real time.</exception>
     public void Advance(TimeSpan span)
     {
-        if (_time is not ManualTime manual)
+        if (Time is not ManualTime manual)
             throw new InvalidOperationException("Advance needs a ManualTime; this ensemble runs on real time.");
         ArgumentOutOfRangeException.ThrowIfLessThan(span, TimeSpan.Zero);
         lock (_advancing)
@@ -267,7 +266,7 @@ public sealed class MemoryEnsemble : IDisposable
                     if (other != member)
                         member.Deliver(InputKind.PeerConnected, other.Id.Value, default);
         });
-        if (_time.RunsByItself)
+        if (Time is not ManualTime)
             SpinWait.SpinUntil(HasServingLeader, ElectionTimeout);
         else
             for (var waited = TimeSpan.Zero; !HasServingLeader() && waited < ElectionTimeout; waited += ElectionStep)

@@ -16,9 +16,6 @@ public abstract class MemoryTime
     /// <summary>The same clock, with timers, for clients and other programs.</summary>
     public abstract TimeProvider Provider { get; }
 
-    /// <summary>Whether the time advances by itself.</summary>
-    internal abstract bool RunsByItself { get; }
-
     private sealed class RealTime : MemoryTime
     {
         internal override ClockReading Now => new(
@@ -26,8 +23,6 @@ public abstract class MemoryTime
             new(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
 
         public override TimeProvider Provider => TimeProvider.System;
-
-        internal override bool RunsByItself => true;
     }
 }
 
@@ -46,8 +41,6 @@ public sealed class ManualTime : MemoryTime
     public override TimeProvider Provider => Clock;
 
     internal ManualClock Clock { get; }
-
-    internal override bool RunsByItself => false;
 
     internal void MoveTo(Instant instant)
     {
