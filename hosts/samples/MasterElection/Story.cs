@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
-using System.Text;
 using Microsoft.Extensions.Hosting;
 using Quorate;
 using Quorate.Hosts.Tcp;
@@ -62,21 +61,13 @@ internal static class Story
     }
 
     /// <summary>Waits until a copy is the master, and returns its number.</summary>
-    private static async Task<int> Master(ZooClient client, string election, int except)
+    private static async Task<int> Master(ZooClient client, string path, int except)
     {
-        for (; ; await Task.Delay(100))
-            try
-            {
-                // The candidates are sequential znodes, and the first one is the master. Its data are the name of the copy.
-                var first = (await client.GetChildrenAsync(election)).Names.MinBy(static name => name[^10..]);
-                var name = first is null ? "" : Encoding.UTF8.GetString((await client.GetDataAsync($"{election}/{first}")).Data);
-                if (name.Length > 0 && name[^1] - '0' is var number && number != except)
-                    return number;
-            }
-            catch (NoNodeException)
-            {
-                // No copy has become a candidate yet, or the first one has just gone.
-            }
+        await using var election = client.Election(path);
+        // The data of a candidate are the name of its copy, which ends with the number.
+        return await election.WatchLeaderAsync()
+            .Select(static status => status.Leader is { } leader ? leader.Data.Span[^1] - '0' : 0)
+            .FirstAsync(number => number != 0 && number != except);
     }
 
     private static void Tell(string text) => Console.WriteLine($"--- {text}");

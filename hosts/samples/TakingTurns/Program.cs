@@ -9,8 +9,7 @@ using Quorate.Hosts.Memory;
 using var ensemble = args.Length == 0 ? MemoryEnsemble.Start(members: 3) : null;
 var options = new ZooClientOptions
 {
-    ConnectionString = args.Length == 0 ? "member-1,member-2,member-3" : args[0],
-    Transport = ensemble is null ? null : new MemoryTransport(ensemble),
+    ConnectionString = ensemble?.ConnectionString ?? args[0],
     SessionTimeout = TimeSpan.FromSeconds(4),
 };
 
