@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Histories;
 
@@ -22,13 +21,10 @@ internal sealed class ClientText
             return (Layer.Connections, flight.Description ?? "");
         var layer = Layer.Heartbeats;
         var texts = new List<string>();
-        var rest = flight.Frames.AsSpan();
+        var frames = new JuteReader(flight.Frames);
         var isFirst = flight.Description is not null;
-        while (rest.Length >= sizeof(int) && BinaryPrimitives.ReadInt32BigEndian(rest) is var length
-            && length >= 0 && length <= rest.Length - sizeof(int))
+        while (frames.NonNull() is var frame && !frames.Failed)
         {
-            var frame = rest.Slice(sizeof(int), length);
-            rest = rest[(sizeof(int) + length)..];
             var (kind, text) = (isFirst, isFromClient) switch
             {
                 (true, true) => Attach(frame),

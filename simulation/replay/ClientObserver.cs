@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Quorate.Kernel;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Wire;
@@ -56,12 +55,9 @@ internal sealed class ClientObserver(MemberObserver events, MemberTimeline story
     {
         if (!_clients.TryGetValue(connection, out var client) || !client.HasSentFrame)
             return;   // a four-letter word has no frames
-        while (frames.Length >= sizeof(int) && BinaryPrimitives.ReadInt32BigEndian(frames) is var length
-            && length >= 0 && length <= frames.Length - sizeof(int))
-        {
-            Replied(client, frames.Slice(sizeof(int), length));
-            frames = frames[(sizeof(int) + length)..];
-        }
+        var reader = new JuteReader(frames);
+        while (reader.NonNull() is var frame && !reader.Failed)
+            Replied(client, frame);
     }
 
     /// <summary>A connection ended. Its requests are not answered any more.</summary>
