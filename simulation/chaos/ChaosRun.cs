@@ -23,8 +23,7 @@ internal sealed class ChaosRun : IEventTarget
     private readonly DiagramData? _diagramData;
     private readonly string? _verdict;
     private readonly RunQueue _queue;
-    private readonly SortedDictionary<string, ChaosComputer> _computers = new(StringComparer.Ordinal);
-    private readonly List<ChaosComputer> _inOrder = [];
+    private readonly OrderedDictionary<string, ChaosComputer> _computers = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, ChaosResource> _resources = new(StringComparer.Ordinal);
     private readonly List<(TrueTime From, TrueTime To)> _calms = [];
     private readonly List<Action> _inTransit = [];
@@ -142,7 +141,6 @@ internal sealed class ChaosRun : IEventTarget
                 $"'{name}' cannot be the name of a computer. Use letters, digits, dashes, dots and underscores.", nameof(name));
         var computer = new ChaosComputer(this, name);
         _computers.Add(name, computer);
-        _inOrder.Add(computer);
         return computer;
     }
 
@@ -296,7 +294,7 @@ internal sealed class ChaosRun : IEventTarget
 
     private void StopPrograms()
     {
-        foreach (var computer in _inOrder)
+        foreach (var computer in _computers.Values)
             computer.Simulated?.StopPrograms();
     }
 
@@ -321,14 +319,14 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>Scans all user code for calls that leave the simulation unnoticed.</summary>
     private void ScanCode()
     {
-        if (CodeScanner.Scan(_description, _inOrder.SelectMany(static computer => computer.Programs), _trusted) is { } found)
+        if (CodeScanner.Scan(_description, _computers.Values.SelectMany(static computer => computer.Programs), _trusted) is { } found)
             _world!.Checkers.Report(nameof(Escape), found);
     }
 
     /// <summary>Checks that user code waits only for tasks of the simulation.</summary>
     private void InspectPrograms()
     {
-        foreach (var computer in _inOrder)
+        foreach (var computer in _computers.Values)
             if (computer.Simulated?.FindEscape() is { } escape)
                 _world!.Checkers.Report(nameof(Escape), escape.Describe());
     }
@@ -342,7 +340,7 @@ internal sealed class ChaosRun : IEventTarget
     /// </param>
     private void LookForFaults(TrueTime before)
     {
-        var held = _inOrder.SelectMany(static computer => computer.Simulated?.Unobserved() ?? []);
+        var held = _computers.Values.SelectMany(static computer => computer.Simulated?.Unobserved() ?? []);
         if (_world!.Checkers.Violation is null && _faults!.Find(held, before) is { } fault)
             _world.Checkers.Report(
                 "Exception",
@@ -396,7 +394,7 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>Creates the scenario of the seed, without faults. Faults are drawn when a storm begins.</summary>
     private Scenario NewScenario()
     {
-        if (_inOrder.Count == 0)
+        if (_computers.Count == 0)
             throw new InvalidOperationException(
                 "No program runs in this world. Give a computer a program, as in world.Computer(\"job\").Run(async computer => ...).");
         var chance = new RandomStream(Seed, "chaos world");
@@ -414,7 +412,7 @@ internal sealed class ChaosRun : IEventTarget
                 Floor = TimeSpan.FromMicroseconds(Swarm.Pick(ref chance, 50, 200, 2000, 20_000)),
                 Tail = TimeSpan.FromMicroseconds(Swarm.Pick(ref chance, 50, 500, 5000)),
             },
-            Clients = [.. _inOrder.Select(static (computer, i) => new ClientPlan { Number = i + 1, Program = computer.Name })],
+            Clients = [.. _computers.Values.Select(static (computer, i) => new ClientPlan { Number = i + 1, Program = computer.Name })],
         };
     }
 
