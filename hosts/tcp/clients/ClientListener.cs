@@ -6,7 +6,9 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>
 /// A port for clients, plain or TLS. It is bound by the constructor, so that a port in use is reported before the server starts.
 /// </summary>
-internal sealed class ClientListener : SocketListener
+internal sealed class ClientListener(
+    ListenAddress address, int backlog, ConnectionLimiter limiter, ClientServices services, TlsAcceptor? tls)
+    : SocketListener(Bind(address, backlog), services.Log)
 {
     /// <summary>
     /// The size of the system's send and receive buffers for a connection. By default they grow to megabytes, so that a client which does
@@ -15,29 +17,22 @@ internal sealed class ClientListener : SocketListener
     private const int SendBufferBytes = 256 << 10;
     private const int ReceiveBufferBytes = 128 << 10;
 
-    private readonly ConnectionLimiter _limiter;
-    private readonly ClientServices _services;
-    private readonly TlsAcceptor? _tls;
-
-    /// <summary>Binds the port.</summary>
-    /// <exception cref="StartRefusedException">The port is in use, or the address does not belong to this machine.</exception>
-    public ClientListener(ListenAddress address, int backlog, ConnectionLimiter limiter, ClientServices services, TlsAcceptor? tls)
-        : base(address.Bind(backlog), services.Log)
-    {
-        _limiter = limiter;
-        _services = services;
-        _tls = tls;
-        Listening.SendBufferSize = SendBufferBytes;         // inherited by accepted sockets
-        Listening.ReceiveBufferSize = ReceiveBufferBytes;
-    }
-
     /// <summary>Whether a port with TLS also accepts clients without it.</summary>
     public bool AcceptsPlain { get; init; }
 
     public override async Task Run()
     {
-        HostLog.Listening(_services.Log, _tls is null ? Local.ToString() : $"{Local} ({(AcceptsPlain ? "plain and TLS" : "TLS")})");
+        HostLog.Listening(services.Log, tls is null ? Local.ToString() : $"{Local} ({(AcceptsPlain ? "plain and TLS" : "TLS")})");
         await Accept(Admit);
+    }
+
+    /// <exception cref="StartRefusedException">The port is in use, or the address does not belong to this machine.</exception>
+    private static Socket Bind(ListenAddress address, int backlog)
+    {
+        var socket = address.Bind(backlog);
+        socket.SendBufferSize = SendBufferBytes;         // inherited by accepted sockets
+        socket.ReceiveBufferSize = ReceiveBufferBytes;
+        return socket;
     }
 
     private void Admit(Socket socket)
@@ -48,10 +43,10 @@ internal sealed class ClientListener : SocketListener
             return;
         }
         remote = new(remote.Address.IsIPv4MappedToIPv6 ? remote.Address.MapToIPv4() : remote.Address, remote.Port);
-        if ((FileDescriptors.Refuse(socket, _services.ReservedDescriptors) ?? _limiter.Enter(remote.Address)) is { } reason)
+        if ((FileDescriptors.Refuse(socket, services.ReservedDescriptors) ?? limiter.Enter(remote.Address)) is { } reason)
         {
-            HostLog.ConnectionRefused(_services.Log, remote, reason);
-            _services.Refused.Add();
+            HostLog.ConnectionRefused(services.Log, remote, reason);
+            services.Refused.Add();
             socket.Dispose();
             return;
         }
@@ -65,12 +60,12 @@ internal sealed class ClientListener : SocketListener
         try
         {
             socket.NoDelay = true;
-            var connection = _tls is null || (AcceptsPlain && !await _tls.IsWanted(socket))
-                ? (_services.Mailbox.Poller is { } poller ? new PolledTransport(socket, poller) : new PlainTransport(socket), default)
-                : await _tls.Handshake(socket, remote, _services.Refused);
+            var connection = tls is null || (AcceptsPlain && !await tls.IsWanted(socket))
+                ? (services.Mailbox.Poller is { } poller ? new PolledTransport(socket, poller) : new PlainTransport(socket), default)
+                : await tls.Handshake(socket, remote, services.Refused);
             if (connection is var (transport, verifiedIdentities))
             {
-                _ = new ClientSocket(transport, remote, verifiedIdentities, _services) { Ended = Release }.Run();
+                _ = new ClientSocket(transport, remote, verifiedIdentities, services) { Ended = Release }.Run();
                 return;
             }
         }
@@ -80,14 +75,14 @@ internal sealed class ClientListener : SocketListener
         }
         catch (Exception e)
         {
-            HostLog.ConnectionBroke(_services.Log, e, remote);
+            HostLog.ConnectionBroke(services.Log, e, remote);
         }
         Release();
 
         void Release()
         {
             socket.Dispose();
-            _limiter.Leave(remote.Address);
+            limiter.Leave(remote.Address);
             HostMeters.Connections.Add(-1);
         }
     }

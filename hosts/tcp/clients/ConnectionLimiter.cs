@@ -9,14 +9,7 @@ internal sealed class ConnectionLimiter(int perAddressMax, int max)
     private readonly Dictionary<IPAddress, int> _byAddress = [];
     private int _count;
 
-    public int Count
-    {
-        get
-        {
-            lock (_gate)
-                return _count;
-        }
-    }
+    public int Count => Volatile.Read(ref _count);
 
     /// <summary>Counts a new connection. If a limit is reached, does not count it, and returns why.</summary>
     public string? Enter(IPAddress address)
