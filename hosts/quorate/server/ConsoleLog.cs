@@ -12,7 +12,7 @@ namespace Quorate.Cli;
 /// the server can make them. Lines are dropped only if the stream fails, or takes so little that they fill their share of the memory. Their
 /// number is logged as soon as the stream works again.
 /// </remarks>
-internal sealed class ConsoleLog : ILoggerProvider
+internal sealed class ConsoleLog : ILoggerProvider, ILogger
 {
     /// <summary>The bytes of lines that are collected for one write.</summary>
     private const int WriteBytes = 4096;
@@ -38,7 +38,16 @@ internal sealed class ConsoleLog : ILoggerProvider
         _writer.Start();
     }
 
-    public ILogger CreateLogger(string categoryName) => new Logger(this);
+    public ILogger CreateLogger(string categoryName) => this;
+
+    public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+    public bool IsEnabled(LogLevel logLevel) => LogThreshold.Includes(logLevel);
+
+    public void Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        Enqueue(eventId, Line(
+            logLevel, eventId, formatter(state, exception), state as IEnumerable<KeyValuePair<string, object?>>, exception));
 
     /// <summary>Tells a server from now on which lines of its audit log have left the queue.</summary>
     public void ReportTo(AuditCursor audit) => (_audit = audit).IsQueued = true;
@@ -105,17 +114,5 @@ internal sealed class ConsoleLog : ILoggerProvider
         }
         Interlocked.Add(ref _waitingBytes, line.Length);
         _lines.Add((line, id.Id == HostLog.AuditEvent ? _audit?.Last : null));
-    }
-
-    private sealed class Logger(ConsoleLog log) : ILogger
-    {
-        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => LogThreshold.Includes(logLevel);
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            log.Enqueue(eventId, log.Line(
-                logLevel, eventId, formatter(state, exception), state as IEnumerable<KeyValuePair<string, object?>>, exception));
     }
 }

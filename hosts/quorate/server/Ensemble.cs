@@ -1,9 +1,7 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
-using System.Text;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
@@ -81,17 +79,15 @@ internal static class Ensemble
         var first = port ?? FreePorts(wanted);
         if (first is < 1 or > 65_535 - ElectionPorts - MembersMax)
             throw new StartRefusedException($"--port {first} is not allowed: 1 to {65_535 - ElectionPorts - MembersMax}.");
-        var servers = new StringBuilder();
-        for (var i = 0; i < wanted; i++)
-            servers.Append(CultureInfo.InvariantCulture,
-                $"server.{i + 1}=127.0.0.1:{first + PeerPorts + i}:{first + ElectionPorts + i};127.0.0.1:{first + i}\n");
+        var servers = string.Concat(Enumerable.Range(0, wanted).Select(i =>
+            $"server.{i + 1}=127.0.0.1:{first + PeerPorts + i}:{first + ElectionPorts + i};127.0.0.1:{first + i}\n"));
         var secretFile = Path.Combine(Path.GetFullPath(folder), SecretName);
         FileSync.CreateFolder(Path.GetFullPath(folder));
         FileSync.WriteText(secretFile, Convert.ToBase64String(RandomNumberGenerator.GetBytes(SecretBytes)) + "\n");
         for (byte id = 1; id <= wanted; id++)
         {
             found.Add(LocalMember.At(folder, id));
-            found[^1].Write(servers.ToString(), secretFile);
+            found[^1].Write(servers, secretFile);
         }
         return found;
     }

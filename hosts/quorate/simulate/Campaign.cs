@@ -39,12 +39,8 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     public void Run(TimeSpan interval, Action<string> report)
     {
         _clock.Start();
-        var workers = new Thread[plan.Jobs];
-        for (var i = 0; i < workers.Length; i++)
-        {
-            workers[i] = new(Work) { IsBackground = true };
-            workers[i].Start();
-        }
+        var workers = Enumerable.Range(0, plan.Jobs).Select(_ => new Thread(Work) { IsBackground = true }).ToList();
+        workers.ForEach(static worker => worker.Start());
         foreach (var worker in workers)
             while (!worker.Join(interval))
                 report(Progress());
