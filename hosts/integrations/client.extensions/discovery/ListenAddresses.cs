@@ -55,11 +55,7 @@ internal static class ListenAddresses
     private static bool IsUnspecified(Uri port) =>
         IPAddress.TryParse(port.DnsSafeHost, out var address) && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any));
 
-    private static Uri At(Uri port, IPAddress local)
-    {
-        var host = local.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{local}]" : local.ToString();
-        return new UriBuilder(port) { Host = host }.Uri;
-    }
+    private static Uri At(Uri port, IPAddress local) => new UriBuilder(port) { Host = local.ToString() }.Uri;
 
     /// <summary>Parses an address; null for a Unix socket or a named pipe.</summary>
     private static Uri? Parse(string address)
