@@ -1,22 +1,30 @@
 using System.ComponentModel;
+using System.Text;
 using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Cli.Jobs;
 
-/// <summary>A small child process whose standard input ends when this process ends.</summary>
+/// <summary>A shell beside the program, whose standard input ends when this process ends.</summary>
 internal sealed class Companion(int id, SafeFileHandle input) : IDisposable
 {
     public int Id => id;
 
-    /// <summary>Starts a companion. Returns null if the system lacks the program, as an image without a shell does.</summary>
-    public static Companion? Start(string[] command, string[] variables, bool isApart = false)
+    /// <summary>Starts a companion. Returns null if the system has no shell.</summary>
+    /// <param name="name">The name of its process, so that a <c>pkill sh</c> misses it.</param>
+    /// <param name="script">What it runs.</param>
+    /// <param name="variables">Its whole environment, raw.</param>
+    /// <param name="isApart">Whether it is born in a new session.</param>
+    public static Companion? Start(string name, string script, string[] variables, bool isApart = false)
     {
+        string[] command = ["/bin/sh", "-c", $"printf {name} >/proc/self/comm; {script}"];
         var (own, other) = UnixProcess.SocketPair();
         var socket = (int)other.DangerousGetHandle();
         using (other)
             try
             {
-                var child = UnixProcess.Start(command, variables, SignalRelay.Blocked, [(socket, 0), (socket, 1), (socket, 2)], isApart);
+                // A shell cannot trap a signal that it has inherited as ignored.
+                var child = UnixProcess.Start(
+                    command, variables, SignalRelay.Blocked, [(socket, 0), (socket, 1), (socket, 2)], isApart, reset: SignalRelay.Blocked);
                 return new(child, own);
             }
             catch (Win32Exception e) when (e.NativeErrorCode == UnixProcess.NoSuchFile)
@@ -25,6 +33,9 @@ internal sealed class Companion(int id, SafeFileHandle input) : IDisposable
                 return null;
             }
     }
+
+    /// <summary>Sends a line to its standard input. It is lost if the process has long been stopped, or has ended.</summary>
+    public void Send(string line) => UnixProcess.TrySend(input, Encoding.ASCII.GetBytes($"{line}\n"));
 
     /// <summary>Kills the process before it sees the end of its input.</summary>
     public void Dispose()

@@ -68,7 +68,7 @@ internal sealed class Job : IAsyncDisposable
             throw new StartRefusedException($"Cannot run {command[0]}: its guard, process {_tree.Root}, has ended. Try again.");
         string[] variables = held is var (own, _) ? [$"QUORATE_FENCING_TOKEN={own.FencingToken}", $"QUORATE_LEASE={own.Path}"] : [];
         var (deadline, leaseEnd) = (Instant.Never, Supervisor.Never);
-        signals.PassTo((signal, toGroup) => _link.Send("signal", signal, toGroup));
+        signals.PassTo(signal => _link.Send("signal", signal));
         SendLease();
         _link.Send(
             "start", UnixProcess.RawArguments(command), Array.ConvertAll(variables, UnixProcess.Raw),

@@ -5,22 +5,45 @@ namespace Quorate.Cli.Jobs;
 /// A terminal does not stop an <i>orphaned</i> group: one in which no process has its parent in another group of the same session. So the
 /// guard stays in the terminal's session, for a program that starts a group, as timeout(1) does. But then the holder's group is never
 /// orphaned. Where it would be, the guard undoes a stop, and leaves the session.
+/// <para>
+/// Linux does not tell whether a signal went to one process or to its group. So a companion that blocks signals stays in the holder's
+/// group: what is pending there went to the whole group. Signals of job control stay pending until SIGCONT, others until they are taken.
+/// </para>
 /// </remarks>
 internal sealed class JobControl : IDisposable
 {
     public const ulong Stops = 0b111 << 19;   // the set of SIGTSTP, SIGTTIN and SIGTTOU
     private const int State = 1, Parent = 2, Group = 3, Session = 4, Terminal = 5;
 
+    /// <summary>A process discards a pending signal when it begins to ignore it.</summary>
+    private const string Discard = "while read -r signals; do trap : $signals; trap '' $signals; done";
+
+    private static readonly TimeSpan DiscardWaitMax = TimeSpan.FromMilliseconds(20);
+
     private readonly string[] _own = StatOf("self");
+    private Companion? _member = Companion.Start("job-signals", Discard, []);
+    private ulong _pending;
     private bool _wasStopped;
 
-    /// <summary>A process in the holder's group, but not its child. Signals stay pending, those of job control until SIGCONT.</summary>
-    public Companion? Member { get; } = Companion.Start(["/bin/cat"], []);
+    /// <summary>Returns the signals that have gone to the holder's group since the last call, of those that are passed on.</summary>
+    public int[] TakeSignals()
+    {
+        var known = _pending;
+        ulong Read() => _pending = _member is null ? 0 : UnixProcess.SignalsOf($"{_member.Id}", "ShdPnd");
+        int[] Of(ulong set) => set == 0 ? [] : Array.FindAll(SignalRelay.Passed, signal => (set & UnixProcess.SetOf(signal)) != 0);
+        if (Of(Read()) is [_, ..] all)
+            _member!.Send(string.Join(' ', all));
+        var taken = Of(_pending & ~known);
+        // Until the companion has discarded a signal, it cannot show the next one of that number.
+        SpinWait.SpinUntil(() => taken is [] || (Read() & UnixProcess.SetOf(taken)) == 0, DiscardWaitMax);
+        _pending &= known | Stops | UnixProcess.SetOf(taken);
+        return taken;
+    }
 
     /// <summary>Leaves the holder's group, which is 0 if it lies outside the PID namespace.</summary>
     public void LeaveGroup()
     {
-        if (Member is null || _own[Terminal] is "0" || _own[Group] is "0" || UnixProcess.EnterGroup(0, 0) != 0)
+        if (_member is null || _own[Terminal] is "0" || _own[Group] is "0" || UnixProcess.EnterGroup(0, 0) != 0)
             UnixProcess.EnterNewSession();
     }
 
@@ -32,10 +55,10 @@ internal sealed class JobControl : IDisposable
         UnixProcess.EnterNewSession();
     }
 
-    /// <summary>Returns SIGSTOP or SIGCONT if job control has stopped or continued the holder since the last call.</summary>
+    /// <summary>Returns SIGSTOP or SIGCONT if the signals last taken show that job control has stopped or continued the holder.</summary>
     public int? Follow()
     {
-        var holder = Member is not null && (UnixProcess.SignalsOf($"{Member.Id}", "ShdPnd") & Stops) != 0 ? StatOf(_own[Parent]) : [];
+        var holder = (_pending & Stops) != 0 ? StatOf(_own[Parent]) : [];
         // Linux hangs up a group that becomes orphaned while it is stopped.
         if (holder is not [] && IsOrphaned(holder))
             LeaveSession(_wasStopped ? [UnixProcess.Hangup, UnixProcess.Continue] : [UnixProcess.Continue]);
@@ -44,7 +67,11 @@ internal sealed class JobControl : IDisposable
         return null;
     }
 
-    public void Dispose() => Member?.Dispose();
+    public void Dispose()
+    {
+        _member?.Dispose();
+        _member = null;
+    }
 
     private bool IsOrphaned(string[] process) =>
         process is [] || (process[Group] == _own[Group] ? IsOrphaned(StatOf(process[Parent])) : process[Session] != _own[Session]);

@@ -36,6 +36,7 @@ internal sealed class JobGuard : IDisposable
 
     private readonly BlockingCollection<string[]> _inbox = [];
     private readonly Supervisor _supervisor = new();
+    private readonly SignalCopies _copies = new();
     private readonly int _group = UnixProcess.GroupOf(0);
     private readonly JobLink _holder;
     private readonly Cgroup _cgroup;
@@ -49,9 +50,6 @@ internal sealed class JobGuard : IDisposable
     private ProcessTree? _tree;
     private int _startFailure = JobOptions.Failed;
 
-    /// <summary>The signals that went to the process group before the program was part of it.</summary>
-    private ulong _missed;
-
     private JobGuard(int socket, string job, Func<SessionId, byte[], ValueTask<bool>> close)
     {
         _close = close;
@@ -59,12 +57,12 @@ internal sealed class JobGuard : IDisposable
         _holder = new(UnixProcess.Inherit(socket), _inbox.Add);
         (_cgroup, _mark) = (Cgroup.Of(job), $"QUORATE_JOB={job}");
         string[] variables = ["PATH=/usr/bin:/bin", $"MARK={_mark}", $"CGROUP={UnixProcess.Raw(_cgroup.Folder)}"];
-        _lastResort = Companion.Start(["/bin/sh", "-c", LastResort], variables, isApart: true);
+        _lastResort = Companion.Start("job-killer", LastResort, variables, isApart: true);
         _cgroup.Enter();
         new Thread(() =>
         {
-            for (; ; _inbox.Add(["wake"]))
-                UnixProcess.Await(UnixProcess.Child);
+            while (true)
+                _inbox.Add(["own", $"{UnixProcess.Await(SignalRelay.Blocked & ~JobControl.Stops)}"]);
         })
         { IsBackground = true }.Start();
         _holder.Send("ready");
@@ -103,6 +101,7 @@ internal sealed class JobGuard : IDisposable
             var wait = (int)Math.Clamp((_supervisor.NextAt - JobLink.Now).TotalMilliseconds + 1, 0, WaitMillisecondsMax);
             for (; _inbox.TryTake(out var message, wait); wait = 0)
                 Receive(message);
+            NoteSignalsToGroup();
             Reap();
             foreach (var (action, signal) in _supervisor.Decide(JobLink.Now))
                 Apply(action, signal);
@@ -124,13 +123,12 @@ internal sealed class JobGuard : IDisposable
                     JobLink.Time(drain) > TimeSpan.Zero);
                 _supervisor.Begin(new(JobLink.Time(grace), JobLink.Time(leaseGrace), JobLink.Time(killAfter), JobLink.Time(drain)));
                 break;
-            case ["signal", var number, var toGroup]:
-                var signal = JobLink.Number(number);
-                var hasArrived = bool.Parse(toGroup) && _tree is not null && UnixProcess.GroupOf(_tree.Root) == _group
-                    && (UnixProcess.SignalsOf($"{_control.Member?.Id}", "ShdPnd") & ~_missed & UnixProcess.SetOf(signal)) != 0;
-                var pass = bool.Parse(toGroup) && _start.IsApart ? JobAction.PassToGroup : JobAction.Pass;
-                _supervisor.Signalled(signal, hasArrived ? null : pass);
-                _missed &= ~UnixProcess.SetOf(signal);
+            case ["signal", var signal]:
+                Signalled(JobLink.Number(signal), isAtGuard: false);
+                break;
+            // As after pkill -P. An instance of a service shares the group of the guard, and may have got the signal already.
+            case ["own", var signal] when _tree is not null && !_start.IsApart && JobLink.Number(signal) != UnixProcess.Child:
+                Signalled(JobLink.Number(signal), isAtGuard: true);
                 break;
             case ["checked", var isHealthy]:
                 _supervisor.Checked(bool.Parse(isHealthy));
@@ -149,6 +147,22 @@ internal sealed class JobGuard : IDisposable
                 _supervisor.HolderEnded();
                 break;
         }
+    }
+
+    private void Signalled(int signal, bool isAtGuard)
+    {
+        NoteSignalsToGroup();
+        if (_copies.IsNew(signal, isAtGuard, JobLink.Now, out var toGroup))
+            _supervisor.Signalled(signal, toGroup && UnixProcess.GroupOf(_tree!.Root) == _group ? null
+                : toGroup && _start.IsApart ? JobAction.PassToGroup : JobAction.Pass);
+    }
+
+    /// <summary>Notes the signals to the process group. The program has missed those before its start.</summary>
+    private void NoteSignalsToGroup()
+    {
+        foreach (var signal in _control.TakeSignals())
+            if (_tree is not null)
+                _copies.ReachedGroup(signal, JobLink.Now);
     }
 
     private void Apply(JobAction action, int signal)
@@ -195,7 +209,7 @@ internal sealed class JobGuard : IDisposable
         var inherited = UnixProcess.Variables.Where(entry => !Array.Exists(added, own => own.Split('=')[0] == entry.Split('=')[0]));
         try
         {
-            _missed = UnixProcess.SignalsOf("self", "ShdPnd");
+            NoteSignalsToGroup();
             if (_start.IsApart)
                 UnixProcess.EnterNewSession();
             _tree = new(_cgroup, () => UnixProcess.Start(_start.Command, [.. inherited, .. added], _start.Blocked, []));

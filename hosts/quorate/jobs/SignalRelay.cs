@@ -3,23 +3,17 @@ using System.Runtime.InteropServices;
 namespace Quorate.Cli.Jobs;
 
 /// <summary>The signals to the holder. They go to the program while it runs, and end the command at other times.</summary>
-/// <remarks>
-/// The program shares the holder's process group, so Ctrl-C reaches both, and must not be passed on as a second one. .NET does not tell who
-/// sent a signal. So a <c>cat</c> that blocks these signals stays in the group: a signal that is pending there went to the whole group.
-/// </remarks>
 internal sealed class SignalRelay : IDisposable
 {
     private const int WindowChanged = 28;
 
-    /// <summary>SIGHUP, SIGINT, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM, SIGTERM and SIGWINCH.</summary>
-    private static readonly int[] Passed = [1, 2, 3, 10, 12, 14, 15, WindowChanged];
+    /// <summary>SIGHUP, INT, QUIT, USR1, USR2, ALRM, TERM, VTALRM, PROF, WINCH, IO, PWR, and the real-time signals above .NET's.</summary>
+    public static readonly int[] Passed = [1, 2, 3, 10, 12, 14, 15, 26, 27, WindowChanged, 29, 30, .. Enumerable.Range(36, 29)];
 
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _interrupted = new();
     private readonly PosixSignalRegistration[] _registrations;
-    private Action<int, bool>? _receiver;
-    private Companion? _member;
-    private ulong _toGroup;
+    private Action<int>? _receiver;
 
     public SignalRelay() => _registrations =
     [
@@ -37,15 +31,14 @@ internal sealed class SignalRelay : IDisposable
     /// <summary>The first signal that has asked the command to end; 0 if none has.</summary>
     public int Signal { get; private set; }
 
-    /// <summary>Hands each further signal to a receiver, with whether it went to the whole group. Null ends that.</summary>
-    public void PassTo(Action<int, bool>? receiver)
+    /// <summary>Hands each further signal to a receiver. Null ends that.</summary>
+    public void PassTo(Action<int>? receiver)
     {
         lock (_gate)
         {
             if (receiver is not null)
                 Interrupted.ThrowIfCancellationRequested();
             _receiver = receiver;
-            RenewMember();
         }
     }
 
@@ -61,19 +54,7 @@ internal sealed class SignalRelay : IDisposable
                 Signal = signal;
                 _ = _interrupted.CancelAsync();
             }
-            if (_member is not null && UnixProcess.SignalsOf($"{_member.Id}", "ShdPnd") is not 0 and var pending)
-            {
-                _toGroup |= pending;
-                RenewMember();   // nothing else clears the pending signals of another process
-            }
-            _receiver?.Invoke(signal, (_toGroup & UnixProcess.SetOf(signal)) != 0);
-            _toGroup &= ~UnixProcess.SetOf(signal);
+            _receiver?.Invoke(signal);
         }
-    }
-
-    private void RenewMember()
-    {
-        using var former = _member;
-        _member = _receiver is null ? null : Companion.Start(["/bin/cat"], []);
     }
 }

@@ -63,9 +63,11 @@ internal static unsafe partial class UnixProcess
     /// <param name="blocked">The signals that are blocked in it.</param>
     /// <param name="inherited">Descriptors of this process, and their numbers in the program.</param>
     /// <param name="isApart">Whether it is born in a new session.</param>
+    /// <param name="reset">The signals that it does not ignore, even if the caller of this process did.</param>
     /// <returns>The process id.</returns>
     /// <exception cref="Win32Exception">The program cannot be started.</exception>
-    public static int Start(string[] command, string[] variables, ulong blocked, (int Own, int Number)[] inherited, bool isApart = false)
+    public static int Start(
+        string[] command, string[] variables, ulong blocked, (int Own, int Number)[] inherited, bool isApart = false, ulong reset = 0)
     {
         var path = Array.Find(Variables, static entry => entry.StartsWith("PATH=", StringComparison.Ordinal))?[5..] ?? "/bin:/usr/bin";
         var files = command[0] is "" || command[0].Contains('/')
@@ -74,9 +76,9 @@ internal static unsafe partial class UnixProcess
         var failure = NoSuchFile;
         foreach (var file in files)
         {
-            var error = Spawn(out var process, file, command, variables, blocked, inherited, isApart);
+            var error = Spawn(out var process, file, command, variables, blocked, inherited, isApart, reset);
             if (error == NotExecutable)
-                error = Spawn(out process, "/bin/sh", ["/bin/sh", file, .. command[1..]], variables, blocked, inherited, isApart);
+                error = Spawn(out process, "/bin/sh", ["/bin/sh", file, .. command[1..]], variables, blocked, inherited, isApart, reset);
             if (error == 0)
                 return process;
             if (error is not (NoSuchFile or NotAFolder or NoAccess) || files.Length == 1)
@@ -108,6 +110,9 @@ internal static unsafe partial class UnixProcess
             _ = Write(2, text, text.Length);
     }
 
+    /// <summary>Writes to a socket, unless that would wait or fail (MSG_DONTWAIT, MSG_NOSIGNAL).</summary>
+    public static void TrySend(SafeFileHandle socket, byte[] bytes) => _ = Send(socket, bytes, bytes.Length, 0x40 | 0x4000);
+
     /// <summary>Makes this process the parent of all orphans among its descendants (PR_SET_CHILD_SUBREAPER).</summary>
     public static void BecomeSubreaper()
     {
@@ -126,8 +131,8 @@ internal static unsafe partial class UnixProcess
         return child;
     }
 
-    /// <summary>Waits for a signal that all threads block.</summary>
-    public static void Await(int signal) => _ = AwaitSignal(Padded(SetOf(signal)), out _);
+    /// <summary>Waits for one of a set of signals that all threads block, and returns it.</summary>
+    public static int Await(ulong signals) => AwaitSignal(Padded(signals), out var signal) == 0 ? signal : Child;
 
     /// <summary>Ends this process by the default action of a signal. Returns in the first process of a container.</summary>
     public static void DieOf(int signal)
@@ -164,14 +169,14 @@ internal static unsafe partial class UnixProcess
     private static string[] ReadRaw(string path) => Encoding.Latin1.GetString(File.ReadAllBytes(path)).Split('\0')[..^1];
 
     private static int Spawn(
-        out int process, string file, string[] command, string[] variables, ulong blocked, (int, int)[] inherited, bool isApart)
+        out int process, string file, string[] command, string[] variables, ulong blocked, (int, int)[] inherited, bool isApart, ulong reset)
     {
         const int opaqueWords = 64, setDefaultsAndMask = 0x04 | 0x08, setSession = 0x80, ignore = 1;
         var attributes = stackalloc long[opaqueWords];
         var actions = stackalloc long[opaqueWords];
         InitAttributes(attributes);
         SetFlags(attributes, (short)(setDefaultsAndMask | (isApart ? setSession : 0)));
-        SetDefaults(attributes, Padded(SetOf(13, Child, 32, 33) & ~Ignored));   // .NET ignores SIGPIPE, and posix_spawn 32 and 33
+        SetDefaults(attributes, Padded(SetOf(13, Child, 32, 33) & ~Ignored | reset));   // .NET ignores SIGPIPE, and posix_spawn 32 and 33
         SetMask(attributes, Padded(blocked));
         InitActions(actions);
         foreach (var (own, number) in inherited)
@@ -226,6 +231,9 @@ internal static unsafe partial class UnixProcess
 
     [LibraryImport("libc", EntryPoint = "write")]
     private static partial nint Write(int descriptor, byte[] bytes, nint count);
+
+    [LibraryImport("libc", EntryPoint = "send")]
+    private static partial nint Send(SafeFileHandle socket, byte[] bytes, nint count, int flags);
 
     [LibraryImport("libc", EntryPoint = "prctl", SetLastError = true)]
     private static partial int ControlProcess(int option, nint second, nint third, nint fourth, nint fifth);

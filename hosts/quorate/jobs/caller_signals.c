@@ -1,9 +1,11 @@
 // Notes the signals that the caller ignores and blocks, for the program of a job. .NET changes both before any C# runs, so the native
 // build links this file. UnixProcess.cs reads the variables. A job does not inherit them, since it gets /proc/self/environ.
+#include <malloc.h>
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -25,4 +27,14 @@ __attribute__((constructor)) static void note_caller_signals(void)
     syscall(SYS_rt_sigprocmask, SIG_BLOCK, NULL, &blocked, sizeof blocked);
     note("_QUORATE_CALLER_IGNORES", ignored);
     note("_QUORATE_CALLER_BLOCKS", blocked);
+}
+
+// The caller's ulimit -v binds quorate, too. glibc would reserve 64 MiB for each thread that allocates.
+__attribute__((constructor)) static void save_address_space(void)
+{
+#ifdef M_ARENA_MAX
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
+        mallopt(M_ARENA_MAX, 1);
+#endif
 }

@@ -52,6 +52,10 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
         ["a child that the caller has left behind"] = ("( cat go >got & exec $LOCK true ); echo alive >go; echo $?", "0"),
         ["a program that is stopped and continued"] =
             ("$LOCK sh -c 'echo $$ >up; read x <go; echo on' & read p <up; kill -STOP $p; kill -CONT $p; echo >go; wait", "on"),
+        ["a signal to the children of the command"] =
+            ("$LOCK sh -c 'echo >up; exec sleep 600' & read <up; pkill -P $!; wait $!; echo $?", "143"),
+        ["a program that ends the cats and shells of its group"] =
+            ("set -m; $LOCK bash -c 'echo >up; read <go; pkill -g 0 -x \"cat|sh\"; echo $?' & set +m; read <up; echo >go; wait", "1"),
         ["a hangup under nohup"] = ("nohup $LOCK sh -c 'echo >up; read x <go; echo on' & read <up; kill -HUP $!; echo >go; wait", "on"),
         ["a line from the terminal"] =
             ("{ read <up; echo yes; read <go; } | terminal \"$LOCK sh -c 'echo >up; head -1 /dev/tty >got'; echo >go\"; cat got", "yes"),

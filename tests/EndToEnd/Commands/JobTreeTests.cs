@@ -149,16 +149,19 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     }
 
     /// <summary>The program notes each signal. Those to the group reach it by themselves, unless it has left the group.</summary>
+    /// <remarks>The pause is <c>SignalCopies.CopyDelayMax</c>, within which the guard would take its signal for a copy.</remarks>
     [Theory]
     [InlineData("")]
     [InlineData("setsid")]
     public async Task Each_signal_reaches_the_program_once(string wrapper) => Assert.Equal(
-        "INT HUP INT QUIT USR2 TERM 0", await shell.Run($$"""
-        program job 'for s in HUP INT QUIT USR2 TERM; do trap "echo $s >>got" $s; done; echo >up; until [ -e end ]; do sleep 0.02; done'
+        "INT HUP INT QUIT USR2 TERM TERM USR2 PWR 40 0", await shell.Run($$"""
+        program job 'for s in HUP INT QUIT USR2 TERM PWR 40; do trap "echo $s >>got" $s; done; echo >up
+            until [ -e end ]; do sleep 0.02; done'
         touch got; set -m; $LOCK {{wrapper}} ./job 2>/dev/null & set +m; holder=$!; read <up
         send() { kill -$1 -- $2; until [ $(wc -l <got) -ge $3 ]; do sleep 0.02; done; }
         send INT -$holder 1; send HUP $holder 2; send INT $holder 3; send QUIT $holder 4; send USR2 -$holder 5
-        pkill -P $holder; send TERM $holder 6   # a signal to the children of quorate is none to the group
+        send TERM $holder 6; send TERM -$holder 7
+        sleep 0.6; send USR2 "$(pgrep -P $holder)" 8; send PWR $holder 9; send 40 $holder 10
         touch end; wait $holder; code=$?; echo $(<got) $code
         """));
 }
