@@ -24,22 +24,36 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     private readonly (Term Term, LogPosition End, bool HasInstalled)[] _termStarts = new (Term, LogPosition, bool)[byte.MaxValue + 1];
     private readonly Term[] _enteredAsOnlyVoter = new Term[byte.MaxValue + 1];
     private readonly Dictionary<(ServerId Candidate, Term Term), VoteRequest> _requests = [];
-    private readonly (TrueTime At, Term Term)[] _answered = new (TrueTime, Term)[world.Scenario.Servers];
+    private readonly Term[] _answeredIn = new Term[world.Scenario.Servers];
     private readonly Dictionary<ulong, TrueTime> _answeredByBirth = [];
     private readonly (Term Term, bool IsJoint, TrueTime PendingSince)[] _leading = new (Term, bool, TrueTime)[world.Scenario.Servers];
-    private readonly int _fixedVoters = world.Scenario.ChangesMembers ? 0 : world.Scenario.Members;
+    private readonly Leadership?[] _leaderships = new Leadership?[world.Scenario.Servers];
+    private readonly List<(Leadership Leadership, TrueTime End)> _ended = [];
+    private readonly bool _changesMembers = world.Scenario.ChangesMembers;
 
-    /// <summary>Returns whether enough voters have answered since a time to be a majority together with a leader.</summary>
-    public bool HasMajorityAnsweredSince(TrueTime since) => _answered.Take(_fixedVoters).Count(it => it.At >= since) >= _fixedVoters / 2;
+    /// <summary>Returns whether a member has led since a time, with a membership whose majorities have answered since then.</summary>
+    public bool HasMajorityAnsweredSince(TrueTime since) => _leaderships.Any(it => it is not null && HaveAnswered(it, since))
+        || _ended.Exists(it => it.End >= since && HaveAnswered(it.Leadership, since));
+
+    /// <summary>Records with which membership a member leads after a step.</summary>
+    public void Stepped(MemberComputer member)
+    {
+        var (before, membership) = (_leaderships[member.Node], member.Leads ? member.Server!.Membership : null);
+        if (ReferenceEquals(before?.Membership, membership))
+            return;
+        if (before is not null)
+            _ended.Add((before, world.Now));
+        _leaderships[member.Node] = membership is null ? null : new(member.Server!.Identity.Birth, membership);
+    }
 
     /// <summary>Records a message to another member.</summary>
     public void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame)
     {
         if (_hasNewLog[member.Id.Value])
             CheckMembership(member);
-        if (_fixedVoters == 0 && member.Leads)
+        if (_changesMembers && member.Leads)
             CheckChange(member);
-        if (PeerCodec.KindOf(frame) == PeerKind.Heartbeat && member.Leads && _answered[world.NodeOf(to)].Term < member.Term
+        if (PeerCodec.KindOf(frame) == PeerKind.Heartbeat && member.Leads && _answeredIn[world.NodeOf(to)] < member.Term
             && Heartbeat.Read(frame[PeerCodec.HeaderBytes..]).Commit > LogIndex.Zero)
             Report($"Member {member.Id} counts on the log of member {to}, which has not answered in term {member.Term}.");
         if (PeerCodec.KindOf(frame) is not (PeerKind.Vote or PeerKind.VoteAnswer or PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer)
@@ -59,7 +73,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
                     Report($"Member {member.Id} is the only voter, and votes for member {to} in term {message.Term}.");
                 break;
             case PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer:
-                _answered[member.Node] = (world.Now, new(Math.Max(message.Term.Value, _answered[member.Node].Term.Value)));
+                _answeredIn[member.Node] = new(Math.Max(message.Term.Value, _answeredIn[member.Node].Value));
                 _answeredByBirth[message.Sender.Birth] = world.Now;
                 if (FollowerAnswer.Read(message.Body) is { RepairToken: 0 } answer && answer.Matched > _acknowledged.GetValueOrDefault(key))
                     _acknowledged[key] = answer.Matched;
@@ -146,7 +160,8 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
         var (server, before) = (leader.Server!, _leading[leader.Node]);
         var since = before.Term == leader.Term ? TrueTime.Earlier(before.PendingSince, world.Now) : world.Now;
         _leading[leader.Node] = (leader.Term, server.Membership.IsJoint, server.HasPendingReconfig ? since : TrueTime.Never);
-        if (before.Term == leader.Term && !before.IsJoint && server.Membership.IsJoint && !HaveAnswered(server, since))
+        if (before.Term == leader.Term && !before.IsJoint && server.Membership.IsJoint
+            && !HaveAnswered(new(server.Identity.Birth, server.Membership), since))
             Report($"Member {leader.Id} begins the change to {server.Membership}, but no majority has answered since {since}.");
         var (raft, changes) = (server.Raft, 0);
         for (var index = raft.Committed.Next; raft.IsEstablishedLeader && index <= raft.Log.Last; index = index.Next)
@@ -154,8 +169,8 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
                 Report($"Member {leader.Id} appends the membership {next} before the one in front of it is committed.");
     }
 
-    private bool HaveAnswered(Server leader, TrueTime since) => HasMajorities(
-        leader.Membership, birth => birth == leader.Identity.Birth || (_answeredByBirth.TryGetValue(birth, out var at) && at >= since));
+    private bool HaveAnswered(Leadership leader, TrueTime since) => HasMajorities(
+        leader.Membership, birth => birth == leader.Birth || (_answeredByBirth.TryGetValue(birth, out var at) && at >= since));
 
     private static bool IsOnlyVoter(ServerId member, Raft raft) =>
         raft.IsIntact && raft.Membership is { IsJoint: false, Voters: [var voter] }
@@ -166,4 +181,6 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
 
     private static bool HasMajority(IReadOnlyList<Member> voters, Func<ulong, bool> agrees) =>
         voters.Count(voter => agrees(voter.Birth)) > voters.Count / 2;
+
+    private sealed record Leadership(ulong Birth, Membership Membership);
 }

@@ -436,6 +436,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     private void Check(in StepWork work, InputKind? input)
     {
         World.Load.Work += work.Done;
+        World.QuorumRule?.Stepped(this);
         if (work.Check() is { } finding)
             World.Checkers.Report(
                 nameof(StepWork), $"{(input is null ? "The end of a batch" : $"A step ({input})")} of member {Id} {finding}");
