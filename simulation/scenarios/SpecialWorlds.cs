@@ -25,6 +25,7 @@ internal static class SpecialWorlds
         _ when scenario.Seed % 64 == 56 => WithStopsBetweenSegments(Quiet(scenario)),
         _ when scenario.Members == 1 && scenario.Seed % 32 == 25 =>
             WithGrowth(Quiet(scenario), 2500 + scenario.Choice("swarm growth").Below(600)),
+        _ when scenario.Members == 1 && scenario.Seed % 64 == 41 => WithCutWhileJoint(Quiet(scenario)),
         _ when scenario.Members < 3 => null,
         _ when scenario.Choice("swarm installs").Below(64) == 0 => WithRestartAtInstall(Quiet(scenario)),
         <= 75 => WithRevertedDisk(Quiet(scenario)),
@@ -428,6 +429,13 @@ internal static class SpecialWorlds
         Faults = [Parse("at 2.5s reconfig 2,3 add"), Parse($"at {cutAt}ms cut 1 | others for 1.5s"),
             Parse($"at {cutAt + 200}ms {(cutAt % 2 == 0 ? "kill" : "crash")} 1 for 100ms")],
     };
+
+    /// <summary>Cuts off a single server in a joint membership. It is the majority of the old voters, and must confirm no sync.</summary>
+    private static Scenario WithCutWhileJoint(Scenario scenario) => WithClients(WithOperator(scenario) with
+    {
+        Spares = 2,
+        Faults = [Parse("at 2.4s enable 1 for 2s stayJoint"), Parse("at 2.5s reconfig 2,3 add"), Parse("at 3.5s cut 1 | others for 1.5s")],
+    }, "syncers", 4);
 
     /// <summary>Lets the followers apply and answer writes long before their leader does. A sync must still show these writes.</summary>
     private static Scenario WithLeaderBehind(Scenario scenario) => WithClients(scenario with

@@ -734,6 +734,12 @@ internal enum Mutants
     FollowerNeverServesAgain,
     [Planted("Reconfigurations", 3, "A leader that has held back proposals for a reconfig never takes any again.")]
     ReconfigStopsProposalsForEver,
+    [Planted("Confirmation rounds", 3, "In a joint membership, the leader confirms a round without any answer.")]
+    JointRoundUnconfirmed,
+    [Planted("Confirmation rounds", 1, "In a joint membership, a majority of the old voters alone confirms a round.")]
+    OldMajorityConfirms,
+    [Planted("Torn tail or damage", 3, "Recovery takes each damaged segment header for a torn one, and ends the log before it.")]
+    DamagedHeaderCutAsTorn,
 }
 
 /// <summary>The description of a planted bug.</summary>
