@@ -9,7 +9,7 @@ internal sealed class SignalCopies
     /// <summary>How far apart the holder and the guard may notice one signal.</summary>
     public static readonly TimeSpan CopyDelayMax = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How late they may notice one to the group. It can be long, because hardly a signal reaches the group without them.</summary>
+    /// <summary>How late they may notice one to the group. It can be long, since a signal seldom reaches the group without them.</summary>
     public static readonly TimeSpan GroupDelayMax = TimeSpan.FromSeconds(5);
 
     private readonly List<(int Signal, Receiver Receiver, TimeSpan Until)> _seen = [];

@@ -169,7 +169,8 @@ internal static unsafe partial class UnixProcess
     private static string[] ReadRaw(string path) => Encoding.Latin1.GetString(File.ReadAllBytes(path)).Split('\0')[..^1];
 
     private static int Spawn(
-        out int process, string file, string[] command, string[] variables, ulong blocked, (int, int)[] inherited, bool isApart, ulong reset)
+        out int process, string file, string[] command, string[] variables, ulong blocked, (int, int)[] inherited, bool isApart,
+        ulong reset)
     {
         const int opaqueWords = 64, setDefaultsAndMask = 0x04 | 0x08, setSession = 0x80, ignore = 1;
         var attributes = stackalloc long[opaqueWords];
