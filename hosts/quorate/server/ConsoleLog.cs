@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Concurrent;
+using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Quorate.Hosts.Tcp;
@@ -12,10 +13,12 @@ namespace Quorate.Cli;
 /// the server can make them. Lines are dropped only if the stream fails, or takes so little that they fill their share of the memory. Their
 /// number is logged as soon as the stream works again.
 /// </remarks>
-internal sealed class ConsoleLog : ILoggerProvider, ILogger
+internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
 {
-    /// <summary>The bytes of lines that are collected for one write.</summary>
-    private const int WriteBytes = 4096;
+    /// <summary>The bytes of lines that are collected for one write. With the last line they fit into one page of a pipe.</summary>
+    private const int WriteBytes = 3072;
+
+    private const int StandardError = 2, Writable = 4;
 
     /// <summary>How long the exit waits for the last lines. They say why the server ended, so a busy machine must not lose them.</summary>
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(5);
@@ -87,7 +90,12 @@ internal sealed class ConsoleLog : ILoggerProvider, ILogger
             if (_isTorn)
                 _output.Write("\n"u8);
             if (audited is not null)
+            {
+                // The lines count from here on. If the write had to wait for room, a kill would lose them.
+                while (OperatingSystem.IsLinux() && Poll([StandardError, Writable], 1, timeout: -1) < 0)
+                    Thread.Yield();   // a signal has ended the wait
                 _audit!.Writing(audited.Value);
+            }
             _output.Write(lines);
             _isTorn = false;
             if (audited is not null)
@@ -115,4 +123,7 @@ internal sealed class ConsoleLog : ILoggerProvider, ILogger
         Interlocked.Add(ref _waitingBytes, line.Length);
         _lines.Add((line, id.Id == HostLog.AuditEvent ? _audit?.Last : null));
     }
+
+    [LibraryImport("libc", EntryPoint = "poll")]
+    private static partial int Poll(Span<int> descriptorAndEvents, nuint count, int timeout);
 }
