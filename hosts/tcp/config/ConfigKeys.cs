@@ -234,26 +234,11 @@ internal static class ConfigKeys
             static (d, v) => d.Sasl = d.Sasl with { RemovesRealm = v.Boolean() }),
         new("security.auth_to_local", "rules that map Kerberos principals to short names (DEFAULT)",
             static (d, v) => d.Sasl = d.Sasl with { Rules = PrincipalRules.Parse(v.Value) ?? throw v.Refused(PrincipalRules.Expected) }),
-        new("ssl.keyStore.location", "PEM, PKCS#12 or JKS file with the server's certificate and key",
-            static (d, v) => d.Tls.KeyStore = v.Text("a file")),
-        new("ssl.keyStore.password", "password of that file", static (d, v) => d.Tls.KeyStorePassword = v.Value),
-        new("ssl.keyStore.passwordPath", "file with that password",
-            static (d, v) => (d.Tls.KeyStorePassword, d.Tls.KeyStorePasswordFile) = (v.FileText(), v.Value)),
+        .. TlsKeys("ssl.", "clients", static d => d.Tls),
         new("client.certReload", "false: changed certificates for clients are read only after SIGHUP (true)",
             static (d, v) => d.Tls.WatchesFiles = v.Boolean()),
-        new("ssl.trustStore.location", "PEM, PKCS#12 or JKS file with the authorities that issue client certificates",
-            static (d, v) => d.Tls.TrustStore = v.Text("a file")),
-        new("ssl.trustStore.password", "password of that file", static (d, v) => d.Tls.TrustStorePassword = v.Value),
-        new("ssl.trustStore.passwordPath", "file with that password",
-            static (d, v) => (d.Tls.TrustStorePassword, d.Tls.TrustStorePasswordFile) = (v.FileText(), v.Value)),
         new("ssl.clientAuth", "whether clients must show a certificate: none, want or need (need)",
             static (d, v) => d.Tls.ClientCertificates = (ClientCertificates)v.OneOf("none", "want", "need")),
-        new("ssl.protocol", "TLS version: TLSv1.2, TLSv1.3, or TLS for both (both)",
-            static (d, v) => d.Tls.Protocol = Protocols(v)),
-        new("ssl.enabledProtocols", "TLS versions, separated by commas", static (d, v) => d.Tls.EnabledProtocols = Protocols(v)),
-        new("ssl.crl", "true: revoked client certificates are refused (false)", static (d, v) => d.Tls.CheckRevocation |= v.Boolean()),
-        new("ssl.ocsp", "true: revoked client certificates are refused (false)", static (d, v) => d.Tls.CheckRevocation |= v.Boolean()),
-        new("ssl.ciphersuites", "allowed cipher suites, separated by commas (the system's)", static (d, v) => d.Tls.CipherSuites = v),
         new("ssl.clientHostnameVerification", "true: a client's certificate must name its address, or the DNS name of that (false)",
             static (d, v) => d.Tls.VerifiesClientHosts = v.Boolean()),
         new("ssl.hostnameVerification", "false: turns ssl.clientHostnameVerification off (true)",
@@ -287,30 +272,11 @@ internal static class ConfigKeys
             static (d, v) => d.Ensemble.IsEncrypted = v.Boolean()),
         new("sslQuorumReloadCertFiles", "false: changed certificates of members are read only after SIGHUP (true)",
             static (d, v) => d.Ensemble.Tls.WatchesFiles = v.Boolean()),
-        new("ssl.quorum.keyStore.location", "PEM, PKCS#12 or JKS file with the member's certificate and key",
-            static (d, v) => d.Ensemble.Tls.KeyStore = v.Text("a file")),
-        new("ssl.quorum.keyStore.password", "password of that file", static (d, v) => d.Ensemble.Tls.KeyStorePassword = v.Value),
-        new("ssl.quorum.keyStore.passwordPath", "file with that password",
-            static (d, v) => (d.Ensemble.Tls.KeyStorePassword, d.Ensemble.Tls.KeyStorePasswordFile) = (v.FileText(), v.Value)),
-        new("ssl.quorum.trustStore.location", "PEM, PKCS#12 or JKS file with the authorities that issue members' certificates",
-            static (d, v) => d.Ensemble.Tls.TrustStore = v.Text("a file")),
-        new("ssl.quorum.trustStore.password", "password of that file", static (d, v) => d.Ensemble.Tls.TrustStorePassword = v.Value),
-        new("ssl.quorum.trustStore.passwordPath", "file with that password",
-            static (d, v) => (d.Ensemble.Tls.TrustStorePassword, d.Ensemble.Tls.TrustStorePasswordFile) = (v.FileText(), v.Value)),
+        .. TlsKeys("ssl.quorum.", "members", static d => d.Ensemble.Tls),
         new("ssl.quorum.hostnameVerification", "true: a member's certificate must name the host of its server line (true)",
             static (d, v) => d.Ensemble.VerifyHostNames = v.Boolean()),
-        new("ssl.quorum.protocol", "TLS version between members: TLSv1.2, TLSv1.3, or TLS for both (both)",
-            static (d, v) => d.Ensemble.Tls.Protocol = Protocols(v)),
-        new("ssl.quorum.enabledProtocols", "TLS versions between members, separated by commas",
-            static (d, v) => d.Ensemble.Tls.EnabledProtocols = Protocols(v)),
-        new("ssl.quorum.ciphersuites", "allowed cipher suites between members, separated by commas (the system's)",
-            static (d, v) => d.Ensemble.Tls.CipherSuites = v),
         new("portUnification", "true: the peer port accepts members with and without TLS, while you change sslQuorum (false)",
             static (d, v) => d.Ensemble.Tls.UnifiesPort = v.Boolean()),
-        new("ssl.quorum.crl", "true: revoked certificates of members are refused (false)",
-            static (d, v) => d.Ensemble.Tls.CheckRevocation |= v.Boolean()),
-        new("ssl.quorum.ocsp", "true: revoked certificates of members are refused (false)",
-            static (d, v) => d.Ensemble.Tls.CheckRevocation |= v.Boolean()),
     ];
 
     private static readonly Dictionary<string, ConfigKey> ByName = Honoured.ToDictionary(static key => key.Name, StringComparer.Ordinal);
@@ -328,6 +294,34 @@ internal static class ConfigKeys
 
     private static ConfigKey Setting(string name, string description, Func<Settings, ConfigValue, Settings> set) =>
         new(name, description, (d, v) => d.Settings = set(d.Settings, v));
+
+    /// <summary>Returns the keys that TLS has both for clients and for members.</summary>
+    private static ConfigKey[] TlsKeys(string prefix, string peers, Func<ServerOptionsBuilder, TlsOptionsBuilder> of)
+    {
+        return
+        [
+            Key("keyStore.location", $"PEM, PKCS#12 or JKS file with the certificate that the server shows to {peers}, and its key",
+                static (o, v) => o with { KeyStore = v.Text("a file") }),
+            Key("keyStore.password", "password of that file", static (o, v) => o with { KeyStorePassword = v.Value }),
+            Key("keyStore.passwordPath", "file with that password",
+                static (o, v) => o with { KeyStorePassword = v.FileText(), KeyStorePasswordFile = v.Value }),
+            Key("trustStore.location", $"PEM, PKCS#12 or JKS file with the authorities that issue the certificates of {peers}",
+                static (o, v) => o with { TrustStore = v.Text("a file") }),
+            Key("trustStore.password", "password of that file", static (o, v) => o with { TrustStorePassword = v.Value }),
+            Key("trustStore.passwordPath", "file with that password",
+                static (o, v) => o with { TrustStorePassword = v.FileText(), TrustStorePasswordFile = v.Value }),
+            Key("crl", $"true: revoked certificates of {peers} are refused (false)", Revocation),
+            Key("ocsp", $"true: revoked certificates of {peers} are refused (false)", Revocation),
+            Key("protocol", "TLS version: TLSv1.2, TLSv1.3, or TLS for both (both)", static (o, v) => o with { Protocols = Protocols(v) }),
+            new(prefix + "enabledProtocols", "TLS versions, separated by commas", (d, v) => of(d).EnabledProtocols = Protocols(v)),
+            new(prefix + "ciphersuites", "allowed cipher suites, separated by commas (the system's)", (d, v) => of(d).CipherSuites = v),
+        ];
+
+        ConfigKey Key(string name, string description, Func<TlsOptions, ConfigValue, TlsOptions> set) =>
+            new(prefix + name, description, (d, v) => of(d).Options = set(of(d).Options, v));
+
+        static TlsOptions Revocation(TlsOptions o, ConfigValue v) => o with { CheckRevocation = o.CheckRevocation | v.Boolean() };
+    }
 
     private static long BytesOrNoLimit(ConfigValue value) =>
         value.Number(int.MinValue, int.MaxValue, "kilobytes, 0 or less for no limit") is > 0 and var size ? size * 1024L : long.MaxValue;
@@ -365,17 +359,12 @@ internal static class ConfigKeys
 
     private static SslProtocols Protocols(ConfigValue value)
     {
-        var protocols = SslProtocols.None;
-        foreach (var name in value.List())
+        return value.List().DefaultIfEmpty().Aggregate(SslProtocols.None, (all, name) => all | name switch
         {
-            protocols |= name switch
-            {
-                "TLSv1.2" => SslProtocols.Tls12,
-                "TLSv1.3" => SslProtocols.Tls13,
-                "TLS" => SslProtocols.Tls12 | SslProtocols.Tls13,
-                _ => throw value.Refused("TLSv1.2, TLSv1.3 or TLS"),
-            };
-        }
-        return protocols == SslProtocols.None ? throw value.Refused("TLSv1.2, TLSv1.3 or TLS") : protocols;
+            "TLSv1.2" => SslProtocols.Tls12,
+            "TLSv1.3" => SslProtocols.Tls13,
+            "TLS" => SslProtocols.Tls12 | SslProtocols.Tls13,
+            _ => throw value.Refused("TLSv1.2, TLSv1.3 or TLS"),
+        });
     }
 }

@@ -78,7 +78,7 @@ internal sealed class ServerOptionsBuilder
             throw Refused($"{missing} does not exist, and datadir.autocreate is false. Mount its device, or create the folder");
 
         var hasTls = secure is not null || Tls.UnifiesPort;
-        if (IsClosed && hasTls && Tls is { TrustStore: null, ClientCertificates: not ClientCertificates.None })
+        if (IsClosed && hasTls && Tls is { Options.TrustStore: null, ClientCertificates: not ClientCertificates.None })
             throw Refused(
                 "quorate.closed is true, but ssl.trustStore.location is not set, so a certificate of any public authority would open the "
                 + "ensemble. Name the file with your own authority");
@@ -246,7 +246,7 @@ internal sealed class ServerOptionsBuilder
 
     private TlsOptions BuildTls()
     {
-        if (Tls.TrustStore is null && Tls.ClientCertificates != ClientCertificates.None)
+        if (Tls.Options.TrustStore is null && Tls.ClientCertificates != ClientCertificates.None)
             Note(
                 LogLevel.Warning,
                 "ssl.trustStore.location is not set: client certificates from every authority that this machine trusts are accepted.");

@@ -7,19 +7,12 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="prefix">The prefix of the keys.</param>
 internal sealed class TlsOptionsBuilder(string prefix)
 {
-    private const SslProtocols BothProtocols = SslProtocols.Tls12 | SslProtocols.Tls13;
+    /// <summary>The options that a key sets directly, and the defaults of the others.</summary>
+    public TlsOptions Options { get; set; } = new() { KeyStore = "" };
 
-    public string? KeyStore { get; set; }
-    public string? KeyStorePassword { get; set; }
-    public string? KeyStorePasswordFile { get; set; }
-    public string? TrustStore { get; set; }
-    public string? TrustStorePassword { get; set; }
-    public string? TrustStorePasswordFile { get; set; }
     public bool WatchesFiles { get; set; } = true;
     public ClientCertificates ClientCertificates { get; set; } = ClientCertificates.Need;
-    public SslProtocols? Protocol { get; set; }
     public SslProtocols? EnabledProtocols { get; set; }
-    public bool CheckRevocation { get; set; }
     public ConfigValue? CipherSuites { get; set; }
     public bool VerifiesHosts { get; set; } = true;
     public bool VerifiesClientHosts { get; set; }
@@ -28,19 +21,13 @@ internal sealed class TlsOptionsBuilder(string prefix)
     /// <summary>Builds the options.</summary>
     /// <param name="because">The setting that requires TLS, for the error message.</param>
     /// <exception cref="StartRefusedException">There is no certificate.</exception>
-    public TlsOptions Build(string because) => WithCipherSuites(new()
+    public TlsOptions Build(string because) => WithCipherSuites(Options with
     {
-        KeyStore = KeyStore ?? throw new StartRefusedException(
+        KeyStore = Options.KeyStore is not "" ? Options.KeyStore : throw new StartRefusedException(
             $"{because}, but {prefix}keyStore.location is not set: name a PEM, PKCS#12 or JKS file with the server's certificate and key."),
-        KeyStorePassword = KeyStorePassword,
-        KeyStorePasswordFile = KeyStorePasswordFile,
-        TrustStore = TrustStore,
-        TrustStorePassword = TrustStorePassword,
-        TrustStorePasswordFile = TrustStorePasswordFile,
         WatchesFiles = WatchesFiles,
         Clients = ClientCertificates,
-        Protocols = EnabledProtocols ?? Protocol ?? BothProtocols,
-        CheckRevocation = CheckRevocation,
+        Protocols = EnabledProtocols ?? Options.Protocols,
         VerifiesClientHosts = VerifiesHosts && VerifiesClientHosts,
         UnifiesPort = UnifiesPort,
     });

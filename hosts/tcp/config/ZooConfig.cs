@@ -150,24 +150,27 @@ public sealed class ZooConfig
 
     private void Add(string key, string value, string origin) => _values.Add(new(JvmOptions.Bare(key), value.Trim(), origin));
 
-    /// <summary>Returns the names of the variables that ZooKeeper's container images read, the official one and Bitnami's.</summary>
+    /// <summary>Returns the names of the variables of ZooKeeper's container images: the official one, Bitnami's and Confluent's.</summary>
     internal static string[] ImageVariables(IDictionary variables) =>
-        [.. variables.Keys.OfType<string>().Where(static name => name.StartsWith("ZOO_", StringComparison.Ordinal))];
+        [.. variables.Keys.OfType<string>().Where(static name => name.Split('_') is ["ZOO" or "ZOOKEEPER", _, ..])];
 
     private void CheckImageVariable(string name, string text)
     {
         const string Why = "Quorate takes no settings from the variables of ZooKeeper's images";
-        if (name == "ZOO_SERVERS" && text.Replace(',', ' ').Trim().Any(char.IsWhiteSpace)
+        if (((name == "ZOO_SERVERS" && text.Replace(',', ' ').Trim().Any(char.IsWhiteSpace))
+                || (name == "ZOOKEEPER_SERVERS" && text.Trim(';', ' ').Contains(';', StringComparison.Ordinal)))
             && !_values.Exists(static line => line.Key.StartsWith(ServerLine.Prefix, StringComparison.Ordinal)))
             throw new StartRefusedException($"{name} names an ensemble, but this server would serve alone: {Why}. Set a line for each "
                 + "member, as in QUORATE_SERVER_1=host1:2888:3888;2181. If the variable is not meant for this server, remove it.");
         var settings = (name, text.ToUpperInvariant() is "YES" or "TRUE" or "1") switch
         {
             ("ZOO_CFG_EXTRA", _) => text,
-            ("ZOO_ENABLE_AUTH", true) => "java.security.auth.login.config=FILE",
+            ("ZOO_ENABLE_AUTH" or "ZOOKEEPER_SASL_ENABLED", true) or ("ZOOKEEPER_AUTH_PROVIDER_SASL", _) =>
+                "java.security.auth.login.config=FILE",
             ("ZOO_TLS_CLIENT_ENABLE", true) => "secureClientPort=PORT",
             ("ZOO_TLS_QUORUM_ENABLE", true) => "sslQuorum=true",
-            _ => "",
+            _ => text is not "" && KeyLike(name) is { } like
+                && (ProtectiveKeys.Names.Contains(like) || ProtectiveKeys.Tightens(like, new(like, text, name))) ? $"{like}={text}" : "",
         };
         foreach (var word in settings.Split(' ', '\n'))
             if (JvmOptions.Bare(word).Split('=', 2) is [var key, var value] && !_values.Exists(other => other.Key == key))

@@ -72,6 +72,11 @@ public sealed class JvmOptionTests : IDisposable
     [InlineData("ZOO_ENABLE_AUTH", "yes", "java.security.auth.login.config")]
     [InlineData("ZOO_TLS_CLIENT_ENABLE", "true", "secureClientPort")]
     [InlineData("ZOO_TLS_QUORUM_ENABLE", "true", "sslQuorum")]
+    [InlineData("ZOOKEEPER_SERVERS", "a:2888:3888;b:2888:3888", "would serve alone")]
+    [InlineData("ZOOKEEPER_SECURE_CLIENT_PORT", "2182", "secureClientPort=2182")]
+    [InlineData("ZOOKEEPER_SSL_QUORUM", "true", "sslQuorum=true")]
+    [InlineData("ZOOKEEPER_SSL_TRUSTSTORE_LOCATION", "/t", "ssl.trustStore.location")]
+    [InlineData("ZOOKEEPER_AUTH_PROVIDER_SASL", "org.apache.zookeeper.server.auth.SASLAuthenticationProvider", "login.config")]
     public void A_variable_of_ZooKeepers_images_that_protects_or_names_members_is_refused(string name, string value, string words)
     {
         var refusal = Assert.Throws<StartRefusedException>(() => Read("", new() { [name] = value })).Message;
@@ -81,6 +86,9 @@ public sealed class JvmOptionTests : IDisposable
 
     [Theory]
     [InlineData("ZOO_MY_ID", "1", "")]
+    [InlineData("ZOOKEEPER_CLIENT_PORT", "tcp://10.0.0.1:2181", "")]
+    [InlineData("ZOOKEEPER_SERVERS", "a:2181,b:2181", "")]
+    [InlineData("ZOOKEEPER_SSL_QUORUM", "true", "sslQuorum=true")]
     [InlineData("ZOO_SERVERS", "server.1=a:2888:3888;2181", "")]
     [InlineData("ZOO_ENABLE_AUTH", "no", "")]
     [InlineData("ZOO_CFG_EXTRA", "metricsProvider.httpPort=7070", "")]
