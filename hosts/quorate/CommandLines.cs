@@ -8,6 +8,8 @@ namespace Quorate.Cli;
 /// <summary>Parses and runs a command line, of the process or in quorate shell.</summary>
 internal static class CommandLines
 {
+    public const string EmptyArgument = "An argument is empty. Name a file or a folder in its place.";
+
     private const int Refused = 1, Failed = 2;
 
     /// <summary>By default the parser replaces each word that begins with @ by the content of a file, also the data for a znode.</summary>
@@ -22,7 +24,7 @@ internal static class CommandLines
         try
         {
             foreach (var token in parsed.CommandResult.Children.Where(NamesFiles).SelectMany(static result => result.Tokens))
-                PrivateFiles.RefuseForeignLink(token.Value);
+                SafePaths.RefusePlanted(token.Value);
             var code = await parsed.InvokeAsync(new() { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
             if (Terminal.Failure is not { } failure)
                 return code;
@@ -32,8 +34,7 @@ internal static class CommandLines
         catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException
             || (e is ArgumentException { ParamName: "path" } && parsed.Tokens.Any(static token => token.Value.Length == 0)))
         {
-            var fault = e is ArgumentException ? "An argument is empty. Name a file or a folder in its place." : e.Message;
-            await Console.Error.WriteLineAsync($"quorate: {fault}");
+            await Console.Error.WriteLineAsync($"quorate: {(e is ArgumentException ? EmptyArgument : e.Message)}");
             return parsed.CommandResult.Command.Name == Simulate.Name ? Simulate.Refused : Refused;
         }
         catch (Exception e)
@@ -43,12 +44,17 @@ internal static class CommandLines
                 Console.Error.WriteLines($"quorate: {e}".ReplaceLineEndings("\n  "));
             else
                 await Console.Error.WriteLineAsync(
-                    $"quorate: {parsed.CommandResult.Command.Name} has failed: {e.GetBaseException().Message.TrimEnd('.')}. Check the "
+                    $"quorate: {parsed.CommandResult.Command.Name} has failed: {e.GetBaseException().Reason().TrimEnd('.')}. Check the "
                     + "files that it reads. If they are intact, run it with QUORATE_LOG_LEVEL=debug, and report the output as a bug.");
             return Failed;
         }
     }
 
+    /// <summary>Returns the message of an exception without the name of a parameter, which means nothing to an operator.</summary>
+    public static string Reason(this Exception e) =>
+        e.Message.Replace($" (Parameter '{(e as ArgumentException)?.ParamName}')", "", StringComparison.Ordinal);
+
     private static bool NamesFiles(SymbolResult result) => ((result as OptionResult)?.Option.HelpName
-        ?? (result as ArgumentResult)?.Argument.Name) is "FILE" or "DIR" or "DATADIR" or "CONFIG" or "SOURCE" or "RECORDING";
+        ?? (result as ArgumentResult)?.Argument.Name) is "FILE" or "DIR" or "DATADIR" or "CONFIG" or "SOURCE" or "RECORDING"
+        or "PEM_FILE";
 }

@@ -3,12 +3,14 @@ using System.Globalization;
 
 namespace Quorate.Cli;
 
-/// <summary>Creates options that take a value.</summary>
+/// <summary>Creates options.</summary>
 internal static class ValueOption
 {
     /// <summary>Creates an option that the help shows as its name, the name of its value, and the description.</summary>
     public static Option<T> Of<T>(string name, string valueName, string description, Func<T>? byDefault = null) =>
         new(name) { HelpName = valueName, Description = description, DefaultValueFactory = byDefault is null ? null : _ => byDefault() };
+
+    public static Option<bool> Flag(string name, string description) => new(name) { Description = description };
 
     public static Option<string> To(string valueName, string description) =>
         new("--to") { HelpName = valueName, Description = description, Required = true };

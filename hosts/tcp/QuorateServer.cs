@@ -93,6 +93,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             HostLog.Note(log, note.Level, note.Text);
 
         FileDescriptors.RaiseLimit();
+        SafePaths.RefusePlanted(options.Recording?.Folder);
         var settings = options.Settings;
         var tls = options.Tls is null
             ? null
@@ -117,7 +118,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         if (_links is null && options.BeforeServing is null)
             _listeners.Bind();
 
-        var files = new DiskFiles(_folder.Path, _folder.LogPath, settings.SegmentBytes, options.SlowFlush, log);
+        var files = new DiskFiles(_folder.Path, _folder.LogPath, settings.SegmentBytes, options.SlowFlush, log) { Folders = _folder };
         _disk = new(files, _mailbox);
         _backups = new(_mailbox);
         if (options.AuditsRequests && Audit.Open(_folder.Path) is > 0 and var unwritten)

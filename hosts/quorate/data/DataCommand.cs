@@ -59,7 +59,7 @@ internal static class DataCommand
             }
             catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
             {
-                await Console.Error.WriteLineAsync($"quorate: {e.Message}");
+                await Console.Error.WriteLineAsync($"quorate: {e.Reason()}");
                 return e is UnknownOutcomeException or ConnectionLossException or SessionExpiredException
                     || (e is StartRefusedException && !hasSession) ? Unanswered : Refused;
             }

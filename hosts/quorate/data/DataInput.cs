@@ -27,7 +27,7 @@ internal sealed class DataInput
         if (file is not null)
             try
             {
-                return await File.ReadAllBytesAsync(file, cancel);
+                return await Task.Run(() => SafePaths.ReadAll(file), cancel).WaitAsync(cancel);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

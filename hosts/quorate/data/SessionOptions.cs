@@ -64,7 +64,9 @@ internal sealed class SessionOptions
         ConnectionString = parsed.GetValue(_server)!,
         ConnectTimeout = TimeSpan.FromSeconds(parsed.GetValue(_wait)),
         Tls = TlsOf(parsed),
-        Transport = parsed.GetValue(_folder) is { } place ? RunningMember.TransportTo(MemberFolder.OfRunning(place)) : null,
+        Transport = parsed.GetValue(_folder) is not { } place ? null
+            : parsed.GetResult(_server) is { Implicit: false } ? throw new ArgumentException("--server and --dir exclude each other.")
+            : RunningMember.TransportTo(MemberFolder.OfRunning(place)),
     };
 
     /// <summary>Opens a session with the default timeout.</summary>

@@ -102,7 +102,7 @@ internal sealed class DnsCommand
         }
         catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
         {
-            await Console.Error.WriteLineAsync($"quorate: {e.Message}");
+            await Console.Error.WriteLineAsync($"quorate: {e.Reason()}");
             return Refused;
         }
     }

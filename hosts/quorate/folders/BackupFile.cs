@@ -52,12 +52,7 @@ internal sealed class BackupFile : IDisk
     {
         try
         {
-            using var file = path == BackupPipe.Standard ? Console.OpenStandardInput() : new FileStream(path, new FileStreamOptions
-            {
-                Share = FileShare.ReadWrite | FileShare.Delete,
-                BufferSize = CopyBytes,
-                Options = FileOptions.SequentialScan,
-            });
+            using var file = path == BackupPipe.Standard ? Console.OpenStandardInput() : SafePaths.OpenRead(path);
             var reading = new BackupReader();
             if (header is not null)
                 reading.Give(header);
@@ -89,10 +84,9 @@ internal sealed class BackupFile : IDisk
     /// <summary>Copies an existing snapshot file.</summary>
     public void CopySnapshot(string path)
     {
-        using var source = File.OpenHandle(
-            path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, FileOptions.SequentialScan);
+        using var source = SafePaths.OpenRead(path);
         var buffer = new byte[CopyBytes];
-        for (long at = 0; RandomAccess.Read(source, buffer, at) is > 0 and var read; at += read)
+        for (long at = 0; source.Read(buffer) is > 0 and var read; at += read)
             RandomAccess.Write(_handle, buffer.AsSpan(0, read), HeaderBytes + at);
     }
 
@@ -122,22 +116,12 @@ internal sealed class BackupFile : IDisk
         return DiskOutcome.Done;
     }
 
-    public DiskOutcome Read(DiskFile file, long offset, Span<byte> into, out int found)
-    {
-        found = 0;
-        return DiskOutcome.Failed;
-    }
-
-    public DiskOutcome Drop(DiskFile file) => DiskOutcome.Failed;
-
-    public DiskOutcome SetAside(DiskFile file) => DiskOutcome.Failed;
-
-    public DiskOutcome List(Arena into) => DiskOutcome.Failed;
+    public DiskOutcome Read(DiskFile file, long offset, Span<byte> into, out int found) => throw new NotSupportedException();
 
     public void Dispose()
     {
         _handle.Dispose();
         if (!_isFinished)
-            File.Delete(PartPath);
+            SafePaths.Delete(PartPath);
     }
 }

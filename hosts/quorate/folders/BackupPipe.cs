@@ -26,10 +26,10 @@ internal sealed class BackupPipe : IDisposable
             return null;
         if (descriptor is null && FileStatus.Of(to) is { IsStream: false })
             throw new StartRefusedException($"{to} is a disk. Give the name of a file or a pipe: --to FILE.");
-        if (to != Standard && PrivateFiles.IsForeign(to))
+        if (to != Standard && FileStatus.Of(to, followsLink: false)?.IsForeign() == true)
             throw new StartRefusedException($"{to} belongs to another user, who would get the data. If you want that: --to - > {to}");
         if (descriptor != "1")
-            return new(new FileStream(to, FileMode.Open, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0));
+            return new(SafePaths.Open(to, new() { Access = FileAccess.Write, Share = FileShare.ReadWrite, BufferSize = 0 }));
         if (!Console.IsOutputRedirected)
             throw new StartRefusedException("Standard output is a terminal. Send the backup to a program or a file: --to - | gzip > FILE");
         Console.SetOut(Console.Error);

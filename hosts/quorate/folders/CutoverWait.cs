@@ -11,10 +11,7 @@ internal sealed class CutoverWait(bool isSkipped)
 
     private static WallTime Now => new(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
 
-    public static Option<bool> Option() => new("--no-wait")
-    {
-        Description = "Do not wait, only say from when on the new servers may start.",
-    };
+    public static Option<bool> Option() => ValueOption.Flag("--no-wait", "Do not wait, only say from when on the new servers may start.");
 
     /// <summary>Waits. Commands write their folder afterwards, so that no server can start on it too early.</summary>
     public async Task Pass(Cutover cutover, CancellationToken cancel)

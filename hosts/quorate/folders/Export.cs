@@ -24,10 +24,8 @@ internal static class Export
         var logs = ValueOption.Journal();
         var wait = RunningMember.Wait();
         var noWait = CutoverWait.Option();
-        var stopWrites = new Option<bool>("--stop-writes")
-        {
-            Description = "First stop the running ensemble for good, so that no write can be missing. It then serves no clients.",
-        };
+        var stopWrites = ValueOption.Flag("--stop-writes",
+            "First stop the running ensemble for good, so that no write can be missing. It then serves no clients.");
         var command = new Command("export", """
             Writes the data of an ensemble as the data folder of a ZooKeeper server. ZooKeeper 3.5 to 3.9 starts on it.
 

@@ -44,11 +44,9 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
 
     private void Recover()
     {
-        var effects = new Effects();
         try
         {
-            _inspection.Begin(effects);
-            new DirectDisk(files).Run(effects, _inspection.Completed);
+            new DirectDisk(files).Run(_inspection.Begin, _inspection.Completed);
         }
         catch (BrokenInvariantException e)
         {
@@ -102,10 +100,8 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
 
     private List<SnapshotView> Snapshots(List<(DiskFile File, long Length)> found, SuperblockSlotReport? newest)
     {
-        var views = new List<SnapshotView>();
-        foreach (var (file, length) in found)
-            if (file.Kind == DiskFileKind.Snapshot)
-                views.Add(Snapshot(file, length, RoleOf(file.Number, newest)));
+        var views = found.FindAll(static it => it.File.Kind == DiskFileKind.Snapshot)
+            .ConvertAll(it => Snapshot(it.File, it.Length, RoleOf(it.File.Number, newest)));
         foreach (var pointer in newest?.Snapshots ?? [])
             if (!views.Exists(it => it.Number == pointer.Number))
                 _damage.Add(

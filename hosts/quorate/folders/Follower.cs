@@ -67,12 +67,10 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
 
     private void Import(string dataDir, string dataLogDir)
     {
-        using var folder = DataFolder.ForFollowing(dataDir, dataLogDir);
+        using var folder = new DataFolder(dataDir, dataLogDir, isImport: true);
         _takeover.BeginImport();
         var import = Read(_source, how with { Limits = _options.Limits, HeldBack = Raft.UncommittedImports });
-        var effects = new Effects();
-        _tail = import.BeginFollowing(NewFolder.Seed(), _options.Settings, effects);
-        NewFolder.Write(folder, effects, import.Completed);
+        NewFolder.Write(folder, first => _tail = import.BeginFollowing(NewFolder.Seed(), _options.Settings, first), import.Completed);
         if (!import.IsDurable)
             throw new StartRefusedException(import.Failure!);
     }

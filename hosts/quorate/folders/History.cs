@@ -59,9 +59,7 @@ internal static class History
                     $"{folder} holds no data of a Quorate server. Name the data folder of a member: --dir DIR.");
             var history = new ZnodeHistory(path);
             var inspection = new FolderInspection(history);
-            var effects = new Effects();
-            inspection.Begin(effects);
-            new DirectDisk(files).Run(effects, inspection.Completed);
+            new DirectDisk(files).Run(inspection.Begin, inspection.Completed);
             if (StoppedMember.LacksJournal(inspection, files.Found))
                 throw new StartRefusedException($"{folder} is not complete: {StoppedMember.NoJournal}");
             if (inspection.Refusal is not { } refusal)

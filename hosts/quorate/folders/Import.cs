@@ -9,7 +9,6 @@ namespace Quorate.Cli;
 internal static class Import
 {
     private const int Refused = 1;
-    private const int Failed = 2;
 
     public static Command Command()
     {
@@ -20,28 +19,14 @@ internal static class Import
                 """,
             Arity = ArgumentArity.OneOrMore,
         };
-        var logs = new Option<string?>("--dataLogDir")
-        {
-            Description = "ZooKeeper's dataLogDir, if SOURCE is a dataDir and the logs are elsewhere.",
-            HelpName = "DIR",
-        };
-        var to = new Option<string?>("--to")
-        {
-            Description = "The data folder to create. Default: ZooKeeper's dataDir, beside version-2, which is not changed.",
-            HelpName = "DATADIR",
-        };
-        var trustEmpty = new Option<bool>("--trust-empty")
-        {
-            Description = "Accept logs without a snapshot: the server was new when they started (ZooKeeper's snapshot.trust.empty).",
-        };
-        var trustSnapshot = new Option<bool>("--trust-snapshot")
-        {
-            Description = "Accept a snapshot without logs: nothing was written after the snapshot.",
-        };
-        var ignoreDigests = new Option<bool>("--ignore-digests")
-        {
-            Description = "Do not compare the tree with the digests ZooKeeper logged.",
-        };
+        var logs = ValueOption.Of<string?>("--dataLogDir", "DIR",
+            "ZooKeeper's dataLogDir, if SOURCE is a dataDir and the logs are elsewhere.");
+        var to = ValueOption.Of<string?>("--to", "DATADIR",
+            "The data folder to create. Default: ZooKeeper's dataDir, beside version-2, which is not changed.");
+        var trustEmpty = ValueOption.Flag("--trust-empty",
+            "Accept logs without a snapshot: the server was new when they started (ZooKeeper's snapshot.trust.empty).");
+        var trustSnapshot = ValueOption.Flag("--trust-snapshot", "Accept a snapshot without logs: nothing was written after the snapshot.");
+        var ignoreDigests = ValueOption.Flag("--ignore-digests", "Do not compare the tree with the digests ZooKeeper logged.");
         Option<bool> follow = new("--follow") { Description = "Import while ZooKeeper runs, follow its logs, and serve after a takeover." };
         Option<bool> takeOver = new("--take-over") { Description = "Tell the follower to take over as soon as ZooKeeper has ended." };
         Option<bool> dryRun = new("--dry-run") { Description = "Only say what would not work: settings, JVM options, ACLs and sizes." };
@@ -92,11 +77,9 @@ internal static class Import
             throw new StartRefusedException(refusal);
         var cutover = import.CutoverAt(wait.Began);
         await wait.Pass(cutover, cancel);
-        if (Write(import, cutover, folder) is { } failure)
-        {
-            await Console.Error.WriteLineAsync($"quorate: {failure} Nothing was imported; delete what was written to {folder.Path}.");
-            return Failed;
-        }
+        NewFolder.Write(folder, first => import.Begin(NewFolder.Seed(), cutover, first), import.Completed);
+        if (!import.IsDurable)
+            return NewFolder.Fail(folder, import.Failure, "imported");
         // If ZooKeeper runs here once more, no server may start without its writes.
         if (folder.Path == files.DataDir)
             new TakeoverFiles(folder.Path, folder.LogPath).Commit(import.Summary!.LastZxid);
@@ -137,14 +120,6 @@ internal static class Import
                 history == histories[newest] ? "newest" : "older", $"{history.Name}, epoch {history.Epoch}, last zxid {history.Last}");
         }
         return members[newest];
-    }
-
-    private static string? Write(FolderImport import, Cutover cutover, DataFolder folder)
-    {
-        var effects = new Effects();
-        import.Begin(NewFolder.Seed(), cutover, effects);
-        NewFolder.Write(folder, effects, import.Completed);
-        return import.IsDurable ? null : import.Failure ?? "The data folder could not be written.";
     }
 
     /// <summary>Prints what the operator should know about the data.</summary>

@@ -16,10 +16,7 @@ internal static class Inspect
         var logs = ValueOption.Journal();
         var json = new Option<bool>("--json") { Description = "Print JSON." };
         var tree = new Option<bool>("--tree") { Description = "Print every znode with its Stat." };
-        var records = new Option<bool>("--records")
-        {
-            Description = "Print every record of the journal, not just the last of each segment.",
-        };
+        var records = ValueOption.Flag("--records", "Print every record of the journal, not just the last of each segment.");
         var command = new Command("inspect", """
             Shows the content of a stopped server's data folder: superblock, tail mark, journal, snapshots, and the resulting state.
             Nothing is changed. If a part is damaged, the others are still shown. Of a backup file it shows the origin, the content, and

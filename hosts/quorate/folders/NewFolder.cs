@@ -7,14 +7,24 @@ namespace Quorate.Cli;
 /// <summary>Writes the first files of a data folder, for an import or a restore.</summary>
 internal static class NewFolder
 {
+    private const int Failed = 2;
+
     /// <summary>Returns the seed of the folder's secrets.</summary>
     public static ulong Seed() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
-    /// <summary>Performs disk requests, and those that their completions add.</summary>
-    public static void Write(DataFolder folder, Effects effects, Action<DiskTicket, DiskOutcome, Effects> completed)
+    /// <summary>Says that a command has not filled a folder. Returns the exit code.</summary>
+    public static int Fail(DataFolder folder, string? failure, string done)
+    {
+        Console.Error.WriteLine(
+            $"quorate: {failure ?? "The data folder could not be written."} Nothing was {done}; delete what was written to {folder.Path}.");
+        return Failed;
+    }
+
+    /// <summary>Performs the disk requests with which a job begins, and those that their completions add.</summary>
+    public static void Write(DataFolder folder, Action<Effects> begin, Action<DiskTicket, DiskOutcome, Effects> completed)
     {
         using var log = new ConsoleLog(LogFormats.Detect());
         using var disk = new DiskFiles(folder.Path, folder.LogPath, segmentBytes: 0, TimeSpan.MaxValue, log.CreateLogger(""));
-        new DirectDisk(disk).Run(effects, (ticket, outcome, _, next) => completed(ticket, outcome, next));
+        new DirectDisk(disk).Run(begin, (ticket, outcome, _, next) => completed(ticket, outcome, next));
     }
 }

@@ -8,20 +8,14 @@ namespace Quorate.Cli;
 /// <summary>quorate restore: creates a new data folder from a backup, for the start of a new ensemble.</summary>
 internal static class Restore
 {
-    private const int Failed = 2;
-
     public static Command Command()
     {
         var file = new Argument<string>("FILE") { Description = "A backup made by quorate snapshot, or - for standard input." };
         var to = ValueOption.To("DIR", "The data folder to create. It must not hold data of a server.");
-        var unconfirmed = new Option<bool>("--unconfirmed")
-        {
-            Description = "Accept a backup of a stopped member. Acknowledged writes that it lacks are lost.",
-        };
-        var keepSessions = new Option<bool>("--keep-sessions")
-        {
-            Description = "Keep the sessions of the backup. Clients then do not notice that later changes, locks included, are lost.",
-        };
+        var unconfirmed = ValueOption.Flag("--unconfirmed",
+            "Accept a backup of a stopped member. Acknowledged writes that it lacks are lost.");
+        var keepSessions = ValueOption.Flag("--keep-sessions",
+            "Keep the sessions of the backup. Clients then do not notice that later changes, locks included, are lost.");
         var noWait = CutoverWait.Option();
         var command = new Command("restore", """
             Creates a data folder from a backup, for a new ensemble. Servers of the former ensemble are not changed and cannot join.
@@ -62,22 +56,12 @@ internal static class Restore
             throw new StartRefusedException($"{file}: {restore.Refusal}");
         using var folder = DataFolder.ForRestore(to);
         await wait.Pass(cutover, cancel);
-        if (Write(restore, folder) is { } failure)
-        {
-            await Console.Error.WriteLineAsync($"quorate: {failure} Nothing was restored; delete what was written to {folder.Path}.");
-            return Failed;
-        }
+        NewFolder.Write(folder, restore.Begin, restore.Completed);
+        if (!restore.IsDurable)
+            return NewFolder.Fail(folder, restore.Failure, "restored");
         Print(summary, file, folder.Path);
         wait.Print(cutover, hasAllSessions: false);
         return 0;
-    }
-
-    private static string? Write(FolderRestore restore, DataFolder folder)
-    {
-        var effects = new Effects();
-        restore.Begin(effects);
-        NewFolder.Write(folder, effects, restore.Completed);
-        return restore.IsDurable ? null : restore.Failure ?? "The data folder could not be written.";
     }
 
     private static void Print(BackupSummary summary, string file, string to)

@@ -30,9 +30,8 @@ internal static class Snapshot
             To use the backup, run quorate restore. Exit code 0: done. 1: refused, nothing was written. 2: the file could not be written.
             """) { folder, dir, to, logs, wait, force };
         command.SetAction((parsed, cancel) => Run(
-            parsed.GetValue(dir) ?? parsed.GetValue(folder), parsed.GetValue(logs), parsed.GetRequiredValue(to),
-            TimeSpan.FromSeconds(parsed.GetValue(wait)),
-            parsed.GetValue(force), cancel));
+            MemberFolder.Either(parsed.GetValue(dir), parsed.GetValue(folder)), parsed.GetValue(logs), parsed.GetRequiredValue(to),
+            TimeSpan.FromSeconds(parsed.GetValue(wait)), parsed.GetValue(force), cancel));
         return command;
     }
 
@@ -81,10 +80,8 @@ internal static class Snapshot
     private static void OfStopped(string folder, string? logs, BackupFile file)
     {
         var inspection = StoppedMember.Read(folder, logs);
-        var effects = new Effects();
         var backup = new FolderBackup(inspection, new(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
-        backup.Begin(effects);
-        new DirectDisk(file).Run(effects, (ticket, outcome, _, next) => backup.Completed(ticket, outcome, next));
+        new DirectDisk(file).Run(backup.Begin, (ticket, outcome, _, next) => backup.Completed(ticket, outcome, next));
         if (!backup.IsFinished)
             throw new IOException(backup.Failure);
         file.WriteHeader(backup.Header);

@@ -25,9 +25,7 @@ internal static class StoppedMember
         if (found.Count == 0)
             throw new StartRefusedException($"{folder} holds no data of a Quorate server.");
         var inspection = new FolderInspection();
-        var effects = new Effects();
-        inspection.Begin(effects);
-        new DirectDisk(files).Run(effects, inspection.Completed);
+        new DirectDisk(files).Run(inspection.Begin, inspection.Completed);
         // No lock is held, since it would prevent a server from starting. So check that none has started.
         if (DataFolder.HolderOf(folder) is { } holder)
             throw new StartRefusedException($"{folder} is now in use by {holder}. Run the command again.");

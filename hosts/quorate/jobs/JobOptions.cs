@@ -46,7 +46,7 @@ internal sealed class JobOptions
             }
             catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException or Win32Exception)
             {
-                return Fail(e.Message);
+                return Fail(e.Reason());
             }
             // A shell ends its script after Ctrl-C only if the command has died of the signal.
             if (signals.Signal == Supervisor.Interrupt && code == InterruptSignal.Signalled + Supervisor.Interrupt

@@ -15,6 +15,11 @@ internal static class MemberFolder
     public static Option<string?> Option() =>
         new("--dir") { Description = $"The data folder of the server, or its zoo.cfg. {DefaultHelp}", HelpName = "PATH" };
 
+    /// <summary>Returns the place that the option or the argument names.</summary>
+    /// <exception cref="StartRefusedException">They name two.</exception>
+    public static string? Either(string? option, string? argument) => option is null || argument is null || option == argument
+        ? option ?? argument : throw new StartRefusedException($"Both {argument} and --dir {option} name the server. Leave one out.");
+
     /// <summary>Returns the data folder of a running server.</summary>
     /// <param name="place">The folder, a zoo.cfg, or a folder with a zoo.cfg; null for the default.</param>
     /// <exception cref="StartRefusedException">No server runs there, or it belongs to another user.</exception>
@@ -35,20 +40,23 @@ internal static class MemberFolder
             throw new StartRefusedException(
                 $"This user may not read {folder}. Run the command as the user of the server, as in: sudo -u USER quorate ...", e);
         }
-        throw new StartRefusedException(
-            $"No server runs on {folder}. Start it, or name the data folder or the zoo.cfg of a running one: --dir PATH.");
+        throw new StartRefusedException($"No server runs on {folder}. If that should be on a volume, check first that it is mounted. "
+            + "Start the server, or name the data folder or the zoo.cfg of a running one: --dir PATH.");
     }
 
     /// <summary>Returns the data folder of a server, and the folder of its journal if a zoo.cfg names it.</summary>
     /// <exception cref="StartRefusedException">The zoo.cfg cannot be read or trusted, or names no data folder.</exception>
     public static (string DataDir, string? DataLogDir) Find(string? place)
     {
+        if (place is "")
+            throw new StartRefusedException(CommandLines.EmptyArgument);
         var config = place is null || File.Exists(place) ? place : Path.Combine(place, ConfigName);
-        PrivateFiles.RefuseForeignLink(config);
+        SafePaths.RefusePlanted(config);
         var (data, journal) = place is null ? Default() : File.Exists(config) ? Read(config) : (place, null);
-        PrivateFiles.RefuseForeignLink(data);
-        return config == place || !PrivateFiles.IsForeign(config!, data) ? (data, journal) : throw new StartRefusedException(
-            $"{config} belongs to another user than its dataDir, {data}. If you mean that folder, name it instead.");
+        SafePaths.RefusePlanted(data);
+        return config == place || FileStatus.Of(config!, followsLink: false)?.IsForeign(data) != true ? (data, journal)
+            : throw new StartRefusedException(
+                $"{config} belongs to another user than its dataDir, {data}. If you mean that folder, name it instead.");
     }
 
     /// <summary>Whether a path is a configuration, for commands that also take a backup file.</summary>

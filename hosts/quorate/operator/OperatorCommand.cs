@@ -43,7 +43,7 @@ internal static class OperatorCommand
             using var interrupt = new InterruptSignal();
             try
             {
-                var place = parsed.GetValue(folder) ?? (takesPlace ? parsed.GetValue(config) : null);
+                var place = MemberFolder.Either(parsed.GetValue(folder), takesPlace ? parsed.GetValue(config) : null);
                 using var member = new RunningMember(MemberFolder.OfRunning(place), AnswerTimeout);
                 using var output = new DataOutput(parsed.GetValue(json));
                 return await run(member, parsed, output, interrupt.Token);
@@ -54,7 +54,7 @@ internal static class OperatorCommand
             }
             catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
             {
-                await Console.Error.WriteLineAsync($"quorate: {e.Message}");
+                await Console.Error.WriteLineAsync($"quorate: {e.Reason()}");
                 return e is StartRefusedException ? Unanswered : Refused;
             }
         });

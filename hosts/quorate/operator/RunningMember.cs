@@ -103,31 +103,20 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
         {
             using var late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             late.CancelAfter(waitMax > _waited.Elapsed ? waitMax - _waited.Elapsed : TimeSpan.Zero);
-            string? line;
             try
             {
-                line = await reader.ReadLineAsync(late.Token);
+                _lastStatus = await Line(reader, late.Token);
             }
             catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
             {
                 throw new StartRefusedException(TimeoutText());
             }
-            catch (IOException)
+            catch (StartRefusedException e)
             {
-                line = null;
+                throw new StartRefusedException($"The server has not made the backup: {e.Message}", e);
             }
-            switch (line?.Split(' ', 3))
-            {
-                case [Ready, var snapshot, var header]:
-                    return new(ulong.Parse(snapshot, CultureInfo.InvariantCulture), Convert.FromBase64String(header));
-                case ["failed", ..]:
-                    throw new StartRefusedException($"The server refused the backup: {line[Failed.Length..]}");
-                case null:
-                    throw new StartRefusedException("The server stopped before the backup was complete.");
-                default:
-                    _lastStatus = line!;
-                    break;
-            }
+            if (_lastStatus.Split(' ', 3) is [Ready, var snapshot, var header])
+                return new(ulong.Parse(snapshot, CultureInfo.InvariantCulture), Convert.FromBase64String(header));
         }
     }
 
@@ -198,6 +187,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     {
         while (true)
         {
+            SafePaths.RefusePlanted(_path.Path);
             var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
             try
             {

@@ -27,29 +27,18 @@ internal static class WitnessCommand
             {
                 if (!OperatingSystem.IsLinux())
                     throw new IOException("It needs Linux. Elsewhere, sessions end by their timeout.");
-                var witness = new SessionWitness(parsed.GetValue(folder)!, session.OptionsOf(parsed), session.IdentitiesOf(parsed), Log);
-                Log($"Watching the session files in {parsed.GetValue(folder)}.");
+                var witness = new SessionWitness(
+                    parsed.GetValue(folder)!, session.OptionsOf(parsed), session.IdentitiesOf(parsed), Console.WriteLine);
+                Console.WriteLine($"Watching the session files in {parsed.GetValue(folder)}.");
                 witness.Run(interrupt.Token);
                 return 0;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or StartRefusedException)
             {
-                Console.Error.WriteLine($"quorate: The witness of {parsed.GetValue(folder)} cannot start. {e.Message}");
+                Console.Error.WriteLine($"quorate: The witness of {parsed.GetValue(folder)} cannot start. {e.Reason()}");
                 return 1;
             }
         });
         return command;
-    }
-
-    private static void Log(string line)
-    {
-        try
-        {
-            Console.WriteLine(line);
-        }
-        catch (IOException)
-        {
-            // A full disk ends processes, so the witness is needed then.
-        }
     }
 }

@@ -67,7 +67,7 @@ internal static class Ensemble
     /// <summary>Returns the members in the folder, or creates new ones.</summary>
     private static List<LocalMember> Members(string folder, int? count, int? port)
     {
-        PrivateFiles.RefuseForeignLink(folder);
+        SafePaths.RefusePlanted(folder);
         var found = LocalMember.Found(folder);
         if (found.Count > 0)
             return (count ?? found.Count) == found.Count && port is null ? found : throw new StartRefusedException(

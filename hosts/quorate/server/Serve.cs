@@ -118,7 +118,7 @@ internal static class Serve
 
     private static IConfigurationSection ReadSettings(string path)
     {
-        if (PrivateFiles.IsForeign(path, FileStatus.Of(path, followsLink: false) is { IsRegular: true } ? "." : null))
+        if (FileStatus.Of(path, followsLink: false) is { } file && file.IsForeign(file.IsRegular ? "." : null))
             throw new StartRefusedException($"{path} belongs to another user, who could change every setting. Work in another folder.");
         try
         {

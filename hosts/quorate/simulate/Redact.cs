@@ -43,7 +43,7 @@ internal static class Redact
     {
         if (File.Exists(path))
             throw new StartRefusedException($"{path} exists. Delete it, or choose another folder.");
-        var file = new FileStream(path, PrivateFiles.Options(FileMode.CreateNew, FileShare.None));
+        var file = PrivateFiles.Open(path, FileMode.CreateNew, FileShare.None);
         try
         {
             using var copy = new RedactedWriter(file, member.Id);
@@ -51,7 +51,7 @@ internal static class Redact
         }
         catch
         {
-            File.Delete(path);
+            SafePaths.Delete(path);
             throw;
         }
         Console.WriteLine($"Copied without passwords and data to {path}");

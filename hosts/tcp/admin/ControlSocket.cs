@@ -43,10 +43,9 @@ internal sealed class ControlSocket : IDisposable
     {
         (_path, _backups, _queries, _clients, _log) = (place, backups, queries, clients, log);
         // The folder is locked by this process, so a socket file in it is a leftover.
-        File.Delete(place.Path);
+        SafePaths.Delete(place.Path);
         _socket.Bind(place.Endpoint);
-        if (!OperatingSystem.IsWindows())
-            File.SetUnixFileMode(place.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        PrivateFiles.Restrict(place.Path);
         FolderAccess.Inherit(place.Path);
         _socket.Listen(Backlog);
         _ = Accept();
@@ -119,37 +118,16 @@ internal sealed class ControlSocket : IDisposable
                 case ["backup"]:
                     await Backup(stream, reader, over);
                     break;
-                case ["status"]:
-                    await Send(stream, JsonSerializer.Serialize(await _queries.Status(), ControlJson.Default.ServerStatus), over);
-                    break;
                 case ["top"]:
                     await _queries.Watch(
                         sample => Send(stream, JsonSerializer.Serialize(sample, ControlJson.Default.TrafficSample), over), over);
-                    break;
-                case ["move", var id] when byte.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var to):
-                    _queries.MoveLeadership(to);
-                    await Send(stream, "ready", over);
-                    break;
-                case ["probe", var id, var address] when byte.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var of):
-                    await Send(stream, await _queries.Probe(new(of), address) ?? "ready", over);
-                    break;
-                case ["stop-writes"]:
-                    await Send(stream, await _queries.StopWrites() ? "ready" : "pending", over);
-                    break;
-                case ["commit-upgrade"]:
-                    _queries.CommitUpgrade();
-                    await Send(stream, "ready", over);
-                    break;
-                case ["log-level", var name] when LogThreshold.TrySet(name):
-                    await Send(stream, "ready", over);
                     break;
                 case ["client"]:
                     await Send(stream, "ready", over);
                     await ServeClient(caller);
                     break;
-                default:
-                    await Send(
-                        stream, "failed The server does not know this request. Use the quorate command of the same version.", over);
+                case var words:
+                    await Send(stream, await Reply(words), over);
                     break;
             }
         }
@@ -157,6 +135,24 @@ internal sealed class ControlSocket : IDisposable
         {
             // The client has disconnected, or the server stops.
         }
+    }
+
+    /// <summary>Carries out a request that has a single reply.</summary>
+    private async Task<string> Reply(string[]? words) => words switch
+    {
+        ["status"] => JsonSerializer.Serialize(await _queries.Status(), ControlJson.Default.ServerStatus),
+        ["move", var id] when byte.TryParse(id, out var to) => Request(OperatorRequest.MoveLeadership, to),
+        ["probe", var id, var address] when byte.TryParse(id, out var of) => await _queries.Probe(new(of), address) ?? "ready",
+        ["stop-writes"] => await _queries.StopWrites() ? "ready" : "pending",
+        ["commit-upgrade"] => Request(OperatorRequest.CommitUpgrade),
+        ["log-level", var name] when LogThreshold.TrySet(name) => "ready",
+        _ => "failed The server does not know this request. Use the quorate command of the same version.",
+    };
+
+    private string Request(OperatorRequest request, params ReadOnlySpan<byte> bytes)
+    {
+        _clients.Mailbox.PutUrgent(QueuedInput.Of(request, bytes));
+        return "ready";
     }
 
     /// <summary>Serves the connection as one of a ZooKeeper client, until it ends.</summary>

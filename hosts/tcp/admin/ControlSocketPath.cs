@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
@@ -37,9 +36,7 @@ internal sealed class ControlSocketPath : IDisposable
         if (!OperatingSystem.IsLinux())
             return null;
         var handle = FileSync.OpenFolder(folder);
-        return new(
-            path, new(System.IO.Path.Combine("/proc/self/fd", handle.DangerousGetHandle().ToString(CultureInfo.InvariantCulture), Name)),
-            handle);
+        return new(path, new($"{SafePaths.NameOf(handle)}/{Name}"), handle);
     }
 
     /// <summary>Returns the message for a path that is too long.</summary>

@@ -85,7 +85,7 @@ internal sealed record ConfigValue(string Key, string Value, string Origin)
     public static byte[] ReadBytes(string path) =>
         FileStatus.Of(path) is { IsRegular: false, IsFolder: false } ? throw new IOException("It is a pipe or a device.")
         : new FileInfo(path) is { Exists: true, Length: > 64 << 20 } ? throw new IOException("It is larger than 64 MiB.")
-        : File.ReadAllBytes(path);
+        : SafePaths.ReadAll(path);
 
     /// <inheritdoc cref="ReadBytes"/>
     public static string ReadText(string path)

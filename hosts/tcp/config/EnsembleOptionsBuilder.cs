@@ -55,6 +55,7 @@ internal sealed class EnsembleOptionsBuilder
     /// <param name="note">Receives notes about the configuration.</param>
     public void Resolve(string dataDir, Action<LogLevel, string> note)
     {
+        SecretText();   // also for a single server, whose operator would otherwise see the mistake only when it grows
         if (_lines.Count == 0)
         {
             if (IsObserver == true)
@@ -166,7 +167,7 @@ internal sealed class EnsembleOptionsBuilder
     {
         var path = Path.Combine(dataDir, MyId);
         var which = $"the id of this server, the N of its own server.N line, as in: echo N > {path}";
-        PrivateFiles.RefuseForeignLink(path);
+        SafePaths.RefusePlanted(path);
         string text;
         try
         {

@@ -8,8 +8,8 @@ namespace Quorate.Hosts.Tcp;
 /// server runs.
 /// </summary>
 /// <remarks>
-/// The lock is a file lock of the system on an empty file, so it ends with the process in any case. The process id is in a second file,
-/// because some systems do not allow others to read a locked file.
+/// The system holds the locks, so they end with the process in any case. One is on an empty file, which other machines see on NFS, and on
+/// Linux one is on the folder. The process id is in a second file, because some systems do not allow others to read a locked file.
 /// </remarks>
 internal sealed class DataFolder : IDisposable
 {
@@ -18,52 +18,41 @@ internal sealed class DataFolder : IDisposable
     private const string ZooKeeperName = "version-2";
 
     // The HResult that .NET returns for a file locked by another process.
-    private const int HeldOnLinux = 11;
     private const int HeldOnMac = 35;
     private const int HeldOnWindows = unchecked((int)0x80070020);
 
     /// <summary>The beginnings of the names that a server chooses. Others, such as myid, may be links of the operator.</summary>
     private static readonly string[] OwnNames =
-        [LockName, "quorate.journal-", "superblock", "tailmark", "journal-", "snapshot-", "set-aside", "recording"];
+        [LockName, "quorate.journal-", "quorate.following", "superblock", "tailmark", "journal-", "snapshot-", "set-aside", "recording"];
 
-    private readonly List<FileStream> _locks = [];
+    private readonly List<IDisposable> _locks = [];
 
     /// <summary>Opens and locks the folders.</summary>
     /// <param name="dataDir">The folder of the superblock and the snapshots; created if it does not exist.</param>
     /// <param name="dataLogDir">The folder of the journal; created if it does not exist.</param>
     /// <param name="config">The zoo.cfg of the server, if there is one. The import command in the error message refers to it.</param>
     /// <param name="isMember">Whether the server is a member of an ensemble. Data are imported at one member only.</param>
+    /// <param name="isImport">Whether a command fills the folders, beside ZooKeeper's files if there are any.</param>
     /// <exception cref="StartRefusedException">The folders cannot be used. The message says why and what to do.</exception>
-    public DataFolder(string dataDir, string dataLogDir, string? config = null, bool isMember = false)
-        : this(dataDir, dataLogDir, isImport: false, config, isMember)
-    {
-    }
-
-    private DataFolder(string dataDir, string dataLogDir, bool isImport, string? config, bool isMember)
+    public DataFolder(string dataDir, string dataLogDir, string? config = null, bool isMember = false, bool isImport = false)
     {
         Path = System.IO.Path.GetFullPath(dataDir);
         LogPath = System.IO.Path.GetFullPath(dataLogDir);
         try
         {
-            Make(Path, "dataDir");
-            Make(LogPath, "dataLogDir");
-            FolderAccess.Check(Path, "dataDir");
-            FolderAccess.Check(LogPath, "dataLogDir");
-            if (!isImport)
+            (string Path, string Key)[] folders = LogPath == Path ? [(Path, "dataDir")] : [(Path, "dataDir"), (LogPath, "dataLogDir")];
+            foreach (var (path, key) in folders)
             {
-                RefuseZooKeeper(Path, config, isMember);
-                RefuseZooKeeper(LogPath, config, isMember);
+                Make(path, key);
+                FolderAccess.Check(path, key);
             }
-            Lock(Path, "dataDir");
-            if (LogPath != Path)
-                Lock(LogPath, "dataLogDir");
+            foreach (var (path, _) in isImport ? [] : folders)
+                RefuseZooKeeper(path, config, isMember);
+            foreach (var (path, key) in folders)
+                Lock(path, key);
             if (!isImport)
                 JournalLocation.CheckAndRemember(Path, LogPath);
-            var notes = new[]
-            {
-                PrivateFiles.Tighten(Path, "dataDir"), LogPath == Path ? null : PrivateFiles.Tighten(LogPath, "dataLogDir"),
-            };
-            Notes = [.. notes.OfType<ConfigNote>()];
+            Notes = [.. folders.Select(static it => PrivateFiles.Tighten(it.Path, it.Key)).OfType<ConfigNote>()];
         }
         catch
         {
@@ -83,15 +72,10 @@ internal sealed class DataFolder : IDisposable
     /// <exception cref="StartRefusedException">The folder cannot be used. The message says why and what to do.</exception>
     public static DataFolder ForRestore(string dataDir) => Fresh(dataDir, source: null, "restore");
 
-    /// <summary>Opens and locks the folders of a ZooKeeper server, for a member that follows it.</summary>
-    /// <exception cref="StartRefusedException">The folders cannot be used. The message says why and what to do.</exception>
-    internal static DataFolder ForFollowing(string dataDir, string dataLogDir) =>
-        new(dataDir, dataLogDir, isImport: true, config: null, isMember: false);
-
     private static DataFolder Fresh(string dataDir, string? source, string verb)
     {
         RefuseAsOutput(dataDir);
-        var folder = new DataFolder(dataDir, dataDir, isImport: true, config: null, isMember: false);
+        var folder = new DataFolder(dataDir, dataDir, isImport: true);
         try
         {
             folder.RefuseNonEmpty(verb);
@@ -113,13 +97,15 @@ internal sealed class DataFolder : IDisposable
         try
         {
             // Use a shared lock, so that two processes that only check do not conflict.
+            if (OperatingSystem.IsLinux() && Directory.Exists(folder))
+                new FolderLock(folder, isShared: true).Dispose();
             if (File.Exists(file) && FileStatus.Of(file) is not { IsRegular: false })   // a pipe would block
                 new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.Read).Dispose();
             return null;
         }
-        catch (IOException)
+        catch (IOException e)
         {
-            return Holder(System.IO.Path.Combine(folder, HolderName)) is { } process ? $"process {process}" : "another process";
+            return IsHeld(e) ? Holder(folder) : null;
         }
     }
 
@@ -127,6 +113,11 @@ internal sealed class DataFolder : IDisposable
     public string Path { get; }
 
     public string LogPath { get; }
+
+    /// <summary>Says which folder is no longer at its path, where the server creates its files; null if both are.</summary>
+    public string? FindLost() => _locks.ToArray().OfType<FolderLock>().FirstOrDefault(static it => it.IsLost)?.Path is { } path
+        ? $"{path} is no longer the folder that the server has opened: it was unmounted, moved or deleted. Mount it again or move it back."
+        : null;
 
     /// <summary>Notes about the folders, such as permissions that were too wide.</summary>
     public IReadOnlyList<ConfigNote> Notes { get; } = [];
@@ -141,7 +132,7 @@ internal sealed class DataFolder : IDisposable
 
     private static void Make(string path, string key)
     {
-        PrivateFiles.RefuseForeignLink(path);
+        SafePaths.RefusePlanted(path);
         try
         {
             FileSync.CreateFolder(path);
@@ -200,14 +191,16 @@ internal sealed class DataFolder : IDisposable
 
     private void Lock(string folder, string key)
     {
-        var holder = System.IO.Path.Combine(folder, HolderName);
         try
         {
             RefuseLinks(folder);
-            _locks.Add(new(System.IO.Path.Combine(folder, LockName), PrivateFiles.Options(FileMode.OpenOrCreate, FileShare.None)));
-            using var file = PrivateFiles.Replace(holder, FileShare.Read);
-            FolderAccess.Inherit(_locks[^1].Name);
-            FolderAccess.Inherit(holder);
+            var lockFile = System.IO.Path.Combine(folder, LockName);
+            if (OperatingSystem.IsLinux())
+                _locks.Add(new FolderLock(folder, isShared: false));
+            _locks.Add(PrivateFiles.Open(lockFile, FileMode.OpenOrCreate, FileShare.None));
+            FolderAccess.Inherit(lockFile);
+            using var file = PrivateFiles.Replace(System.IO.Path.Combine(folder, HolderName), FileShare.Read);
+            FolderAccess.Inherit(file.Name);
             file.Write(Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture)));
         }
         catch (UnauthorizedAccessException e)
@@ -219,9 +212,7 @@ internal sealed class DataFolder : IDisposable
             throw new StartRefusedException(
                 !IsHeld(e) ? $"{key}={folder} cannot be written: {e.Message} Check the device and the system log: "
                     + "a file system that lost writes stays read-only until it is mounted again."
-                : Holder(holder) is { } other
-                    ? $"{key}={folder} is in use by another server, process {other}. Stop that server, or choose another folder."
-                    : $"{key}={folder} is in use by another server. Stop that server, or choose another folder.", e);
+                : $"{key}={folder} is in use by another server, {Holder(folder)}. Stop that server, or choose another folder.", e);
         }
     }
 
@@ -247,19 +238,19 @@ internal sealed class DataFolder : IDisposable
                 throw new StartRefusedException($"{output} is reserved for the server on {folder}. Choose another folder.");
     }
 
-    private static bool IsHeld(IOException e) => e.HResult is HeldOnLinux or HeldOnMac or HeldOnWindows;
+    private static bool IsHeld(IOException e) => e.HResult is FolderLock.Held or HeldOnMac or HeldOnWindows;
 
-    /// <summary>Returns the process that holds a lock; null if it is unknown.</summary>
-    private static string? Holder(string path)
+    /// <summary>Describes the process that has locked a folder.</summary>
+    private static string Holder(string folder)
     {
         try
         {
             // The content of another file must not be shown.
-            return new FileInfo(path) is { LinkTarget: null, Length: > 0 and <= 10 } ? File.ReadAllText(path) : null;
+            return $"process {uint.Parse(ConfigValue.ReadBytes(System.IO.Path.Combine(folder, HolderName)), CultureInfo.InvariantCulture)}";
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or OverflowException)
         {
-            return null;
+            return "an unknown process";
         }
     }
 }

@@ -10,9 +10,11 @@ internal sealed class DirectDisk(IDisk disk)
 {
     private readonly Arena _listing = new();
 
-    /// <summary>Executes the requests, and those that the completions add, until none are left.</summary>
-    public void Run(Effects effects, DiskCompletion completed)
+    /// <summary>Executes the requests with which a job begins, and those that the completions add, until none are left.</summary>
+    public void Run(Action<Effects> begin, DiskCompletion completed)
     {
+        var effects = new Effects();
+        begin(effects);
         for (var next = new Effects(); effects.Count > 0; (effects, next) = (next, effects))
         {
             for (var i = 0; i < effects.Count; i++)
@@ -23,36 +25,19 @@ internal sealed class DirectDisk(IDisk disk)
 
     private void Perform(in Effect request, ReadOnlySpan<byte> bytes, DiskCompletion completed, Effects next)
     {
-        var file = request.Place.File;
-        switch (request.Kind)
+        var (file, offset, found) = (request.Place.File, request.Place.Offset, 0);
+        var buffer = ArrayPool<byte>.Shared.Rent(request.Kind == EffectKind.DiskRead ? request.Place.Length : 0);
+        _listing.Clear();
+        var outcome = request.Kind switch
         {
-            case EffectKind.DiskWrite:
-                completed(request.Ticket, disk.Write(file, request.Place.Offset, [bytes.ToArray()]), [], next);
-                break;
-            case EffectKind.DiskRead:
-                Read(request, completed, next);
-                break;
-            case EffectKind.DiskFlush:
-                completed(request.Ticket, disk.Flush(file), [], next);
-                break;
-            case EffectKind.DiskDrop:
-                completed(request.Ticket, disk.Drop(file), [], next);
-                break;
-            case EffectKind.DiskList:
-                _listing.Clear();
-                completed(request.Ticket, disk.List(_listing), _listing.Written, next);
-                break;
-            default:
-                Invariant.Broken($"{request.Kind} is not a disk request");
-                break;
-        }
-    }
-
-    private void Read(in Effect request, DiskCompletion completed, Effects next)
-    {
-        var buffer = ArrayPool<byte>.Shared.Rent(request.Place.Length);
-        var outcome = disk.Read(request.Place.File, request.Place.Offset, buffer.AsSpan(0, request.Place.Length), out var found);
-        completed(request.Ticket, outcome, buffer.AsSpan(0, found), next);
+            EffectKind.DiskWrite => disk.Write(file, offset, [bytes.ToArray()]),
+            EffectKind.DiskRead => disk.Read(file, offset, buffer.AsSpan(0, request.Place.Length), out found),
+            EffectKind.DiskFlush => disk.Flush(file),
+            EffectKind.DiskDrop => disk.Drop(file),
+            EffectKind.DiskList => disk.List(_listing),
+            _ => throw new ArgumentException($"{request.Kind} is not a disk request.", nameof(request)),
+        };
+        completed(request.Ticket, outcome, request.Kind == EffectKind.DiskList ? _listing.Written : buffer.AsSpan(0, found), next);
         ArrayPool<byte>.Shared.Return(buffer);
     }
 }

@@ -11,9 +11,13 @@ internal static class DiskErrors
     private const int WindowsHandleDiskFull = unchecked((int)0x80070027);
     // If the space for a new file cannot be reserved, .NET returns no error number, only this HResult and a text.
     private const int NothingToReserve = unchecked((int)0x80131620);
+    private const int StaleOnLinux = 116;
     private const int TooManyOpenFilesInAll = 23;
     private const int TooManyOpenFiles = 24;
     private const int WindowsTooManyOpenFiles = unchecked((int)0x80070004);
+
+    /// <summary>Creates the error for a path that leads to the wrong place. Without a number it would count as a full disk.</summary>
+    public static IOException WrongPlace(string message) => new(message, StaleOnLinux);
 
     /// <summary>Whether there was no space: on the device, in the user's quota, or below the limit for the size of a file.</summary>
     public static bool IsFull(Exception problem) => IsTooLarge(problem) || problem.HResult switch

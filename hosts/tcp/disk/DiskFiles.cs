@@ -44,6 +44,9 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     private Task _closed = Task.CompletedTask;   // completes when the handles of all deleted files are closed
     private bool _hasWritten;
 
+    /// <summary>The locked folders. No file is created while another folder is at their path: it would be missing after a mount.</summary>
+    public DataFolder? Folders { get; init; }
+
     public DiskOutcome Write(DiskFile file, long offset, IReadOnlyList<ReadOnlyMemory<byte>> buffers)
     {
         try
@@ -215,7 +218,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         var path = PathOf(file);
         try
         {
-            handle = WithDescriptor(path, static path => File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, Shared));
+            handle = WithDescriptor(path, static path => PrivateFiles.Open(path, FileMode.Open, Shared).SafeFileHandle);
         }
         catch (IOException e) when (e is FileNotFoundException || (e is DirectoryNotFoundException && file.IsSetAside))
         {
@@ -231,16 +234,17 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
 
     private SafeFileHandle Create(DiskFile file)
     {
+        if (Folders?.FindLost() is { } problem)
+            throw DiskErrors.WrongPlace(problem);
         _closed.Wait();   // the file may need the space of deleted ones
         if (file.Kind == DiskFileKind.Journal)
             ReleaseReserved();
         if (file.IsSetAside)
             WithDescriptor(FolderOf(file), FileSync.CreateFolder);
         var reserved = file.Kind == DiskFileKind.Journal ? segmentBytes : 0;
-        var handle = WithDescriptor(
-            PathOf(file), path => new FileStream(path, PrivateFiles.Options(FileMode.CreateNew, Shared, reserved)).SafeFileHandle);
+        var handle = WithDescriptor(PathOf(file), path => PrivateFiles.Open(path, FileMode.CreateNew, Shared, reserved).SafeFileHandle);
         _open[file] = handle;
-        FolderAccess.Inherit(PathOf(file));
+        WithDescriptor(PathOf(file), FolderAccess.Inherit);
         if (file.Kind == DiskFileKind.Journal)
             _padding = new(file, segmentBytes);
         WithDescriptor(FolderOf(file), FileSync.FlushFolder);
@@ -338,7 +342,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
             return;
         FileSync.Delete(path);
         if (!Directory.EnumerateFileSystemEntries(folder).Any())
-            Directory.Delete(folder);
+            SafePaths.InFolder(folder, Directory.Delete);
     }
 
     public static string PathOf(DiskFile file, string dataFolder, string logFolder) =>

@@ -9,13 +9,17 @@ internal readonly partial struct FileStatus
     /// <summary>The folder that stands for the working directory, and the flag that selects a link and not its target.</summary>
     public const int CurrentFolder = -100, OfLink = 0x100;
 
-    private const int BasicFields = 0x7ff, TypeShift = 12, Pipe = 1, CharacterDevice = 2, Folder = 4, Regular = 8, Socket = 12;
+    private const int BasicFields = 0x7ff, TypeShift = 12, Pipe = 1, CharacterDevice = 2, Folder = 4, Regular = 8, Link = 10, Socket = 12;
 
     [FieldOffset(16)] public readonly uint Links;
     [FieldOffset(20)] public readonly uint Owner;
     [FieldOffset(24)] public readonly uint Group;
     [FieldOffset(28)] private readonly ushort _mode;
+    [FieldOffset(32)] private readonly ulong _inode;
     [FieldOffset(48)] public readonly long Blocks;
+    [FieldOffset(136)] private readonly ulong _device;
+
+    public (ulong Device, ulong Inode) Identity => (_device, _inode);
 
     public UnixFileMode Mode => (UnixFileMode)(_mode & ((1 << TypeShift) - 1));
 
@@ -23,9 +27,14 @@ internal readonly partial struct FileStatus
 
     public bool IsRegular => _mode >> TypeShift == Regular;
 
+    public bool IsLink => _mode >> TypeShift == Link;
+
     public bool IsSocket => _mode >> TypeShift == Socket;
 
     public bool IsStream => _mode >> TypeShift is Pipe or CharacterDevice or Socket;
+
+    /// <summary>Whether the file belongs neither to this user, nor to root, nor to the owner of what it stands for.</summary>
+    public bool IsForeign(string? subject = null) => Owner > 0 && Owner != User() && (subject is null || Owner != Of(subject)?.Owner);
 
     /// <summary>The user of this process. Not supported on Windows.</summary>
     [LibraryImport("libc", EntryPoint = "geteuid")]

@@ -19,7 +19,7 @@ internal sealed class FlushFailedException(IOException problem) : IOException(pr
 internal static partial class FileSync
 {
     private const int Interrupted = 4;
-    private const int ReadOnly = 0;
+    private const int ReadOnly = 0, CloseOnExecOnLinux = 0x80000, PathOnlyOnLinux = 0x200000;
     private const int InvalidArgument = 22;
     private const int FullFlushOnMac = 51;
     private const int NotSupportedOnMac = 45;
@@ -56,11 +56,11 @@ internal static partial class FileSync
 
     /// <summary>Opens a folder, which .NET cannot do. Not supported on Windows.</summary>
     /// <exception cref="IOException">The folder cannot be opened.</exception>
-    public static SafeFileHandle OpenFolder(string path)
-    {
-        var folder = Open(path, ReadOnly);
-        return folder.IsInvalid ? throw Failure(path) : folder;
-    }
+    public static SafeFileHandle OpenFolder(string path) => Opened(path, OperatingSystem.IsLinux() ? CloseOnExecOnLinux : ReadOnly);
+
+    /// <summary>Opens a file or a folder only to refer to it, which needs no permission on it. Linux only.</summary>
+    /// <exception cref="IOException">It cannot be opened.</exception>
+    public static SafeFileHandle OpenPath(string path) => Opened(path, CloseOnExecOnLinux | PathOnlyOnLinux);
 
     /// <summary>
     /// Drops the cached data of a file, so that the next reads come from the device. After a failed flush, Linux keeps the data that it
@@ -96,7 +96,7 @@ internal static partial class FileSync
     {
         // Within a folder this is a single rename. Between file systems .NET would copy the file without a flush.
 #pragma warning disable RS0030
-        File.Move(from, to, replaces);
+        SafePaths.InFolder(to, name => File.Move(Path.Join(Path.GetDirectoryName(name), Path.GetFileName(from)), name, replaces));
 #pragma warning restore RS0030
         FlushFolder(Path.GetDirectoryName(to)!);
     }
@@ -105,7 +105,7 @@ internal static partial class FileSync
     /// <exception cref="IOException">The file still exists, or may reappear after a power failure.</exception>
     public static void Delete(string path)
     {
-        File.Delete(path);
+        SafePaths.Delete(path);
         FlushFolder(Path.GetDirectoryName(path)!);
     }
 
@@ -125,19 +125,18 @@ internal static partial class FileSync
         var draft = to + ".new";
         try
         {
-            using (var source = new FileStream(from, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete))
+            using (var source = SafePaths.OpenRead(from))
             using (var copy = PrivateFiles.Replace(draft, FileShare.Read))
             {
                 FolderAccess.Inherit(draft);
                 source.CopyTo(copy);
-                copy.Flush();
                 Flush(copy.SafeFileHandle, draft);
             }
             Rename(draft, to, replaces: true);
         }
         finally
         {
-            File.Delete(draft);
+            SafePaths.Delete(draft);
         }
     }
 
@@ -147,13 +146,11 @@ internal static partial class FileSync
     {
         if (Directory.Exists(path))
             return;
-        var parent = Path.GetDirectoryName(path);
-        if (parent is not null)
-            CreateFolder(parent);
-        PrivateFiles.CreateFolder(path);
+        var parent = Path.GetDirectoryName(path) ?? throw new DirectoryNotFoundException($"There is no drive {path}.");
+        CreateFolder(parent);
+        SafePaths.InFolder(path, PrivateFiles.CreateFolder);
         FolderAccess.Inherit(path);
-        if (parent is not null)
-            FlushFolder(parent);
+        FlushFolder(parent);
     }
 
     /// <summary>Writes a small text file, durably, with access for the owner only.</summary>
@@ -164,11 +161,12 @@ internal static partial class FileSync
         {
             FolderAccess.Inherit(path);
             file.Write(System.Text.Encoding.UTF8.GetBytes(text));
-            file.Flush();
             Flush(file.SafeFileHandle, path);
         }
         FlushFolder(Path.GetDirectoryName(path)!);
     }
+
+    private static SafeFileHandle Opened(string path, int flags) => Open(path, flags) is { IsInvalid: false } it ? it : throw Failure(path);
 
     private static void Wait(SafeFileHandle file, string path, bool isFolder)
     {

@@ -37,14 +37,17 @@ internal static partial class FolderAccess
 
     /// <summary>Gives a new file or folder to the group of its folder if that is a volume, and to its owner if root has made it.</summary>
     /// <remarks>It follows no link and skips hard links, which the owner of the folder could have planted for root.</remarks>
-    public static void Inherit(string path)
+    public static void Inherit(string path) =>
+        SafePaths.InFolder(path, entry => Inherit(entry, namedParent: Path.GetDirectoryName(Path.GetFullPath(path))!));
+
+    private static void Inherit(string path, string namedParent)
     {
-        var parent = Path.GetDirectoryName(Path.GetFullPath(path))!;
+        var parent = Path.GetDirectoryName(path)!;
         if (FileStatus.Of(parent) is not { } folder || FileStatus.Of(path, followsLink: false) is not { } own
             || own is not ({ IsFolder: true } or { IsRegular: true, Links: 1 } or { IsSocket: true, Links: 1 })
             || own.Owner != FileStatus.User())
             return;
-        var isHandedOver = own.Owner == Root && folder.Owner != Root && !IsPlanted(parent, folder.Owner);
+        var isHandedOver = own.Owner == Root && folder.Owner != Root && !IsPlanted(namedParent, folder.Owner);
         var isOfGroup = !own.IsSocket && IsOfGroup(parent);   // the next server makes its own socket
         if (isHandedOver || isOfGroup)
             _ = ChangeOwner(path, isHandedOver ? folder.Owner : Unchanged, folder.Group);

@@ -92,7 +92,7 @@ internal static class JournalLocation
     {
         try
         {
-            return File.ReadAllLines(path);
+            return ConfigValue.ReadText(path).Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
         }
         catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {

@@ -14,11 +14,12 @@ internal static class PrivateFiles
     private const UnixFileMode OwnersFolder = OwnersFile | UnixFileMode.UserExecute;
     private const UnixFileMode Others = (UnixFileMode)0b111_111, OutsideGroup = (UnixFileMode)0b111;
 
-    /// <summary>Returns options for a file that is private from its creation on.</summary>
+    /// <summary>Opens a file that is private from its creation on.</summary>
+    /// <param name="path">The path.</param>
     /// <param name="mode">Whether to create the file.</param>
     /// <param name="share">What other processes may do with the file while it is open.</param>
     /// <param name="reserved">The number of bytes to reserve.</param>
-    public static FileStreamOptions Options(FileMode mode, FileShare share, long reserved = 0)
+    public static FileStream Open(string path, FileMode mode, FileShare share, long reserved = 0)
     {
         var options = new FileStreamOptions
         {
@@ -28,9 +29,9 @@ internal static class PrivateFiles
             PreallocationSize = reserved,
             BufferSize = 0,
         };
-        if (!OperatingSystem.IsWindows())
+        if (!OperatingSystem.IsWindows() && mode != FileMode.Open)
             options.UnixCreateMode = OwnersFile;
-        return options;
+        return SafePaths.Open(path, options);
     }
 
     /// <summary>
@@ -40,8 +41,8 @@ internal static class PrivateFiles
     /// <exception cref="UnauthorizedAccessException">This user may not remove or create the file.</exception>
     public static FileStream Replace(string path, FileShare share)
     {
-        File.Delete(path);
-        return new(path, Options(FileMode.CreateNew, share));
+        SafePaths.Delete(path);
+        return Open(path, FileMode.CreateNew, share);
     }
 
     /// <summary>Writes the result of a command to a new private file, or to a device such as /dev/stdout.</summary>
@@ -67,38 +68,12 @@ internal static class PrivateFiles
             throw new StartRefusedException($"{path} is a pipe or a device, and not a file. Remove it.");
     }
 
-    /// <summary>Whether a file or a link belongs neither to this user, nor to root, nor to the owner of what it stands for.</summary>
-    public static bool IsForeign(string path, string? subject = null) =>
-        FileStatus.Of(path, followsLink: false)?.Owner is > 0 and var owner && owner != FileStatus.User()
-        && (subject is null || owner != FileStatus.Of(subject)?.Owner);
-
-    /// <summary>Throws if a path leads through a link that another user has made to what is not theirs.</summary>
-    /// <exception cref="StartRefusedException">There is such a link.</exception>
-    public static void RefuseForeignLink(string? path)
-    {
-        var names = new List<string>(OperatingSystem.IsLinux() && path is { Length: > 0 } ? Path.GetFullPath(path).Split('/') : []);
-        for (var (i, folder) = (0, "/"); i < names.Count; i++)
-        {
-            var next = Path.GetFullPath(Path.Join(folder, names[i]));
-            var target = new FileInfo(next).LinkTarget;
-            // In a user namespace, the links of the system seem to belong to nobody.
-            if (target is not null && folder is not ("/dev" or "/proc") && IsForeign(next, subject: next))
-                throw new StartRefusedException($"{next} is a link of another user to {target}. If you trust it, run: chown -h 0 {next}");
-            if (FileStatus.Of(next) is null)
-                return;   // it is missing, or links form a loop
-            names.InsertRange(i + 1, target?.Split('/') ?? []);
-            folder = target is null ? next : target[0] == '/' ? "/" : folder;
-        }
-    }
-
     /// <summary>Creates a private folder. Its parent must exist.</summary>
-    public static void CreateFolder(string path)
-    {
-        if (OperatingSystem.IsWindows())
-            Directory.CreateDirectory(path);
-        else
-            Directory.CreateDirectory(path, OwnersFolder);
-    }
+    public static void CreateFolder(string path) =>
+        _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, OwnersFolder);
+
+    /// <summary>Makes an existing file private.</summary>
+    public static void Restrict(string path) => _ = !OperatingSystem.IsWindows() && Tighten(path, Others | UnixFileMode.UserExecute);
 
     /// <summary>Removes the permissions of other users from a folder and its files. The group of a volume keeps them.</summary>
     /// <param name="folder">The folder. The permissions of a shared folder such as /tmp are kept, but not those of its files.</param>
@@ -152,10 +127,9 @@ internal static class PrivateFiles
     [UnsupportedOSPlatform("windows")]
     private static bool Tighten(string path, UnixFileMode others)
     {
-        var mode = File.GetUnixFileMode(path);
-        if ((mode & others) == 0)
+        if ((File.GetUnixFileMode(path) & others) == 0)
             return false;
-        File.SetUnixFileMode(path, mode & ~others);
+        SafePaths.At(path, file => File.SetUnixFileMode(file, File.GetUnixFileMode(file) & ~others));
         return true;
     }
 }

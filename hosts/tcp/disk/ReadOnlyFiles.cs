@@ -18,8 +18,7 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
     /// <summary>Opens a file.</summary>
     /// <exception cref="IOException">The file cannot be opened.</exception>
     /// <exception cref="UnauthorizedAccessException">Access to the file is denied.</exception>
-    public FileStream Open(DiskFile file) =>
-        new(DiskFiles.PathOf(file, dataFolder, _logFolder), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+    public FileStream Open(DiskFile file) => SafePaths.OpenRead(DiskFiles.PathOf(file, dataFolder, _logFolder));
 
     public DiskOutcome Read(DiskFile file, long offset, Span<byte> into, out int found)
     {
@@ -46,14 +45,6 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
         DiskFiles.Encode(Listing(DiskFiles.FoundWithSetAside), into);
         return DiskOutcome.Done;
     }
-
-    public DiskOutcome Write(DiskFile file, long offset, IReadOnlyList<ReadOnlyMemory<byte>> buffers) => DiskOutcome.Failed;
-
-    public DiskOutcome Flush(DiskFile file) => DiskOutcome.Failed;
-
-    public DiskOutcome Drop(DiskFile file) => DiskOutcome.Failed;
-
-    public DiskOutcome SetAside(DiskFile file) => DiskOutcome.Failed;
 
     public void Dispose()
     {

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Finds a running ZooKeeper process that uses a data folder. ZooKeeper itself does not lock its folders.</summary>
@@ -94,7 +92,6 @@ internal static class RunningZooKeeper
     private static string Canonical(string folder)
     {
         using var open = FileSync.OpenFolder(folder);
-        var own = string.Create(CultureInfo.InvariantCulture, $"/proc/self/fd/{open.DangerousGetHandle()}");
-        return new FileInfo(own).LinkTarget ?? folder;
+        return new FileInfo(SafePaths.NameOf(open)).LinkTarget ?? folder;
     }
 }

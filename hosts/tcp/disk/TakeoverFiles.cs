@@ -38,20 +38,20 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
             FileSync.Delete(Command);
             FileSync.WriteText(_following, "");
         }
-        File.WriteAllText(_following, "");   // in place: the file must never be missing
+        Note("");
         foreach (var (file, _) in found)
             FileSync.Delete(DiskFiles.PathOf(file, dataDir, dataLogDir));
     }
 
     /// <summary>Records that the follower has reached the end of ZooKeeper's logs.</summary>
-    public void NoteCaughtUp() => File.WriteAllText(_following, CaughtUp);
+    public void NoteCaughtUp() => Note(CaughtUp);
 
     /// <summary>Makes the folder the member's own. It must be durable, and the member must not have voted or served yet.</summary>
     public void Commit(Zxid last)
     {
         FileSync.WriteText(_taken, last.Value.ToString(CultureInfo.InvariantCulture));
         FileSync.Delete(_following);
-        File.Delete(Command);
+        SafePaths.Delete(Command);
     }
 
     /// <summary>Checks that ZooKeeper has nothing that the folder lacks. The server must hold its ports, so that this stays true.</summary>
@@ -68,4 +68,7 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
                 + "To keep ZooKeeper's data, move everything but myid and version-2 out of the folders of all members. "
                 + "To keep Quorate's and lose these writes, move version-2 away.");
     }
+
+    /// <summary>Writes in place, since the file must never be missing.</summary>
+    private void Note(string progress) => SafePaths.At(_following, file => File.WriteAllText(file, progress));
 }

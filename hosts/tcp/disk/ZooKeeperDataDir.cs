@@ -1,4 +1,3 @@
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A new dataDir for a ZooKeeper server, filled by an export.</summary>
@@ -35,7 +34,7 @@ internal sealed class ZooKeeperDataDir
         var part = Path.Combine(_snapshots, $"part.{export.SnapshotName}");
         try
         {
-            using (var file = new FileStream(part, PrivateFiles.Options(FileMode.CreateNew, FileShare.Read)).SafeFileHandle)
+            using (var file = PrivateFiles.Open(part, FileMode.CreateNew, FileShare.Read).SafeFileHandle)
             {
                 FolderAccess.Inherit(part);
                 var length = 0L;
@@ -50,7 +49,8 @@ internal sealed class ZooKeeperDataDir
         }
         catch (IOException)
         {
-            Directory.Delete(_snapshots, recursive: true);
+            Array.ForEach([part, Path.Combine(_snapshots, export.SnapshotName)], SafePaths.Delete);
+            SafePaths.InFolder(_snapshots, Directory.Delete);
             throw;
         }
     }

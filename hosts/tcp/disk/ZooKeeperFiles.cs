@@ -39,7 +39,9 @@ internal sealed class ZooKeeperFiles
     public static (string? DataDir, string? DataLogDir) Folders(string config)
     {
         var pairs = Pairs(config);
-        return (pairs.FindLast(static pair => pair.Key == "dataDir").Value, pairs.FindLast(static pair => pair.Key == "dataLogDir").Value);
+        return (Folder("dataDir"), Folder("dataLogDir"));
+
+        string? Folder(string key) => pairs.FindLast(pair => pair.Key == key).Value is { Length: > 0 } path ? path : null;
     }
 
     /// <summary>Reads the keys and values of a zoo.cfg.</summary>
@@ -80,8 +82,8 @@ internal sealed class ZooKeeperFiles
         var bytes = new byte[length];
         try
         {
-            using var log = File.OpenHandle(Path.Combine(_logs, name), share: FileShare.ReadWrite | FileShare.Delete);
-            return bytes.AsSpan(0, RandomAccess.Read(log, bytes, offset));
+            using var log = SafePaths.OpenRead(Path.Combine(_logs, name));
+            return bytes.AsSpan(0, RandomAccess.Read(log.SafeFileHandle, bytes, offset));
         }
         catch (FileNotFoundException)
         {
@@ -126,7 +128,7 @@ internal sealed class ZooKeeperFiles
     private static string Inside(string folder)
     {
         var inside = Path.Combine(Path.GetFullPath(folder), Version2);
-        PrivateFiles.RefuseForeignLink(inside);
+        SafePaths.RefusePlanted(inside);
         if (Directory.Exists(inside))
             return inside;
         throw new StartRefusedException(Path.GetFileName(Path.TrimEndingDirectorySeparator(folder)) == Version2
@@ -152,9 +154,9 @@ internal sealed class ZooKeeperFiles
         try
         {
             if (packing == SnapshotCompression.None)
-                return File.ReadAllBytes(path);
+                return SafePaths.ReadAll(path);
             using var unpacked = new MemoryStream();
-            using var packed = new GZipStream(File.OpenRead(path), CompressionMode.Decompress);
+            using var packed = new GZipStream(SafePaths.OpenRead(path), CompressionMode.Decompress);
             packed.CopyTo(unpacked);
             return unpacked.ToArray();
         }

@@ -17,7 +17,7 @@ internal sealed class RecordingFile : IDisposable
     public RecordingFile(string path)
     {
         Path = path;
-        _file = new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        _file = SafePaths.OpenRead(path);
         _input = new(_blocks = new(_file));
         try
         {
@@ -45,7 +45,7 @@ internal sealed class RecordingFile : IDisposable
 
     public static bool IsRecording(string path)
     {
-        using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        using var file = SafePaths.OpenRead(path);
         Span<byte> start = stackalloc byte[RecordingFormat.Magic.Length];
         return file.ReadAtLeast(start, start.Length, throwOnEndOfStream: false) == start.Length && RecordingHeader.IsRecording(start);
     }

@@ -48,7 +48,7 @@ internal sealed class RecordingRing(RecordingOptions options, ServerId member, u
         var header = new RecordingHeader(RecordingFormat.Build, member, run, _number + 1, continues && HasFile);
         CloseFile();
         var name = string.Create(CultureInfo.InvariantCulture, $"{_prefix}{++_number:D6}{RecordingFormat.Extension}");
-        _file = new(Path.Combine(options.Folder, name), PrivateFiles.Options(FileMode.CreateNew, FileShare.ReadWrite | FileShare.Delete));
+        _file = PrivateFiles.Open(Path.Combine(options.Folder, name), FileMode.CreateNew, FileShare.ReadWrite | FileShare.Delete);
         FolderAccess.Inherit(_file.Name);
         Append(header.ToBytes());
     }
@@ -119,7 +119,7 @@ internal sealed class RecordingRing(RecordingOptions options, ServerId member, u
         if (!_closed.TryDequeue(out var oldest, out _))
             return false;
         _closedBytes -= oldest.Bytes;
-        File.Delete(oldest.Path);
+        SafePaths.Delete(oldest.Path);
         return true;
     }
 }

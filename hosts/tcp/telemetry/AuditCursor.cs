@@ -35,7 +35,8 @@ internal sealed class AuditCursor : IDisposable
         {
             if (new FileInfo(path) is not { Exists: true, Length: Bytes })
                 FileSync.WriteText(path, new('\0', Bytes));
-            using var mapped = MemoryMappedFile.CreateFromFile(path, FileMode.Open);
+            using var mapped = MemoryMappedFile.CreateFromFile(PrivateFiles.Open(path, FileMode.Open, FileShare.Read), mapName: null,
+                Bytes, MemoryMappedFileAccess.ReadWrite, HandleInheritability.None, leaveOpen: false);
             _file = mapped.CreateViewAccessor();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -1,5 +1,4 @@
 using System.Formats.Asn1;
-using System.Globalization;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 
@@ -74,14 +73,8 @@ internal static class SubjectName
         var trail = value.TrimEnd(' ', '\r').Length;
         for (var i = 0; i < value.Length; i++)
         {
-            if (value[i] == '\0')
-            {
-                text.Append(CultureInfo.InvariantCulture, $"\\00");
-                continue;
-            }
-            if (i < lead || i >= trail || Escaped.Contains(value[i], StringComparison.Ordinal))
-                text.Append('\\');
-            text.Append(value[i]);
+            var isEscaped = i < lead || i >= trail || Escaped.Contains(value[i], StringComparison.Ordinal);
+            text.Append(value[i] == '\0' ? @"\00" : isEscaped ? $@"\{value[i]}" : $"{value[i]}");
         }
         return text.ToString();
     }

@@ -81,7 +81,7 @@ public sealed class HostileInputTests : IDisposable
 
     [Theory]
     [InlineData("quorate.lock"), InlineData("superblock"), InlineData("tailmark"), InlineData("set-aside")]
-    [InlineData("journal-0000000000000001"), InlineData("quorate.journal-id")]
+    [InlineData("journal-0000000000000001"), InlineData("quorate.journal-id"), InlineData("quorate.following")]
     public void A_link_in_the_place_of_a_file_of_the_server_is_refused(string name)
     {
         File.CreateSymbolicLink(_folder[name], _folder["victim"]);
@@ -210,13 +210,15 @@ public sealed class HostileInputTests : IDisposable
 
     [Theory]
     [InlineData("inspect ''", "An argument is empty"), InlineData("serve", "appsettings.json is malformed")]
-    public async Task A_mistake_of_the_operator_is_not_called_a_bug(string line, string words)
+    [InlineData("get /a --dir ''", "An argument is empty", 2), InlineData("get /a -s ''", "host:port/chroot.\n")]
+    [InlineData("snapshot a --dir b --to c", "Leave one out"), InlineData("get /a --dir . -s a:1", "exclude each other")]
+    public async Task A_mistake_of_the_operator_is_not_called_a_bug(string line, string words, int code = 1)
     {
         _folder.Write("appsettings.json", "{");
         using var shell = Shell($"cd {_folder.Path} && \"$@\" {line}");
         Assert.Contains(words, await shell.StandardError.ReadToEndAsync(Cancel), StringComparison.Ordinal);
         await shell.WaitForExitAsync(Cancel);
-        Assert.Equal(1, shell.ExitCode);
+        Assert.Equal(code, shell.ExitCode);
     }
 
     [Fact]
@@ -268,6 +270,9 @@ public sealed class HostileInputTests : IDisposable
             while (lines.Count < 100)
                 lines.Add((await log.ReadLineAsync(cancel))!);
             blocked = log;
+            // With lines in its queue, the thread of the log sleeps only while the pipe is full.
+            var threads = $"/proc/{await File.ReadAllTextAsync(_folder["data/quorate.pid"], cancel)}/task";
+            await Script.Run(new("sh", ["-c", $"until grep -qsF '(log) S' {threads}/*/stat; do sleep 0.01; done"]), cancel);
         }, async () => lines.AddRange((await blocked.ReadToEndAsync(cancel)).Split('\n')));
         var file = _folder.Write("log", "");
         foreach (var last in (string[])["/second", "/third"])
@@ -282,7 +287,7 @@ public sealed class HostileInputTests : IDisposable
         var created = lines.Select(static line => Regex.Match(line, @"znode=/n/(\d+) result=success")).Where(static it => it.Success)
             .Select(static it => it.Groups[1].Value).ToList();
         Assert.Distinct(created);
-        Assert.InRange(created.Count, 3000 - 40, 3000);   // the write that the kill has ended held 4 KiB
+        Assert.Equal(3000, created.Count);
         Assert.Contains(lines, static line => Regex.IsMatch(line, @"The audit log lacks up to 2\d\d\d lines"));
     }
 

@@ -25,6 +25,36 @@ public class DataFolderTests
     }
 
     [Fact]
+    public void A_folder_stays_locked_when_its_files_are_deleted()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux locks the folder itself");
+        using var folder = new TempFolder();
+        using (new DataFolder(folder["a"], folder["log"]))
+        {
+            Array.ForEach(Directory.GetFiles(folder.Path, "*", SearchOption.AllDirectories), File.Delete);
+            Assert.NotNull(DataFolder.HolderOf(folder["a"]));
+            foreach (var (data, log) in ((string, string)[])[("a", "a"), ("b", "log")])
+                Assert.Matches(
+                    "is in use", Assert.Throws<StartRefusedException>(() => new DataFolder(folder[data], folder[log])).Message);
+        }
+        Assert.Null(DataFolder.HolderOf(folder["a"]));
+    }
+
+    /// <summary>After umount -l, too, the path leads to an empty folder.</summary>
+    [Fact]
+    public void No_file_is_created_in_a_folder_that_has_taken_the_place_of_the_locked_one()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux locks the folder itself");
+        using var folder = new TempFolder();
+        using var data = new DataFolder(folder["a"], folder["a"]);
+        using var files = new DiskFiles(data.Path, data.LogPath, 0, TimeSpan.MaxValue, new LogLines()) { Folders = data };
+        Directory.Move(folder["a"], folder["b"]);
+        Directory.CreateDirectory(folder["a"]);
+        Assert.Equal(Kernel.DiskOutcome.Failed, files.Write(new(Kernel.DiskFileKind.Journal, 1), 0, [new byte[1]]));
+        Assert.Empty(Directory.GetFiles(folder["a"]));
+    }
+
+    [Fact]
     public void A_log_folder_is_locked_too()
     {
         using var folder = new TempFolder();

@@ -60,7 +60,7 @@ public sealed class PrivateFilesTests : IDisposable
     [Fact]
     public void A_file_stays_open_while_its_handle_is_used()
     {
-        var handle = new FileStream(_folder["file"], PrivateFiles.Options(FileMode.CreateNew, FileShare.ReadWrite)).SafeFileHandle;
+        var handle = PrivateFiles.Open(_folder["file"], FileMode.CreateNew, FileShare.ReadWrite).SafeFileHandle;
         GC.Collect();
         GC.WaitForPendingFinalizers();
         RandomAccess.Write(handle, "a"u8, 0);

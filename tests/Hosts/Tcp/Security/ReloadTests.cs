@@ -85,6 +85,10 @@ public sealed class ReloadTests : IDisposable
         $"the user {Environment.UserName} may read", Assert.Throws<StartRefusedException>(() => PeerSecrets.Read(_folder.Path)).Message,
         StringComparison.Ordinal);
 
+    [Fact]
+    public void A_single_server_refuses_a_secret_that_it_could_not_use() =>
+        Assert.Throws<StartRefusedException>(new ZooConfig().AddOption("quorate.peerSecretFile", _folder.Write("secret", "short")).Build);
+
     /// <summary>The member with the higher id connects, so each member has both roles.</summary>
     [Theory]
     [InlineData(Old, Old + "\n" + New, true)]

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
+using System.Text;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
@@ -6,6 +8,8 @@ namespace Quorate.Tests.Hosts;
 /// <summary>Data folders that belong to a group, as in Kubernetes, or to another user than the one who writes.</summary>
 public sealed class VolumeTests : IDisposable
 {
+    private const uint Exchange = 2;
+
     private readonly TempFolder _folder = new();
 
     public VolumeTests() => Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "only root can change owners");
@@ -98,12 +102,14 @@ public sealed class VolumeTests : IDisposable
         await Shell("mkdir private; install -d -o 1234 home; ln -s private planted; ln -s \"$PWD/home/../planted\" chain; "
             + "ln -s missing dangling; ln -s home theirs; ln -s ../private home/up; ln -s loop loop; "
             + "chown -h 1234 planted dangling theirs");
-        Assert.Equal(isAccepted, Record.Exception(() => PrivateFiles.RefuseForeignLink(_folder[path])) is null);
+        Assert.Equal(isAccepted, Record.Exception(() => SafePaths.RefusePlanted(_folder[path])) is null);
     }
 
     [Theory]
     [InlineData("serve planted/zoo.cfg", "planted is a link"), InlineData("serve --dataDir planted/data", "planted is a link")]
     [InlineData("export planted --to home/copy", "planted is a link"), InlineData("set /a --file planted/key", "planted is a link")]
+    [InlineData("serve --quorate.recordingBytes 20000000 --quorate.recordingDir planted", "planted is a link")]
+    [InlineData("serve --secureClientPort 1 --ssl.keyStore.location planted/key", "planted is a link")]
     [InlineData("snapshot home --to home/copy", "zoo.cfg belongs to another user than its dataDir")]
     public async Task A_command_follows_nothing_that_another_user_has_planted(string line, string refusal)
     {
@@ -112,12 +118,49 @@ public sealed class VolumeTests : IDisposable
         Assert.Equal("", await Shell("find private home -mindepth 1 ! -name zoo.cfg"));
     }
 
+    /// <summary>Another user exchanges a folder and a link all the time, so some exchanges fall between a check and the use.</summary>
+    [Fact]
+    public async Task A_link_that_is_planted_during_the_work_leads_to_no_file_of_others()
+    {
+        await Shell("mkdir private; echo secret > private/file; chmod 644 private/file; install -d -o 1234 home home/data; "
+            + "ln -s ../private home/link; chown -h 1234 home/link");
+        var (file, isOver, refused) = (_folder["home/data/file"], false, 0);
+        var attacker = Task.Run(() =>
+        {
+            while (!Volatile.Read(ref isOver))
+                Assert.Equal(0, Rename(0, Name("home/data"), 0, Name("home/link"), Exchange));
+        }, Cancel);
+        Action[] uses =
+        [
+            () => FileSync.WriteText(file, "own"), () => Assert.NotEqual("secret\n", ConfigValue.ReadText(file)),
+            () => PrivateFiles.Restrict(file), () => FolderAccess.Inherit(file), () => FileSync.Rename(file, file + "2", replaces: true),
+            () => FileSync.CreateFolder(_folder["home/data/folder"]),
+        ];
+        try
+        {
+            for (var i = 0; (i < 1500 || refused == 0) && !attacker.IsCompleted; i++)
+                if (Record.Exception(uses[i % uses.Length]) is { } refusal)
+                    refused += refusal is IOException ? 1 : throw refusal;
+        }
+        finally
+        {
+            Volatile.Write(ref isOver, true);
+        }
+        await attacker;
+        Assert.Equal("private/file 0 644\nsecret", await Shell("stat -c '%n %u %a' private/*; cat private/file"));
+
+        byte[] Name(string path) => Encoding.UTF8.GetBytes(_folder[path] + '\0');
+    }
+
     [Fact]
     public async Task A_server_takes_no_settings_that_another_user_has_put_into_its_working_folder()
     {
         await Shell("echo '{}' > appsettings.json; chown 1234 appsettings.json");
         Assert.Contains("appsettings.json belongs to another user", await Refusal("serve --tickTime x"), StringComparison.Ordinal);
     }
+
+    [DllImport("libc", EntryPoint = "renameat2")]
+    private static extern int Rename(int fromFolder, byte[] from, int toFolder, byte[] to, uint flags);
 
     private Task<string> Refusal(string line) => Shell($"! '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' {line} 2>&1");
 

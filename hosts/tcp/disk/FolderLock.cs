@@ -1,0 +1,41 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>A lock of Linux on a folder itself, which stays when somebody deletes the files in it.</summary>
+internal sealed partial class FolderLock : IDisposable
+{
+    /// <summary>The HResult for a lock of another process, also that of .NET for a file.</summary>
+    public const int Held = 11;
+
+    private const int Shared = 1, Exclusive = 2, NoWait = 4, Unlock = 8;
+
+    private readonly SafeFileHandle _folder;
+    private readonly (ulong, ulong)? _identity;
+
+    /// <exception cref="IOException">The folder cannot be opened, or another process has locked it.</exception>
+    public FolderLock(string path, bool isShared)
+    {
+        (Path, _folder, _identity) = (path, FileSync.OpenFolder(path), FileStatus.Of(path)?.Identity);
+        // Some file systems cannot lock folders.
+        if (Lock(_folder, (isShared ? Shared : Exclusive) | NoWait) == 0 || Marshal.GetLastPInvokeError() != Held)
+            return;
+        _folder.Dispose();
+        throw new IOException($"{path} is locked.", Held);
+    }
+
+    public string Path { get; }
+
+    /// <summary>Whether the path no longer leads to the locked folder.</summary>
+    public bool IsLost => FileStatus.Of(Path)?.Identity != _identity;
+
+    public void Dispose()
+    {
+        _ = Lock(_folder, Unlock);   // a child process has the descriptor, too, until its program begins
+        _folder.Dispose();
+    }
+
+    [LibraryImport("libc", EntryPoint = "flock", SetLastError = true)]
+    private static partial int Lock(SafeFileHandle folder, int operation);
+}

@@ -1,0 +1,92 @@
+using Microsoft.Win32.SafeHandles;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>Uses paths without following a link that another user has made to what is not theirs. It needs Linux to see that.</summary>
+/// <remarks>
+/// The owner of a folder can put a link there after any check. So a path is resolved and opened, and then the system says where the open
+/// file lies. A planted link, or a file in another place, causes an <see cref="IOException"/>.
+/// </remarks>
+internal static class SafePaths
+{
+    /// <summary>Checks a path long before its use, so that a command is refused before it has changed anything.</summary>
+    /// <exception cref="StartRefusedException">The path leads through a planted link.</exception>
+    public static void RefusePlanted(string? path) => _ = path is null or "" ? null : Resolve(path, why => new StartRefusedException(why));
+
+    /// <summary>Opens a file for reading. Others may change and delete it meanwhile.</summary>
+    public static FileStream OpenRead(string path) => Open(path, new() { Share = FileShare.ReadWrite | FileShare.Delete });
+
+    public static FileStream Open(string path, FileStreamOptions options)
+    {
+        var (expected, file) = (Resolve(path), new FileStream(path, options));
+        Confirm(file.SafeFileHandle, expected);
+        return file;
+    }
+
+    /// <summary>Reads a file or a pipe to its end.</summary>
+    public static byte[] ReadAll(string path)
+    {
+        using var file = OpenRead(path);
+        using var all = new MemoryStream(file.CanSeek ? (int)Math.Min(file.Length, Array.MaxLength) : 0);
+        file.CopyTo(all);
+        return all.Length == all.Capacity ? all.GetBuffer() : all.ToArray();
+    }
+
+    public static void Delete(string path) => InFolder(path, File.Delete);
+
+    /// <summary>Calls an action that follows no link at the end of a path, such as a deletion, with the folder held open.</summary>
+    public static void InFolder(string path, Action<string> act) =>
+        At(Path.GetDirectoryName(Path.GetFullPath(path)) ?? path, folder => act(Path.Join(folder, Path.GetFileName(path))));
+
+    /// <summary>Calls an action with a name for an existing file or folder that nobody can redirect.</summary>
+    public static void At(string path, Action<string> act)
+    {
+        var expected = Resolve(path);
+        using var handle = OperatingSystem.IsLinux() ? FileSync.OpenPath(path) : null;
+        var name = handle is not null && Confirm(handle, expected) ? NameOf(handle) : path;
+        try
+        {
+            act(name);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            var text = e.Message.Replace(name, path, StringComparison.Ordinal);
+            throw e is IOException ? new IOException(text, e.HResult) : new UnauthorizedAccessException(text, e);
+        }
+    }
+
+    /// <summary>Returns the path by which Linux reaches an open file. It is a link to the path of that file without links.</summary>
+    public static string NameOf(SafeFileHandle file) => $"/proc/self/fd/{file.DangerousGetHandle()}";
+
+    /// <summary>Closes a file and throws if it is not the expected one. Returns false if the system does not tell that.</summary>
+    private static bool Confirm(SafeFileHandle file, string expected)
+    {
+        if (FileStatus.Of(NameOf(file)) is null || new FileInfo(NameOf(file)).LinkTarget is not { } found)
+            return false;
+        // A pipe or a deleted file, as behind /dev/stdin, has no path.
+        if (found == expected || found == $"{expected} (deleted)" || expected.StartsWith("/proc/", StringComparison.Ordinal))
+            return true;
+        file.Dispose();
+        throw DiskErrors.WrongPlace($"{expected} was exchanged for {found} while it was being opened. Check who can write to its folders.");
+    }
+
+    /// <summary>Returns the path without links. What does not exist, or lies behind a loop of links, stays as it is.</summary>
+    private static string Resolve(string path, Func<string, Exception>? refusal = null, string? folder = null)
+    {
+        foreach (var name in !OperatingSystem.IsLinux() ? [] : (folder is null ? Path.GetFullPath(path) : path).Split('/'))
+        {
+            var next = Path.GetFullPath(Path.Join(folder ??= "/", name));
+            if (FileStatus.Of(next, followsLink: false) is { IsLink: true } link && new FileInfo(next).LinkTarget is { } target)
+            {
+                var end = FileStatus.Of(next) is null ? null : Resolve(target, refusal, target[0] == '/' ? "/" : folder);
+                var why = $"{next} is a link of another user to {target}. If you trust it, run: chown -h 0 {next}";
+                // In a user namespace, the links of the system seem to belong to nobody.
+                if (folder is not ("/dev" or "/proc") && link.IsForeign(end))
+                    throw refusal?.Invoke(why) ?? DiskErrors.WrongPlace(why);
+                next = end ?? next;
+            }
+            folder = next;
+        }
+        return folder ?? path;
+    }
+}
