@@ -38,6 +38,12 @@ internal static class Diagnosis
     public static string Refused(MemberStatus member, LinkFailure failure) =>
         $"Member {member.Id} is not connected, although a server runs at {failure.Address}: {failure.Why}. {failure.Remedy}";
 
+    /// <summary>Describes a member for which no attempt to connect has failed yet.</summary>
+    public static string Connecting(MemberStatus member, bool runs) => runs
+        ? $"Member {member.Id} runs, but has not connected yet. If that lasts, run quorate status on its machine."
+        : $"Member {member.Id} is not connected yet: the lookup of {member.PeerAddress} or the attempt to connect has not ended. "
+            + "Run quorate status again.";
+
     /// <summary>Describes a server that has connected under the id of a member, with another data folder and from elsewhere.</summary>
     public static string Misplaced(MemberStatus member, string from) =>
         $"The server that has connected from {from} claims to be member {member.Id}, but has another data folder and does not answer at "

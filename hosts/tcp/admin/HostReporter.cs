@@ -11,6 +11,8 @@ internal sealed class HostReporter(
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
+    private long _free;   // in whole MiB, when the folders could last be examined
+
     /// <summary>Parses the report of another member; null if there is none, or it is malformed.</summary>
     public static HostStatus? Parse(ReadOnlySpan<byte> report)
     {
@@ -27,17 +29,21 @@ internal sealed class HostReporter(
     /// <summary>Examines the disks, the certificates and the ports. It may block.</summary>
     public HostStatus Examine()
     {
+        if (folder.FindLost() is { } lost)
+            return new(_free, files.FirstExpiry, [$"{lost} Until then the server stops when it needs a new file. If the data are lost, "
+                + "restart this server before any other, and do what its log and quorate status say."]);
         try
         {
-            var free = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace);
+            _free = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace) / MiB * MiB;
             var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
-            var unusable = ports.Select(static port => port.Problem).Prepend(FolderProblem()).OfType<string>();
-            return new(free / MiB * MiB, files.FirstExpiry, [.. unusable, .. links?.Problems ?? [], .. setAside, .. files.Warnings()],
+            var unusable = ports.Select(static port => port.Problem).Prepend(FolderProblem()).Append(links?.CertificateProblem);
+            return new(_free, files.FirstExpiry,
+                [.. unusable.OfType<string>(), .. links?.Problems ?? [], .. setAside, .. files.Warnings()],
                 options.Settings.Priority, SharedSettings.Of(options, files.Values), listeners.BoundClients);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return new(0, files.FirstExpiry, [$"The data folder cannot be examined: {e.Message} Check that it exists, and its device."]);
+            return new(_free, files.FirstExpiry, [$"The data folder cannot be examined: {e.Message} Check its device and permissions."]);
         }
     }
 

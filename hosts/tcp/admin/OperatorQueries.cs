@@ -27,10 +27,7 @@ internal sealed class OperatorQueries(
 
     /// <summary>Returns why no server with an id can be reached at a peer address; null if one can.</summary>
     public async Task<string?> Probe(ServerId id, string address) =>
-        links is not null && PeerAddress.TryParse(address, out var parsed) ? await links.Probe(id, parsed) : "that is no peer address";
-
-    /// <summary>Requests a transfer of leadership; 0 for the most advanced member.</summary>
-    public void MoveLeadership(byte to) => mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.MoveLeadership, bytes: [to]));
+        links is not null && PeerAddress.TryParse(address, out var it) ? (await links.Probe(id, it))?.Why : "that is no peer address";
 
     /// <summary>Requests the end of all writes. Returns whether this member has applied it.</summary>
     public Task<bool> StopWrites()
@@ -38,9 +35,6 @@ internal sealed class OperatorQueries(
         mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.StopWrites));
         return queries.Ask(static server => server.WritesAreStopped);
     }
-
-    /// <summary>Requests the commit of an upgrade. The server decides by the answers to the last <see cref="Status"/>.</summary>
-    public void CommitUpgrade() => mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.CommitUpgrade));
 
     /// <summary>Reports the requests of the clients regularly, until it is cancelled.</summary>
     public async Task Watch(Func<TrafficSample, Task> report, CancellationToken cancel)
@@ -107,14 +101,20 @@ internal sealed class OperatorQueries(
             return member;
         if (member.IsConnected)
             return await links.FindMisplaced(id) is { } from ? member with { Obstacle = Diagnosis.Misplaced(member, from) } : member;
-        var failure = links.FailureOf(id);
-        if (failure?.Remedy is not null)
-            return member with { Obstacle = Diagnosis.Refused(member, failure) };
-        // The last attempt to connect may be older than the start of that server.
-        var probe = Probe(id, member.PeerAddress);
-        return await Task.WhenAny(probe, Task.Delay(ProbeTimeout)) == probe && await probe is null
-            ? member with { Obstacle = $"Member {id} runs, but has not connected yet. If that lasts, run quorate status on its machine." }
-            : member with { Unreached = failure is null ? null : $"{failure.Address}: {failure.Why}" };
+        if (!PeerAddress.TryParse(member.PeerAddress, out var address))
+            return member;
+        // The last attempt to connect may be older than the start or the end of that server. But only a link checks the secret.
+        var probe = links.Probe(id, address);
+        var isProbed = await Task.WhenAny(probe, Task.Delay(ProbeTimeout)) == probe;
+        var found = isProbed ? await probe : null;
+        return (found ?? links.FailureOf(id)) switch
+        {
+            { Remedy: not null } failure => member with { Obstacle = Diagnosis.Refused(member, failure) },
+            // Only a machine that is silent, or a name without an answer, explains a probe that has not ended.
+            { } failure when found is not null || (!isProbed && !failure.IsPrompt) =>
+                member with { Unreached = $"{failure.Address}: {failure.Why}" },
+            _ => member with { Obstacle = Diagnosis.Connecting(member, runs: isProbed) },
+        };
     }
 
     private ServerStatus Read(EnsembleReport report, HostStatus own)

@@ -9,6 +9,8 @@ internal static class SharedSettings
     /// <summary>Begins a value that is a hash of secrets or of the content of a file. No message shows it.</summary>
     private const char Hashed = '#';
 
+    private const string AuthorityKey = "the authority of their certificates (ssl.quorum.keyStore.location)";
+
     /// <summary>Returns the values of a server by their keys. A server without TLS or SASL has no keys for them.</summary>
     public static Dictionary<string, string> Of(ServerOptions options, IEnumerable<Reloadable> files)
     {
@@ -49,11 +51,17 @@ internal static class SharedSettings
             if (tls is not null)
                 (all[prefix + "crl"], all[prefix + "enabledProtocols"], all[prefix + "ciphersuites"]) = (tls.CheckRevocation,
                     tls.Protocols, OperatingSystem.IsWindows() ? "" : List(tls.CipherSuites?.AllowedCipherSuites ?? []));
+        var secrets = files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(options.Peers?.Secret);
+        all["quorate.peerSecretFile"] = Hash(secrets.Accepted.Select(Convert.ToHexString));
+        // What a member shows counts, too. The last step of a change removes the old secret or authority, and cuts off who still uses it.
+        all["the first line of quorate.peerSecretFile"] = Hash([Convert.ToHexString(secrets.Own)]);
         foreach (var file in files)
             if (file is Reloadable<TlsCertificates> { Current: var certificates })
+            {
                 all[certificates.TrustKey] = Hash(certificates.Policy.CustomTrustStore.Select(static anchor => anchor.Thumbprint));
-            else if (file is Reloadable<PeerSecrets> secrets)
-                all["quorate.peerSecretFile"] = Hash(secrets.Current.Accepted.Select(Convert.ToHexString));
+                if (certificates.TrustKey == PeerTls.TrustStoreKey)
+                    all[AuthorityKey] = certificates.Authority;
+            }
             else if (file is Reloadable<SaslAccounts> accounts)
                 all["java.security.auth.login.config"] = Hash(accounts.Current.Passwords.Select(static user => $"{user}"));
             else if (file is Reloadable<HashSet<string>> digests)
@@ -68,8 +76,12 @@ internal static class SharedSettings
         group (member.Id, setting.Value) by setting.Key into key
         let values = key.GroupBy(static it => it.Value, static it => it.Id).Select(Describe).ToArray()
         where values.Length > 1
+        // As in ZooKeeper's guide, each member may have a certificate of its own in the trust store.
+        where values.Length < key.Count()
+            || key.Any(static it => it.Value?.StartsWith(TlsCertificates.Pinned, StringComparison.Ordinal) != true)
         select $"The members differ in {key.Key}: {string.Join("; ", values)}. That can admit strangers at one of them, or cut one off "
-            + "at the next restart. Make it the same on all members. A member reads a changed file itself, and a changed key at a restart.";
+            + "at the next restart or change. Make it the same on all members. A member reads a changed file itself, and a changed key "
+            + "at a restart.";
 
     private static string Describe(IGrouping<string, int> same, int index) =>
         (same.Key is [Hashed, ..] ? $"variant {index + 1}" : same.Key is null or "" ? "none" : same.Key)

@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using System.Security.Authentication;
 
 namespace Quorate.Hosts.Tcp;
@@ -42,7 +41,7 @@ internal sealed class NewAddressCheck(PeerSlot slot, PeerAddress address, PeerSe
             else if (!isReported && SystemClock.Instant() - begun >= WarningDelay)
             {
                 (slot.WrongAddress, isReported) = (address, true);
-                HostLog.NewAddressUnreached(services.Log, slot.Id, address.ToString(), problem);
+                HostLog.NewAddressUnreached(services.Log, slot.Id, address.ToString(), problem.Why);
             }
             await Task.Delay(isReported ? WarningDelay : Interval);
         }
@@ -51,22 +50,24 @@ internal sealed class NewAddressCheck(PeerSlot slot, PeerAddress address, PeerSe
     }
 
     /// <summary>Tries once. Returns why the member cannot be reached at the address; null if it can.</summary>
-    public async Task<string?> FindProblem()
+    public async Task<LinkFailure?> FindProblem()
     {
+        var accepted = default(CancellationToken?);
         try
         {
             using var socket = await HostConnector.Connect(address.Host, address.Port, PeerLinks.HandshakeTimeout, CancellationToken.None);
             using var late = new CancellationTokenSource(PeerLinks.HandshakeTimeout);
-            using var cut = late.Token.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
+            using var cut = (accepted = late.Token).Value.Register(socket.Dispose);
             using var transport = (await services.Dial(socket, address.Host)).Transport;
             var handshake = new PeerHandshake(services.Self, transport);
             var fault = await handshake.Probe(slot.Id);
             _foundProcess = handshake.ProcessId;
-            return fault == PeerFault.None ? null : PeerFaults.Describe(fault);
+            return fault == PeerFault.None ? null
+                : new(address, PeerFaults.Describe(fault), PeerFaults.Remedy(fault, slot.Id, handshake.Sender));
         }
         catch (Exception e) when (e is AuthenticationException or OperationCanceledException || Transport.IsEnd(e))
         {
-            return e is AuthenticationException or SocketException ? e.Message.TrimEnd('.') : "it does not answer";
+            return LinkFailure.Of(address, e, wasEndedByPeer: accepted is { IsCancellationRequested: false });
         }
     }
 }

@@ -71,16 +71,10 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
             using var cut = slow.Token.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
             return link = await Handshake(socket, address);
         }
-        catch (AuthenticationException e)
+        catch (Exception e) when (e is AuthenticationException || Transport.IsEnd(e))
         {
-            Refused(address, e.Message, PeerFaults.CompareTls);
-        }
-        catch (Exception e) when (Transport.IsEnd(e))
-        {
-            if (socket is not null && !slow.IsCancellationRequested)
-                Unreached(address, PeerFaults.Describe(PeerFault.Incomplete), PeerFaults.CompareTls);
-            else if (!stop.IsCancellationRequested)
-                Unreached(address, e is SocketException ? e.Message.TrimEnd('.') : "it does not answer");
+            if (!stop.IsCancellationRequested)
+                Fail(LinkFailure.Of(address, e, socket is not null && !slow.IsCancellationRequested), e is AuthenticationException);
         }
         catch (Exception e)
         {
@@ -98,38 +92,32 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
     {
         // If the port is in the ephemeral range and nothing listens, TCP can connect the socket to itself.
         if (Equals(socket.LocalEndPoint, socket.RemoteEndPoint))
-            return Unreached(address, "no server listens there");
+            return Fail(new(address, "no server listens there", null), isRefusal: false);
         services.Prepare(socket);
         var (transport, tls) = await services.Dial(socket, address.Host);
         if (tls is null && !services.AcceptsRemote && !PeerServices.IsLocal(socket))
-            return Refused(address, PeerFaults.Describe(PeerFault.NotAuthenticated), "Then restart them.");
+            return Fail(new(address, PeerFaults.Describe(PeerFault.NotAuthenticated), "Then restart them."), isRefusal: true);
         // The name or TLS may have taken so long that the member has connected to this one.
         if (!slot.LinkEnded.IsCompleted)
             return null;
         var greeting = new PeerHandshake(services.Self, transport);
         var fault = await greeting.Initiate(slot.Id);
-        var remedy = PeerFaults.Remedy(fault, slot.Id, greeting.Sender);
-        if (fault == PeerFault.Incomplete)
-            return Unreached(address, PeerFaults.Describe(fault), remedy);
+        var why = PeerFaults.Describe(fault) + (greeting.IsRefusedByPeer ? " (reported by that member)" : "");
         if (fault != PeerFault.None)
-            return Refused(address, PeerFaults.Describe(fault) + (greeting.IsRefusedByPeer ? " (reported by that member)" : ""), remedy);
+            return Fail(new(address, why, PeerFaults.Remedy(fault, slot.Id, greeting.Sender)), fault != PeerFault.Incomplete);
         var (link, _) = await slot.Link(
             greeting.ProcessId, () => Task.FromResult(services.Link(greeting, address.ToString(), transport, tls)));
         return link;
     }
 
-    private PeerSocket? Refused(PeerAddress address, string why, string remedy)
+    private PeerSocket? Fail(LinkFailure failure, bool isRefusal)
     {
-        slot.Failure = new(address, why, remedy);
-        if (services.LogLimiter.Allows($"{slot.Id} {address} {why}"))
+        var (address, why, _) = slot.Failure = failure;
+        if (!services.LogLimiter.Allows($"{slot.Id} {address} {why}"))
+            return null;
+        if (isRefusal)
             HostLog.PeerRefused(services.Log, slot.Id, address.ToString(), why);
-        return null;
-    }
-
-    private PeerSocket? Unreached(PeerAddress address, string why, string? remedy = null)
-    {
-        slot.Failure = new(address, why, remedy);
-        if (services.LogLimiter.Allows($"{slot.Id} {address} {why}"))
+        else
             HostLog.PeerUnreached(services.Log, slot.Id, address.ToString(), why);
         return null;
     }

@@ -1,3 +1,6 @@
+using System.Net.Sockets;
+using System.Security.Authentication;
+
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Why two members are not linked. The numbers are part of the protocol, so that both sides can log the reason.</summary>
@@ -37,7 +40,18 @@ internal enum PeerFault : byte
 /// <param name="Address">The address of the attempt.</param>
 /// <param name="Why">The reason, as the end of a sentence.</param>
 /// <param name="Remedy">What to do about the server that answered; null if none did.</param>
-internal sealed record LinkFailure(PeerAddress Address, string Why, string? Remedy);
+internal sealed record LinkFailure(PeerAddress Address, string Why, string? Remedy)
+{
+    /// <summary>Whether the machine has answered that nothing listens.</summary>
+    public bool IsPrompt { get; init; }
+
+    /// <summary>Describes the exception that has ended an attempt.</summary>
+    public static LinkFailure Of(PeerAddress address, Exception e, bool wasEndedByPeer) =>
+        e is AuthenticationException ? new(address, e.Message, PeerFaults.CompareTls)
+        : wasEndedByPeer ? new(address, PeerFaults.Describe(PeerFault.Incomplete), PeerFaults.CompareTls)
+        : new(address, e is SocketException ? e.Message.TrimEnd('.') : "it does not answer", null)
+        { IsPrompt = e is SocketException { SocketErrorCode: SocketError.ConnectionRefused } };
+}
 
 /// <summary>Log messages for each <see cref="PeerFault"/>, correct on both sides.</summary>
 internal static class PeerFaults

@@ -55,6 +55,9 @@ internal sealed class PeerLinks : IDisposable
     /// <summary>The secrets and certificates that are read again when their files change.</summary>
     public IReadOnlyList<Reloadable> Files { get; }
 
+    /// <inheritdoc cref="PeerTls.Problem"/>
+    public string? CertificateProblem => _services.Tls?.Problem;
+
     /// <summary>Says which linked members have got an address at which they cannot be reached, and what to do.</summary>
     public IEnumerable<string> Problems =>
         from slot in _slots.OfType<PeerSlot>()
@@ -121,7 +124,7 @@ internal sealed class PeerLinks : IDisposable
         && !await NewAddressCheck.Listens(slot, process, _services) ? from : null;
 
     /// <summary>Returns why no server with an id can be reached at an address; null if one can.</summary>
-    public Task<string?> Probe(ServerId id, PeerAddress address) => new NewAddressCheck(SlotOf(id), address, _services).FindProblem();
+    public Task<LinkFailure?> Probe(ServerId id, PeerAddress address) => new NewAddressCheck(SlotOf(id), address, _services).FindProblem();
 
     /// <summary>Stops connecting, and waits for the links to end, up to a timeout.</summary>
     public async Task Disconnect(TimeSpan waitMax)

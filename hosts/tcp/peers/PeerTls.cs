@@ -8,8 +8,8 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>TLS between members. Both sides present a certificate from the trusted authority.</summary>
 internal sealed class PeerTls
 {
+    public const string TrustStoreKey = Prefix + "trustStore.location";
     private const string Prefix = "ssl.quorum.";
-    private const string TrustStoreKey = Prefix + "trustStore.location";
 
     private readonly TlsOptions _options;
     private readonly bool _verifyHosts;
@@ -31,6 +31,10 @@ internal sealed class PeerTls
 
     /// <summary>The host at which other members reach this one; null if it is unknown.</summary>
     public string? OwnHost { get; set; }
+
+    /// <summary>Says why other members would refuse this one's certificate, and what to do; null if they would not.</summary>
+    public string? Problem => Certificates.Current.FaultAsMember(_verifyHosts ? OwnHost : null) is { } fault
+        ? $"{Certificates.Source}: the certificate {fault}, so members refuse it. Replace the file; the server reads it again." : null;
 
     /// <summary>Runs the TLS handshake on a connection: to a host, or an accepted one if that is null.</summary>
     /// <exception cref="AuthenticationException">The handshake failed; the message says why.</exception>

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Quorate.Hosts.Tcp;
@@ -8,6 +9,9 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The certificate of a server for a kind of connection, and the authorities whose certificates it accepts.</summary>
 internal sealed class TlsCertificates
 {
+    /// <summary>Begins the <see cref="Authority"/> of a certificate that is in the trust store itself.</summary>
+    public const string Pinned = "the certificate ";
+
     private const string ServerUsage = "1.3.6.1.5.5.7.3.1", ClientUsage = "1.3.6.1.5.5.7.3.2";
     private const string Guide = "hosts/docs/operating/security.md, Replace certificates and secrets";
 
@@ -34,6 +38,10 @@ internal sealed class TlsCertificates
         using var chain = Build(_chain, []);
         var needed = chain.ChainElements.Take(TrustAnchors.Verify(chain).Length).Select(static element => element.Certificate);
         _firstToExpire = needed.Prepend(own).MinBy(static certificate => certificate.NotAfter)!;
+        // The highest one, so that several authorities below a trusted root count as one.
+        var anchor = chain.ChainElements.LastOrDefault(element => Policy.CustomTrustStore.Contains(element.Certificate))?.Certificate;
+        Authority = anchor is null ? "" : $"{(anchor.Equals(own) ? Pinned : "")}{anchor.Subject} "
+            + $"(key {Convert.ToHexString(SHA256.HashData(anchor.GetPublicKey()), 0, 4)})";
         if (TryHandshake(options) is { } fault)
             throw new StartRefusedException($"{prefix}keyStore.location={options.KeyStore}: no TLS handshake succeeds with {own.Subject} "
                 + $"({fault}). Use ECDSA, or RSA with 2048 bits or more, signed with SHA-256. {prefix}ciphersuites must fit the key.");
@@ -47,6 +55,9 @@ internal sealed class TlsCertificates
 
     /// <summary>When the server's certificate expires, or an authority above it if that is earlier.</summary>
     public DateTimeOffset Expires => _firstToExpire.NotAfter;
+
+    /// <summary>The name and the key of the certificate in the trust store on which the server's own depends; empty if none.</summary>
+    public string Authority { get; }
 
     /// <summary>The configuration key of the trusted authorities.</summary>
     public string TrustKey { get; }
@@ -87,6 +98,10 @@ internal sealed class TlsCertificates
         _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) => "is not valid for this use (extendedKeyUsage)",
         _ => $"is not valid: {faults}",
     };
+
+    /// <summary>Describes why a member with this trust store would refuse the certificate, apart from its dates; otherwise null.</summary>
+    public string? FaultAsMember(string? host) => host is not null && !IsFor(host) ? $"does not name {host}"
+        : Describe(Verify(_chain, ServerUsage, ClientUsage) & ~X509ChainStatusFlags.NotTimeValid);
 
     /// <summary>Says what expires and what to do, if that is soon or has happened; otherwise null.</summary>
     public string? DescribeExpiry(DateTimeOffset now)

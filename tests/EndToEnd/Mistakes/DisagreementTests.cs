@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Quorate.Hosts.Tcp;
 using Quorate.Tests.Hosts;
 
@@ -51,8 +52,22 @@ public sealed class DisagreementTests : IAsyncDisposable
 
         foreach (var machine in Three.Take(2))
             Change(machine, former, next);   // the order does not matter
-        await _operator.Until(async () => await _operator[1].Status() is { FailuresSurvived: 1 } status
-            && !status.Problems.Any(static problem => problem.Contains("differ", StringComparison.Ordinal)));
+        await DiffersIn(@"the authority of their certificates .*: CN=former .* at member 1, 2; CN=next .* at member 3\.");
+        foreach (var machine in Three.Take(2))
+        {
+            machine.Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
+            machine.Files.Write("secret", "the secret from now on\n" + Machine.Secret);
+            machine.Reload();
+        }
+        await DiffersIn(@"the first line of quorate.peerSecretFile: variant 1 at member 1, 2; variant 2 at member 3\.");
+        _operator[3].Files.Write("secret", "the secret from now on\n" + Machine.Secret);
+        _operator[3].Reload();
+        await DiffersIn();
+
+        Task DiffersIn(params string[] patterns) => _operator.Until(async () =>
+            await _operator[1].Status() is { FailuresSurvived: 1 } status
+            && status.Problems.Where(static it => it.Contains("differ", StringComparison.Ordinal)).ToArray() is var found
+            && found.Length == patterns.Length && found.Zip(patterns, Regex.IsMatch).All(static isMatch => isMatch));
 
         static void Change(Machine machine, params Certificates[] trusted)
         {
@@ -61,6 +76,36 @@ public sealed class DisagreementTests : IAsyncDisposable
             machine.Files.Write("users", $"{Bob}\n{Super}");
             machine.Reload();
         }
+    }
+
+    /// <summary>Each letter is the certificate of a member. A and B are in the trust store, c and d are below a root that is.</summary>
+    [Theory]
+    [InlineData("AAA", false), InlineData("AB", false), InlineData("ABB", true), InlineData("cdd", false), InlineData("Ac", true)]
+    public void Members_may_depend_on_one_authority_or_each_on_its_own_certificate(string letters, bool differ)
+    {
+        using Certificates root = new("CN=root"), c = new("CN=c", root), d = new("CN=d", root);
+        var keys = new Dictionary<char, string> { ['A'] = Certificates.SelfSignedPem(365), ['B'] = Certificates.SelfSignedPem(365) };
+        (keys['c'], keys['d']) = (Certificates.Pem(c.Issue("CN=member")), Certificates.Pem(d.Issue("CN=member")));
+        var trust = _operator[1].Files.Write(
+            "trust", keys['A'] + keys['B'] + string.Join('\n', new[] { root, c, d }.Select(it => it.Authority.ExportCertificatePem())));
+        var members = letters.Select(letter => new PeerTls(
+            new() { KeyStore = _operator[1].Files.Write("key", keys[letter]), TrustStore = trust }, verifyHosts: true).Certificates);
+        Assert.Equal(differ, SharedSettings.Differences(members.Select((files, id) => Member(id + 1, "", files))).Any());
+    }
+
+    /// <summary>Members still connect without TLS, so only the next step would show these faults.</summary>
+    [Theory]
+    [InlineData("elsewhere", true, "does not name 127.0.0.1"), InlineData("localhost", false, "is not from a trusted authority")]
+    public async Task A_certificate_that_members_would_refuse_is_reported_before_they_use_it(string host, bool isTrusted, string words)
+    {
+        using Certificates issuer = new(), other = new("CN=other");
+        var machine = _operator[1];
+        machine.Settings["portUnification"] = "true";
+        machine.Settings["ssl.quorum.keyStore.location"] = machine.Files.Write("key", Certificates.Pem(issuer.Issue("CN=member", host)));
+        machine.Settings["ssl.quorum.trustStore.location"] =
+            machine.Files.Write("trust", (isTrusted ? issuer : other).Authority.ExportCertificatePem());
+        await machine.Start();
+        await _operator.Reads(at: 1, $"the certificate {words}");
     }
 
     [Fact]
@@ -88,7 +133,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         Assert.Contains(line.Split('=')[0], problem, StringComparison.Ordinal);
     }
 
-    private MemberStatus Member(int id, string lines)
+    private MemberStatus Member(int id, string lines, params Reloadable[] files)
     {
         var options = new ZooConfig().AddFile(_operator[id].Files.Write("zoo.cfg", $"""
             dataDir=data
@@ -98,6 +143,6 @@ public sealed class DisagreementTests : IAsyncDisposable
             java.security.auth.login.config=jaas
             {lines}
             """)).Build();
-        return new() { Id = id, PeerAddress = "", ClientAddress = "", Host = new(0, null, null, 0, SharedSettings.Of(options, [])) };
+        return new() { Id = id, PeerAddress = "", ClientAddress = "", Host = new(0, null, null, 0, SharedSettings.Of(options, files)) };
     }
 }

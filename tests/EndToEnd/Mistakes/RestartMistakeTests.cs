@@ -44,6 +44,37 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1);
     }
 
+    /// <summary>After umount -l, the path leads to the empty mount point, or to nothing if it was below that.</summary>
+    [Fact]
+    public async Task The_folder_of_a_running_member_is_unmounted()
+    {
+        var (data, elsewhere) = (_operator[3].Data, _operator[3].Files["volume"]);
+        Directory.Move(data, elsewhere);
+        await _operator.Reads(at: 1, $"Member 3: {data} is no longer the folder that the server has opened: it was unmounted");
+        Assert.DoesNotContain("Make room", string.Concat((await _operator[1].Status()).Problems), StringComparison.Ordinal);
+        Directory.CreateDirectory(data);
+        await _operator.Reads(at: 3, "Mount it again");
+        Directory.Delete(data);
+        Directory.Move(elsewhere, data);
+        await _operator.Recovers(at: 1);
+    }
+
+    /// <summary>Member 1 dials only every 2 s, so its last attempt is from before that start.</summary>
+    [Fact]
+    public async Task The_first_status_does_not_advise_to_start_a_member_that_has_started_without_its_secret()
+    {
+        await _operator[3].Stop();
+        await _operator.Reads(at: 1, "Start it.");
+        _operator[3].Settings.Remove(Machine.SecretKey);
+        await _operator[3].Start();
+        await _operator.Until(async () =>
+        {
+            var problems = string.Concat((await _operator[1].Status()).Problems);
+            Assert.DoesNotContain("Start it.", problems, StringComparison.Ordinal);
+            return problems.Contains("Give all members the same secret", StringComparison.Ordinal);
+        });
+    }
+
     [Fact]
     public async Task The_myid_of_a_running_member_is_deleted_or_changed()
     {
