@@ -740,6 +740,12 @@ internal enum Mutants
     OldMajorityConfirms,
     [Planted("Torn tail or damage", 3, "Recovery takes each damaged segment header for a torn one, and ends the log before it.")]
     DamagedHeaderCutAsTorn,
+    [Planted("Members without a leader", 3, "A member answers a sync on a read-only connection as if a leader had confirmed it.")]
+    ReadOnlyAnswersSync,
+    [Planted("Damaged members", 3, "A damaged member refuses to start, although the others could repair it.")]
+    DamageStopsMember,
+    [Planted("Reconfigurations", 3, "A reconfig changes the data of /zookeeper/config, and keeps its mzxid.")]
+    ReconfigKeepsConfigZxid,
 }
 
 /// <summary>The description of a planted bug.</summary>

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Documents;
 
-/// <summary>Each promise in kernel/docs/guarantees.md names its checks, and these exist.</summary>
+/// <summary>Each promise in kernel/docs/guarantees.md names its checks, and these exist. So do the planted bugs of checkers.</summary>
 public sealed partial class GuaranteeTests
 {
     private static readonly string[] Sources =
@@ -22,6 +22,22 @@ public sealed partial class GuaranteeTests
         from check in ChecksOf(promise)
         where check.EndsWith("Tests", StringComparison.Ordinal) ? !IsTestClass(check) : !IsProperty(check)
         select check);
+
+    [Fact]
+    public void Each_exception_of_a_checker_names_a_planted_bug_that_is_found()
+    {
+        var record = Read("tests/mutants/catches.txt");
+        var rows = Read("simulation/docs/liveness.md").Split("\n\n")
+            .Select(static paragraph => paragraph.Trim().Split('\n'))
+            .Where(static lines => lines[0].EndsWith("| planted bug |", StringComparison.Ordinal))
+            .SelectMany(static lines => lines.Skip(2)).ToList();
+        Assert.True(rows.Count > 40, $"only {rows.Count} rows were found");
+        Assert.Empty(
+            from row in rows
+            from bug in row.Split('|')[^2].Split(',')
+            where !record.Contains($"\n{bug.Trim(' ', '`')} ", StringComparison.Ordinal)
+            select row);
+    }
 
     /// <summary>Returns the items of the lists with dashes, each as one line.</summary>
     private static string[] Promises() =>
