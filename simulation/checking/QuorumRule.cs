@@ -35,6 +35,9 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     public bool HasMajorityAnsweredSince(TrueTime since) => _leaderships.Any(it => it is not null && HaveAnswered(it, since))
         || _ended.Exists(it => it.End >= since && HaveAnswered(it.Leadership, since));
 
+    /// <summary>Returns whether a member has sent the vote that it has cast in its present term.</summary>
+    public bool HasSentVote(Raft raft) => _votes.TryGetValue((raft.Identity.Birth, raft.Term), out var vote) && vote == raft.VotedFor;
+
     /// <summary>Records with which membership a member leads after a step.</summary>
     public void Stepped(MemberComputer member)
     {

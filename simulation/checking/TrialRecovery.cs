@@ -7,8 +7,8 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of starts that do not happen. It copies what a loss of power would leave of a sound disk, mostly flips one bit, and starts a
-/// server on the copy. The server must find each committed entry that was flushed, and the state of the other members. It may report a
-/// loss in their place only if the bit has destroyed an entry, and may refuse to start only if it is alone.
+/// server on the copy. The server must find its vote, each committed entry that was flushed, and the state of the other members. It may
+/// report a loss in place of entries only if the bit has destroyed one, and may refuse to start only if it is alone.
 /// </summary>
 /// <remarks>
 /// The world does not notice a trial. So a trial can damage any file of any member, which <see cref="FaultAtlas"/> cannot allow, and it
@@ -137,6 +137,9 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         var (raft, machine) = (_server.Raft, _server.Machine);
         if (machine.AppliedIndex <= member.AppliedIndex)
             states.Installed(member.Id, machine.AppliedIndex, machine.Zxid, machine.Digest);
+        if (member.Server!.Raft is var live && world.QuorumRule!.HasSentVote(live)
+            && (raft.Term < live.Term || (raft.Term == live.Term && raft.VotedFor != live.VotedFor)))
+            return $"has forgotten its vote for member {live.VotedFor} in term {live.Term}.";
         var isLossUnknown = !raft.IsIntact && raft.VotingPosition == default;   // it does not vote then
         return isWhole && !raft.IsIntact ? "reports a loss, although all entries are there."
             : raft.VotingPosition.Index < held && !isLossUnknown ? $"knows of entry {raft.VotingPosition.Index}, but had flushed {held}."
