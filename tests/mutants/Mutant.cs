@@ -740,6 +740,8 @@ internal enum Mutants
     OldMajorityConfirms,
     [Planted("Torn tail or damage", 3, "Recovery takes each damaged segment header for a torn one, and ends the log before it.")]
     DamagedHeaderCutAsTorn,
+    [Planted("Damaged members", 3, "A member that finds damage forgets for whom it has voted.")]
+    DamageForgetsVote,
     [Planted("Members without a leader", 3, "A member answers a sync on a read-only connection as if a leader had confirmed it.")]
     ReadOnlyAnswersSync,
     [Planted("Damaged members", 3, "A damaged member refuses to start, although the others could repair it.")]
