@@ -41,8 +41,9 @@ internal static class DotnetCommand
             command.Environment.Remove(name);   // set by the dotnet process that runs these tests
         foreach (var (name, value) in ((string, string)[])[
             ("DOTNET_ROOT", Path.GetFullPath("../../..", RuntimeEnvironment.GetRuntimeDirectory())), ("DOTNET_NOLOGO", "1"),
-            ("DOTNET_CLI_TELEMETRY_OPTOUT", "1"), ("MSBUILDDISABLENODEREUSE", "1"), ("UseSharedCompilation", "false")])
+            ("DOTNET_CLI_TELEMETRY_OPTOUT", "1"), ("MSBUILDDISABLENODEREUSE", "1")])
             command.Environment[name] = value;
+        command.Environment.TryAdd("UseSharedCompilation", "false");   // .ci/run has a compiler process, and ends it
         return command;
     }
 }
