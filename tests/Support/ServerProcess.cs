@@ -55,6 +55,9 @@ internal abstract class ServerProcess : IAsyncDisposable
     public void Configure(string key, string value) => File.WriteAllLines(
         Config, [.. File.ReadAllLines(Config).Where(line => !line.StartsWith(key + "=", StringComparison.Ordinal)), $"{key}={value}"]);
 
+    /// <summary>Whether the next start is that of the real ZooKeeper.</summary>
+    public virtual bool IsZooKeeper => false;
+
     /// <summary>The id of the running process.</summary>
     public int Id => _process!.Id;
 

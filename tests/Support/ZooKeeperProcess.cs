@@ -14,6 +14,8 @@ internal sealed class ZooKeeperProcess(IReadOnlyDictionary<string, string> setti
     public string ClassPath { get; init; } = Environment.GetEnvironmentVariable("ZOOKEEPER_CLASSPATH")
         ?? string.Join(':', DebianJars.Select(static jar => $"{Tools.JarFolder}/{jar}.jar"));
 
+    public override bool IsZooKeeper => true;
+
     protected override ProcessStartInfo Command
     {
         get

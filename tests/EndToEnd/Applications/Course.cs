@@ -173,6 +173,8 @@ internal sealed partial class Course : IAsyncDisposable
     {
         public bool IsQuorate { get; set; }
 
+        public override bool IsZooKeeper => !IsQuorate;
+
         protected override ProcessStartInfo Command => IsQuorate
             ? new(Tools.Dotnet, [QuorateProcess.CommandFile(), "serve", Config])
             : new(Tools.Java!, [

@@ -59,10 +59,14 @@ internal sealed class Trio : IAsyncDisposable
     /// <summary>Starts all members, and waits until they serve clients.</summary>
     public async Task Start(CancellationToken cancel)
     {
-        foreach (var member in _members)
-            member.Launch();
-        foreach (var member in _members)
-            await Serves(member, cancel);
+        // Three ZooKeepers that start at once can elect two leaders, one of which then waits a minute for followers (initLimit).
+        foreach (var group in _members.Chunk(_members[0].IsZooKeeper ? 2 : _members.Length))
+        {
+            foreach (var member in group)
+                member.Launch();
+            foreach (var member in group)
+                await Serves(member, cancel);
+        }
     }
 
     /// <summary>Starts a member with its existing data, and waits until it serves clients.</summary>

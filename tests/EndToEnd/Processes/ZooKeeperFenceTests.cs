@@ -6,7 +6,6 @@ namespace Quorate.Tests.Processes;
 /// Three real ZooKeeper servers, whose followers answer pings without the leader. A follower that has lost its leader looks healthy, so its
 /// pongs must not extend the lease of a master that is connected to it.
 /// </summary>
-[Collection("alone")]
 [Slow]
 public sealed class ZooKeeperFenceTests
 {
