@@ -84,13 +84,13 @@ internal static class JobCommands
                     var held = Stopwatch.StartNew();
                     var times = JobTimes.UnderLease(client.SessionTimeout, parsed.GetValue(options.KillAfter));
                     var (code, wasStopped) = await job.Run(parsed.GetRequiredValue(options.Program), times, signals, (lease, client));
-                    if (!wasStopped || cancel.IsCancellationRequested)
+                    if (!wasStopped)
                     {
                         if (!cancel.IsCancellationRequested)
                             await Task.Delay(Remaining(hold, held), cancel);
                         return code;
                     }
-                    if (isOnce)
+                    if (isOnce || cancel.IsCancellationRequested)
                         return JobOptions.Fail($"lost {path}: the program was stopped, and does not run again. Check what it left undone.");
                     JobOptions.Print($"lost {path}: the program was stopped, and waits for its turn.");
                     timeout = Timeout.InfiniteTimeSpan;

@@ -98,6 +98,20 @@ public sealed class JobTests : IAsyncLifetime
         Assert.Contains("does not run again", first.Output, StringComparison.Ordinal);
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task A_lost_turn_is_reported_also_after_a_signal_that_the_program_has_survived()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var network = new CuttableConnection(_server.Port);
+        using var first = Start("lock", $"127.0.0.1:{network.Port}", $"trap 'trap exit TERM; echo survived' TERM; {Program}");
+        await Writes(cancel);
+        first.Signal(Signals.Terminate);
+        while (!first.Output.Contains("survived", StringComparison.Ordinal))
+            await Task.Delay(20, cancel);
+        network.Cut();
+        Assert.Equal(125, await first.Exit(cancel));
+    }
+
     [Theory(Timeout = 300_000)]
     [InlineData("elect", Signals.Stop)]
     [InlineData("lock", Signals.Stop)]
