@@ -22,9 +22,9 @@ internal sealed class Companion(int id, SafeFileHandle input) : IDisposable
         using (other)
             try
             {
-                // A shell cannot trap a signal that it has inherited as ignored.
+                // It blocks all signals, to outlive those that quorate survives. It cannot trap one that it has inherited as ignored.
                 var child = UnixProcess.Start(
-                    command, variables, SignalRelay.Blocked, [(socket, 0), (socket, 1), (socket, 2)], isApart, reset: SignalRelay.Blocked);
+                    command, variables, ulong.MaxValue, [(socket, 0), (socket, 1), (socket, 2)], isApart, reset: SignalRelay.Blocked);
                 return new(child, own);
             }
             catch (Win32Exception e) when (e.NativeErrorCode == UnixProcess.NoSuchFile)

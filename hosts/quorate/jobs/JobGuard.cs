@@ -41,7 +41,7 @@ internal sealed class JobGuard : IDisposable
     private readonly JobLink _holder;
     private readonly Cgroup _cgroup;
     private readonly Companion? _lastResort;
-    private readonly JobControl _control = new();
+    private readonly JobControl _control;
     private readonly string _mark;
     private readonly Func<SessionId, byte[], ValueTask<bool>> _close;
     private Task _closing = Task.CompletedTask;
@@ -59,6 +59,7 @@ internal sealed class JobGuard : IDisposable
         string[] variables = ["PATH=/usr/bin:/bin", $"MARK={_mark}", $"CGROUP={UnixProcess.Raw(_cgroup.Folder)}"];
         _lastResort = Companion.Start("job-killer", LastResort, variables, isApart: true);
         _cgroup.Enter();
+        _control = new();   // in the program's cgroup, because a signal to the holder's cgroup alone misses the program
         new Thread(() =>
         {
             while (true)
@@ -67,6 +68,8 @@ internal sealed class JobGuard : IDisposable
         { IsBackground = true }.Start();
         _holder.Send("ready");
     }
+
+    private bool IsProgramInGroup => _tree is not null && UnixProcess.GroupOf(_tree.Root) == _group;
 
     public static Command Command()
     {
@@ -98,10 +101,15 @@ internal sealed class JobGuard : IDisposable
     {
         while (!_supervisor.IsFinished)
         {
-            var wait = (int)Math.Clamp((_supervisor.NextAt - JobLink.Now).TotalMilliseconds + 1, 0, WaitMillisecondsMax);
+            var next = _copies.NextAt < _supervisor.NextAt ? _copies.NextAt : _supervisor.NextAt;
+            var wait = (int)Math.Clamp((next - JobLink.Now).TotalMilliseconds + 1, 0, WaitMillisecondsMax);
             for (; _inbox.TryTake(out var message, wait); wait = 0)
                 Receive(message);
-            NoteSignalsToGroup();
+            NoteSignalsToGroup(_tree is null ? 0 : ulong.MaxValue);
+            foreach (var (signal, toGroup, toGuard) in _copies.TakeDue(JobLink.Now))
+                // What has reached both the group and the guard went to all processes, as from systemd.
+                _supervisor.Signalled(signal, toGroup && (toGuard || IsProgramInGroup) ? null
+                    : toGroup && _start.IsApart ? JobAction.PassToGroup : JobAction.Pass);
             Reap();
             foreach (var (action, signal) in _supervisor.Decide(JobLink.Now))
                 Apply(action, signal);
@@ -124,11 +132,11 @@ internal sealed class JobGuard : IDisposable
                 _supervisor.Begin(new(JobLink.Time(grace), JobLink.Time(leaseGrace), JobLink.Time(killAfter), JobLink.Time(drain)));
                 break;
             case ["signal", var signal]:
-                Signalled(JobLink.Number(signal), isAtGuard: false);
+                _copies.Reached(JobLink.Number(signal), isAtGuard: false, JobLink.Now);
                 break;
             // As after pkill -P. An instance of a service shares the group of the guard, and may have got the signal already.
-            case ["own", var signal] when _tree is not null && !_start.IsApart && JobLink.Number(signal) != UnixProcess.Child:
-                Signalled(JobLink.Number(signal), isAtGuard: true);
+            case ["own", var signal] when _tree is not null && JobLink.Number(signal) != UnixProcess.Child:
+                _copies.Reached(JobLink.Number(signal), isAtGuard: true, JobLink.Now, isPassed: !_start.IsApart);
                 break;
             case ["checked", var isHealthy]:
                 _supervisor.Checked(bool.Parse(isHealthy));
@@ -149,19 +157,11 @@ internal sealed class JobGuard : IDisposable
         }
     }
 
-    private void Signalled(int signal, bool isAtGuard)
-    {
-        NoteSignalsToGroup();
-        if (_copies.IsNew(signal, isAtGuard, JobLink.Now, out var toGroup))
-            _supervisor.Signalled(signal, toGroup && UnixProcess.GroupOf(_tree!.Root) == _group ? null
-                : toGroup && _start.IsApart ? JobAction.PassToGroup : JobAction.Pass);
-    }
-
-    /// <summary>Notes the signals to the process group. The program has missed those before its start.</summary>
-    private void NoteSignalsToGroup()
+    /// <summary>Notes the signals to the process group that are in a set. The others count as signals to the holder alone.</summary>
+    private void NoteSignalsToGroup(ulong set)
     {
         foreach (var signal in _control.TakeSignals())
-            if (_tree is not null)
+            if ((set & UnixProcess.SetOf(signal)) != 0)
                 _copies.ReachedGroup(signal, JobLink.Now);
     }
 
@@ -176,6 +176,8 @@ internal sealed class JobGuard : IDisposable
                 _tree.Signal(signal, toGroup: action == JobAction.PassToGroup);
                 break;
             case JobAction.Terminate or JobAction.Kill or JobAction.Warn:
+                if (action == JobAction.Kill)
+                    _control.LeaveSession();   // as in Reap: the companion ends with the cgroup
                 _tree?.Apply(action);
                 break;
             case JobAction.List or JobAction.MarkNotReady or JobAction.Withdraw:
@@ -209,11 +211,12 @@ internal sealed class JobGuard : IDisposable
         var inherited = UnixProcess.Variables.Where(entry => !Array.Exists(added, own => own.Split('=')[0] == entry.Split('=')[0]));
         try
         {
-            NoteSignalsToGroup();
             if (_start.IsApart)
                 UnixProcess.EnterNewSession();
             _tree = new(_cgroup, () => UnixProcess.Start(_start.Command, [.. inherited, .. added], _start.Blocked, []));
             _control.LeaveGroup();
+            // The program may have missed a signal during its start. Unless it has a handler by now, a second one does no harm.
+            NoteSignalsToGroup(IsProgramInGroup ? UnixProcess.SignalsOf($"{_tree.Root}", "SigCgt") : 0);
             _cgroup.Leave();
         }
         catch (Win32Exception e)

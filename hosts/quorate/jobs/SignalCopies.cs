@@ -6,34 +6,58 @@ namespace Quorate.Cli.Jobs;
 /// </summary>
 internal sealed class SignalCopies
 {
+    /// <summary>How long a signal waits for its copies. systemd and timeout(1) signal the holder first, and then the others.</summary>
+    public static readonly TimeSpan Wait = TimeSpan.FromMilliseconds(20);
+
     /// <summary>How far apart the holder and the guard may notice one signal.</summary>
     public static readonly TimeSpan CopyDelayMax = TimeSpan.FromMilliseconds(500);
 
     /// <summary>How late they may notice one to the group. It can be long, since a signal seldom reaches the group without them.</summary>
     public static readonly TimeSpan GroupDelayMax = TimeSpan.FromSeconds(5);
 
-    private readonly List<(int Signal, Receiver Receiver, TimeSpan Until)> _seen = [];
+    private readonly Queue<(int Signal, TimeSpan At)> _waiting = new();
 
-    private enum Receiver
+    // By the number of the signal. Lead is how many more the holder has reported than the guard.
+    private readonly (int Lead, TimeSpan Until)[] _unpaired = new (int, TimeSpan)[65];
+    private readonly (int Count, TimeSpan At)[] _inGroup = new (int, TimeSpan)[65];
+    private readonly TimeSpan[] _burstUntil = new TimeSpan[65], _guardUntil = new TimeSpan[65];
+
+    /// <summary>When <see cref="TakeDue"/> has the next signal.</summary>
+    public TimeSpan NextAt => _waiting.TryPeek(out var first) ? first.At + Wait : Supervisor.Never;
+
+    /// <summary>Notes a signal to the process group, or a burst of them.</summary>
+    public void ReachedGroup(int signal, TimeSpan now) => _inGroup[signal] = (InGroup(signal, now) + 1, now);
+
+    /// <summary>Notes a signal to the holder or the guard. One that is not to be passed on only tells how far another has gone.</summary>
+    public void Reached(int signal, bool isAtGuard, TimeSpan now, bool isPassed = true)
     {
-        Holder,
-        Guard,
-        Group,
+        if (isAtGuard)
+            _guardUntil[signal] = now + Wait;
+        if (!isPassed)
+            return;
+        var (lead, until) = _unpaired[signal];
+        var step = isAtGuard ? -1 : 1;
+        var isCopy = now <= until && lead * step < 0;
+        _unpaired[signal] = (now <= until ? lead + step : step, isCopy ? until : now + CopyDelayMax);
+        if (!isCopy)
+            _waiting.Enqueue((signal, now));
     }
 
-    /// <summary>Notes a signal to the process group. The host reports it before the copy of the holder or the guard.</summary>
-    public void ReachedGroup(int signal, TimeSpan now) => _seen.Add((signal, Receiver.Group, now + GroupDelayMax));
-
-    /// <summary>Notes a signal to the holder or the guard. Returns false if the other one has reported it already.</summary>
-    public bool IsNew(int signal, bool isAtGuard, TimeSpan now, out bool toGroup)
+    /// <summary>Returns the signals that have waited long enough, in order, and whom they have reached.</summary>
+    public IEnumerable<(int Signal, bool ToGroup, bool ToGuard)> TakeDue(TimeSpan now)
     {
-        _seen.RemoveAll(seen => seen.Until < now);
-        toGroup = Take(signal, Receiver.Group);
-        if (Take(signal, isAtGuard ? Receiver.Holder : Receiver.Guard))
-            return false;
-        _seen.Add((signal, isAtGuard ? Receiver.Guard : Receiver.Holder, now + CopyDelayMax));
-        return true;
+        while (NextAt <= now)
+        {
+            var (signal, at) = _waiting.Dequeue();
+            // The group shows a burst as one signal, and the holder reports each of them.
+            if (InGroup(signal, at) > 0)
+            {
+                _inGroup[signal].Count--;
+                _burstUntil[signal] = (at > _inGroup[signal].At ? at : _inGroup[signal].At) + Wait;
+            }
+            yield return (signal, at < _burstUntil[signal], at < _guardUntil[signal]);
+        }
     }
 
-    private bool Take(int signal, Receiver at) => _seen.Remove(_seen.Find(seen => (seen.Signal, seen.Receiver) == (signal, at)));
+    private int InGroup(int signal, TimeSpan now) => now <= _inGroup[signal].At + GroupDelayMax ? _inGroup[signal].Count : 0;
 }

@@ -22,7 +22,7 @@ internal sealed class SignalRelay : IDisposable
         PosixSignalRegistration.Create((PosixSignal)UnixProcess.Continue, static context => context.Cancel = true),
     ];
 
-    /// <summary>What quorate's other processes block: the signals that are passed on, SIGCHLD, and those of job control.</summary>
+    /// <summary>What the guard blocks: the signals that are passed on, SIGCHLD, and those of job control.</summary>
     public static ulong Blocked { get; } = UnixProcess.SetOf([.. Passed, UnixProcess.Child]) | JobControl.Stops;
 
     /// <summary>Fires when a signal has asked the command to end. A running program decides by itself whether it obeys.</summary>

@@ -149,7 +149,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     }
 
     /// <summary>The program notes each signal. Those to the group reach it by themselves, unless it has left the group.</summary>
-    /// <remarks>The pause is <c>SignalCopies.CopyDelayMax</c>, within which the guard would take its signal for a copy.</remarks>
+    /// <remarks>The pauses outlast the times of <c>SignalCopies</c> within which the guard would take a signal for a copy.</remarks>
     [Theory]
     [InlineData("")]
     [InlineData("setsid")]
@@ -159,9 +159,31 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
             until [ -e end ]; do sleep 0.02; done'
         touch got; set -m; $LOCK {{wrapper}} ./job 2>/dev/null & set +m; holder=$!; read <up
         send() { kill -$1 -- $2; until [ $(wc -l <got) -ge $3 ]; do sleep 0.02; done; }
-        send INT -$holder 1; send HUP $holder 2; send INT $holder 3; send QUIT $holder 4; send USR2 -$holder 5
+        send INT -$holder 1; send HUP $holder 2; sleep 0.2; send INT $holder 3; send QUIT $holder 4; send USR2 -$holder 5
         send TERM $holder 6; send TERM -$holder 7
         sleep 0.6; send USR2 "$(pgrep -P $holder)" 8; send PWR $holder 9; send 40 $holder 10
         touch end; wait $holder; code=$?; echo $(<got) $code
         """));
+
+    /// <summary>quorate survives SIGPIPE. Without the companion, each later signal to the group would arrive twice.</summary>
+    [Fact]
+    public async Task The_companion_outlives_a_signal_to_the_group_that_is_not_passed_on() => Assert.Equal("runs", await shell.Run("""
+        set -m; $LOCK sh -c 'trap "" PIPE; trap "echo >up" USR1; echo >up; while :; do sleep 0.05; done' 2>/dev/null & set +m; read <up
+        companion=$(pgrep -g $! -x job-signals); kill -PIPE -- -$!; kill -USR1 $!; read <up; state $companion; kill $!; wait
+        """));
+
+    /// <summary>The program is in a cgroup below that one, so the signal has to be passed on.</summary>
+    [Fact]
+    public async Task A_signal_to_all_processes_in_the_cgroup_of_quorate_reaches_the_program()
+    {
+        await JobShell.NeedNamespaces();
+        var output = await shell.Run("""
+            own=$(findmnt -nt cgroup2 -o TARGET | head -1)$(sed -n 's/^0:://p' /proc/self/cgroup)/test$$
+            mkdir $own 2>/dev/null && [ -e $own/cgroup.procs ] || { echo none; exit; }
+            (echo 0 >$own/cgroup.procs; exec $LOCK sh -c 'echo >up; exec sleep 600') & read <up
+            kill $(sort -rn $own/cgroup.procs); wait $!; echo $?; rmdir $own
+            """);
+        Assert.SkipWhen(output == "none", "requires a cgroup v2 that can be changed");
+        Assert.Equal("143", output);
+    }
 }
