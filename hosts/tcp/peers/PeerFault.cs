@@ -34,6 +34,8 @@ internal enum PeerFault : byte
     TooManyHandshakes = 13,
     /// <summary>The peer wants no link; it only checks whether the member can be reached.</summary>
     ProbeOnly = 14,
+    /// <summary>The peer has no server line, so there is no host with which its certificate could be compared.</summary>
+    NotListed = 15,
 }
 
 /// <summary>Why the last attempt to connect to a member failed.</summary>
@@ -72,6 +74,8 @@ internal static class PeerFaults
             "Give all members the same secret (quorate.peerSecretFile), and restart those that had another one.",
         PeerFault.AlreadyLinked => "If the myid of this server is wrong, correct it and restart. Otherwise stop the other process.",
         PeerFault.WrongCertificate => "Give this server a certificate for the host in its server line, and restart it.",
+        PeerFault.NotListed => "If this server was removed, stop it. If it is to be a member, run on the machine of one: "
+            + "quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\". A new ensemble needs the same server lines on all.",
         PeerFault.Incomplete or PeerFault.UnexpectedTls => CompareTls,
         PeerFault.UnknownProtocol => $"Stop the program that has this port, or correct the line server.{member}. {CompareTls}",
         PeerFault.VersionMismatch => "Run the same release on all members.",
@@ -93,6 +97,7 @@ internal static class PeerFaults
             + "all members, or quorate.peerInsecure=true on a network that only members can reach",
         PeerFault.WrongCertificate =>
             "the certificate does not name the host of the member's server line (ssl.quorum.hostnameVerification)",
+        PeerFault.NotListed => "the connecting server is not in the member list, and with TLS only members are accepted",
         PeerFault.AlreadyLinked => "another process with the same id is connected: two members have the same myid",
         PeerFault.TooManyHandshakes => "too many handshakes are in progress (quorate.maxPeerHandshakes)",
         _ => "the reason is unknown to this version",

@@ -85,7 +85,8 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         if (tls is null && !isNear && !services.AcceptsRemote)
             return Refuse(caller, PeerFaults.Describe(await greeting.Refuse(PeerFault.NotAuthenticated)));
         if (tls is not null && !services.Tls!.IsFor(tls.Certificate!, slot.Addresses))
-            return Refuse(caller, PeerFaults.Describe(await greeting.Refuse(PeerFault.WrongCertificate)));
+            return Refuse(caller, PeerFaults.Describe(
+                await greeting.Refuse(slot.Addresses.Length == 0 ? PeerFault.NotListed : PeerFault.WrongCertificate)));
 
         var place = AddressOf(socket);
         (var link, fault) = await slot.Link(greeting.ProcessId, async () =>

@@ -54,6 +54,25 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_server_with_a_good_certificate_is_not_added()
+    {
+        using var authority = new Certificates();
+        for (var id = 1; id <= 4; id++)
+        {
+            var (settings, files) = (_operator[id].Settings, _operator[id].Files);
+            settings["sslQuorum"] = "true";
+            settings["ssl.quorum.keyStore.location"] = files.Write("key.pem", Certificates.Pem(authority.Issue("CN=member")));
+            settings["ssl.quorum.trustStore.location"] = files.Write("authority.pem", authority.Authority.ExportCertificatePem());
+        }
+        await _operator.StartThree();
+        await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 1);
+        await _operator[4].Start();
+        await _operator.Reads(at: 4, "If it is to be a member, run on the machine of one: quorate members add");
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[4].Line, "--wait", "120")).Code);
+        await _operator.Until(async () => await _operator[4].Status() is { Members.Count: 4, FailuresSurvived: 1 });
+    }
+
+    [Fact]
     public async Task A_member_has_run_alone_before()
     {
         _operator[3].Lines = [];
