@@ -89,10 +89,9 @@ internal static class Members
     {
         var status = await member.Status(cancel);
         foreach (var server in joining.Select(static it => it.Member))
-            if (status.Members.Any(listed => listed.Id == server.Id.Value && (listed.IsConnected || listed.Id == status.Id))
-                && await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
+            if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
                 return new($"Member {server.Id} has the address {server.PeerAddress} now, but cannot be reached there: {why}. "
-                    + "Check its line before you restart a member.");
+                    + "If it is down, start it. Check its line before you restart a member.");
         // The member itself tells where it listens: a firewall may close its client port to this machine.
         foreach (var server in joining.Select(static it => it.Member))
             if (status.Members.FirstOrDefault(listed => listed.Id == server.Id.Value)?.Host is { Clients: { } bound } host

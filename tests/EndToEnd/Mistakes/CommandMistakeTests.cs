@@ -62,6 +62,16 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_member_that_is_down_gets_a_wrong_address()
+    {
+        await _operator[3].Stop();
+        await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
+        var line = $"server.3=127.0.0.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
+        await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", line, "--wait", "0"))
+            .Contains("cannot be reached there", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task A_running_member_gets_a_client_address_that_it_cannot_open()
     {
         var line = $"server.3={_operator[3].Address};192.0.2.1:{ServerProcess.FreePort()}";
