@@ -73,6 +73,8 @@ internal sealed class HostReporter(
         {
             return e.Message;
         }
+        if ((FolderAccess.FindObstacle(folder.Path) ?? FolderAccess.FindObstacle(folder.LogPath)) is { } obstacle)
+            return obstacle;
         var lockFile = Path.Combine(folder.Path, DataFolder.LockName);
         if ((disk.FindLost() ?? (File.Exists(lockFile) ? null : lockFile)) is { } path)
             return $"{path} was deleted or moved while the server uses it. If it was moved, move it back. Otherwise make a backup "

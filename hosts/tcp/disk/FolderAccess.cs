@@ -9,6 +9,7 @@ internal static partial class FolderAccess
     private const UnixFileMode GroupsFolder = GroupsFile | UnixFileMode.GroupExecute;
     private const uint Root = 0, Unchanged = uint.MaxValue;
     private const int Read = 4, Write = 2, Denied = 13;
+    private const int StatVfsWords = 32, InodesAt = 5, FreeInodesAt = 7, FreeInodesMin = 16;
 
     public static string UserName => Environment.UserName is { Length: > 0 } name ? name : $"{FileStatus.User()}";
 
@@ -25,6 +26,21 @@ internal static partial class FolderAccess
         throw new StartRefusedException(
             $"{key}={folder} is not writable for this user: {user} may not change {path}. Choose another folder, or run as root: "
             + $"chown -R {user} {quoted} && chmod -R u+rwX {quoted}");
+    }
+
+    /// <summary>Says why a folder that has passed <see cref="Check"/> takes no new files, and what to do; null if it does.</summary>
+    public static string? FindObstacle(string folder)
+    {
+        if (!OperatingSystem.IsLinux() || !Environment.Is64BitProcess)
+            return null;
+        if (Access(folder, Write) != 0)
+            return $"{folder} cannot be written ({Marshal.GetLastPInvokeErrorMessage()}), so the server stops when it needs a new file. "
+                + "Check the system log, the options of the mount, and the attributes of the folder (lsattr -d).";
+        var words = new ulong[StatVfsWords];
+        // A file system without a limit reports no inodes at all.
+        return StatVfs(folder, words) != 0 || words[InodesAt] == 0 || words[FreeInodesAt] >= FreeInodesMin ? null
+            : $"Only {words[FreeInodesAt]} inodes are free for {folder} (df -i). A server that cannot create a file stops. "
+                + "Delete files of other programs from that device.";
     }
 
     /// <summary>
@@ -71,6 +87,9 @@ internal static partial class FolderAccess
 
     [LibraryImport("libc", EntryPoint = "access", StringMarshalling = StringMarshalling.Utf8, SetLastError = true)]
     private static partial int Access(string path, int mode);
+
+    [LibraryImport("libc", EntryPoint = "statvfs", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int StatVfs(string path, [Out] ulong[] words);
 
     [LibraryImport("libc", EntryPoint = "lchown", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int ChangeOwner(string path, uint owner, uint group);

@@ -62,6 +62,29 @@ public sealed class VolumeTests : IDisposable
         Assert.Equal("1234 600", await Shell("stat -c '%u %a' server/data/quorate.sock"));
     }
 
+    [Theory]
+    [InlineData("mount -o remount,bind,ro volume/data", "data cannot be written (")]
+    [InlineData("touch $(seq -f volume/%g 100) || true", "inodes are free for")]
+    public async Task The_status_reports_a_volume_with_free_space_that_takes_no_new_files(string mistake, string words)
+    {
+        await Shell("mkdir volume");
+        var mount = await Script.Run(new("mount", ["-t", "tmpfs", "-o", "size=1g,nr_inodes=64,mode=700", "x", _folder["volume"]]), Cancel);
+        Assert.SkipUnless(mount.Exit == 0, "may not mount a small device");
+        try
+        {
+            await using var server = await RunningServer.Start(_folder["volume/data"], Cancel);
+            Assert.DoesNotContain(words, string.Concat((await server.Server.Operators!.Status()).Problems), StringComparison.Ordinal);
+            await Shell($"mount --bind volume/data volume/data; {mistake}");
+            var problems = string.Concat((await server.Server.Operators!.Status()).Problems);
+            await Shell("umount volume/data; rm -f volume/[0-9]*");
+            Assert.Contains(words, problems, StringComparison.Ordinal);
+        }
+        finally
+        {
+            await Shell("umount -l volume");
+        }
+    }
+
     [Fact]
     public async Task A_member_in_the_private_folder_of_another_user_names_the_command_that_corrects_it()
     {
