@@ -11,7 +11,7 @@ internal static class SharedSettings
 
     private const string AuthorityKey = "the authority of their certificates (ssl.quorum.keyStore.location)";
 
-    /// <summary>Returns the values of a server by their keys. A server without TLS or SASL has no keys for them.</summary>
+    /// <summary>Returns the values of a server by their keys. A server without TLS or SASL has no keys for their details.</summary>
     public static Dictionary<string, string> Of(ServerOptions options, IEnumerable<Reloadable> files)
     {
         var own = options.Settings;
@@ -23,6 +23,8 @@ internal static class SharedSettings
             ["quorate.maxIdentityBytes"] = options.Limits.IdentityBytes,
             ["jute.maxbuffer"] = options.Limits.FrameBytes,
             ["clientPort"] = options.Clients is null ? "closed" : "open",
+            ["secureClientPort"] = options.SecureClients is null ? "closed" : "open",
+            ["java.security.auth.login.config"] = null,
             ["enforce.auth.schemes, enforce.auth.enabled or sessionRequireClientSASLAuth"] = List(own.RequiredSchemes),
             ["4lw.commands.whitelist"] = List(own.FourLetterWordsAllowed.Except(["isro"])),
             ["audit.enable"] = options.AuditsRequests,

@@ -29,6 +29,21 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task One_member_has_neither_TLS_nor_SASL_for_clients()
+    {
+        foreach (var machine in Three.Take(2))
+        {
+            machine.Settings["secureClientPort"] = $"{ServerProcess.FreePort()}";
+            machine.Settings["ssl.keyStore.location"] = machine.Files.Write("key", Certificates.SelfSignedPem(days: 365));
+            machine.Settings["java.security.auth.login.config"] =
+                machine.Files.Write("jaas", "Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_bob=\"pw\"; };");
+        }
+        await _operator.StartThree();
+        await _operator.Reads(at: 1, "differ in secureClientPort: open at member 1, 2; closed at member 3.");
+        await _operator.Reads(at: 3, "differ in java.security.auth.login.config: variant 1 at member 1, 2; none at member 3.");
+    }
+
+    [Fact]
     public async Task One_member_has_a_new_authority_secret_and_user()
     {
         using Certificates former = new("CN=former"), next = new("CN=next");

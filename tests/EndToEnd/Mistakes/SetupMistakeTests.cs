@@ -85,10 +85,13 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     [Fact]
     public async Task The_certificate_of_another_member_expires_soon()
     {
-        var other = _operator[3];
-        other.Settings["secureClientPort"] = $"{ServerProcess.FreePort()}";
-        other.Settings["ssl.clientAuth"] = "none";
-        other.Settings["ssl.keyStore.location"] = other.Files.Write("key.pem", Certificates.SelfSignedPem(days: 3));
+        for (var id = 1; id <= 3; id++)
+        {
+            var machine = _operator[id];
+            machine.Settings["secureClientPort"] = $"{ServerProcess.FreePort()}";
+            machine.Settings["ssl.clientAuth"] = "none";
+            machine.Settings["ssl.keyStore.location"] = machine.Files.Write("key.pem", Certificates.SelfSignedPem(days: id == 3 ? 3 : 100));
+        }
         await _operator.StartThree();
         await _operator.Recovers(at: 1, "renew");
         var members = (await _operator[1].Status()).Members;
@@ -101,7 +104,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
             (code, output, _) = await QuorateProcess.Run(TestContext.Current.CancellationToken, "status", "--dir", _operator[1].Config);
             return code == 0;
         });
-        Assert.Matches(@"FREE +CERTIFICATE UNTIL\n1 .*B +[\d.]+ .iB +-\n2 .*B +[\d.]+ .iB +-\n3 .*B +[\d.]+ .iB +\d{4}-", output);
+        Assert.Matches(@"FREE +CERTIFICATE UNTIL\n([123] .*B +[\d.]+ .iB +\d{4}-\d\d-\d\d\n){3}", output);
         Assert.Contains("survives  1 more failure\n", output, StringComparison.Ordinal);
     }
 
