@@ -33,7 +33,8 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         from value in values
         let problem = value.Problem
         where problem is not null
-        select $"{value.Source}: the files have changed, and the server still uses their former content. {problem}");
+        select $"{value.Source}: the files have changed, and the server still uses their former content. {problem}"
+            + (value.IsWatched ? "" : " Then let the server read the files: systemctl reload quorate, or kill -HUP PID."));
 
     /// <summary>Reads all files that have changed, because an operator has asked for it.</summary>
     public void Reload() => Reload(isRequested: true);

@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Quorate.Kernel.Consensus;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -19,6 +20,7 @@ internal sealed class TlsCertificates
 
     private readonly X509Certificate2[] _chain;
     private readonly X509Certificate2 _firstToExpire;
+    private readonly bool _trustEndsFirst;
 
     private TlsCertificates(TlsOptions options, string prefix)
     {
@@ -38,6 +40,10 @@ internal sealed class TlsCertificates
         using var chain = Build(_chain, []);
         var needed = chain.ChainElements.Take(TrustAnchors.Verify(chain).Length).Select(static element => element.Certificate);
         _firstToExpire = needed.Prepend(own).MinBy(static certificate => certificate.NotAfter)!;
+        if (options.Clients != ClientCertificates.None
+            && Policy.CustomTrustStore.MaxBy(static certificate => certificate.NotAfter) is { } last
+            && last.NotAfter < _firstToExpire.NotAfter)
+            (_firstToExpire, _trustEndsFirst) = (last, true);
         // The highest one, so that several authorities below a trusted root count as one.
         var anchor = chain.ChainElements.LastOrDefault(element => Policy.CustomTrustStore.Contains(element.Certificate))?.Certificate;
         Authority = anchor is null ? "" : $"{(anchor.Equals(own) ? Pinned : "")}{anchor.Subject} "
@@ -53,7 +59,7 @@ internal sealed class TlsCertificates
     /// <summary>How the certificates of peers are checked.</summary>
     public X509ChainPolicy Policy { get; }
 
-    /// <summary>When the server's certificate expires, or an authority above it if that is earlier.</summary>
+    /// <summary>When the server's certificate expires, an authority above it, or the last one in the trust store: the earliest.</summary>
     public DateTimeOffset Expires => _firstToExpire.NotAfter;
 
     /// <summary>The name and the key of the certificate in the trust store on which the server's own depends; empty if none.</summary>
@@ -73,7 +79,7 @@ internal sealed class TlsCertificates
         $"{prefix}keyStore.location={options.KeyStore}",
         [options.KeyStore, options.KeyStorePasswordFile, options.TrustStore, options.TrustStorePasswordFile],
         options.WatchesFiles, () => new(options, prefix),
-        (former, next) => next.FaultAfter(former, memberHosts is not null, memberHosts?.Invoke() ?? HostsOf(former._chain[0])) is { } fault
+        (former, next) => next.FaultAfter(former, memberHosts is not null, memberHosts?.Invoke() ?? former.HostsFor(next)) is { } fault
             ? $"The certificate {next._chain[0].Subject} {fault}. Correct the files: {Guide}. A restart would use them as they are."
             : null);
 
@@ -109,6 +115,8 @@ internal sealed class TlsCertificates
         var when = FormattableString.Invariant($"{(Expires <= now ? "has expired" : "expires")} on {Expires.UtcDateTime:yyyy-MM-dd}");
         return _chain[0].NotBefore > now ? "the certificate is not valid yet. Check the clock, or replace the file."
             : Expires > now + WarnBefore ? null
+            : _trustEndsFirst ? $"the last authority in {TrustKey}, {_firstToExpire.Subject}, {when}. After that date, no certificate "
+                + "is accepted. Add a new authority to that file, and issue new certificates with it."
             : _firstToExpire == _chain[0] ? $"the certificate {when}. Replace the file; the server reads it again."
             : $"its authority {_firstToExpire.Subject} {when}. Change the authority: {Guide}.";
     }
@@ -168,7 +176,16 @@ internal sealed class TlsCertificates
                 : null);
     }
 
-    private bool IsFor(string host) => Names(_chain[0], host);
+    private bool IsFor(string host) => Names(_chain[0], host.Replace('*', 'x'));   // any label stands for a wildcard
+
+    /// <summary>Returns the hosts of this certificate, of which the next must name one. Loopback counts only without others.</summary>
+    /// <remarks>The next one may name a single host below a wildcard of this one.</remarks>
+    private string[] HostsFor(TlsCertificates next)
+    {
+        string[] names = [.. HostsOf(_chain[0]), .. HostsOf(next._chain[0]), _chain[0].GetNameInfo(X509NameType.SimpleName, false)];
+        string[] hosts = [.. names.Where(IsFor).Distinct()];
+        return Array.TrueForAll(hosts, HostName.IsLoopback) ? hosts : Array.FindAll(hosts, static host => !HostName.IsLoopback(host));
+    }
 
     private static string[] HostsOf(X509Certificate2 certificate) =>
         [.. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().SelectMany(static names =>

@@ -49,11 +49,11 @@ internal sealed class Certificates : IDisposable
     }
 
     /// <summary>Returns a certificate without an authority that expires after some days, with its key.</summary>
-    public static string SelfSignedPem(int days)
+    public static string SelfSignedPem(int days, string name = "CN=localhost")
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using var certificate =
-            new CertificateRequest("CN=localhost", key, HashAlgorithmName.SHA256).CreateSelfSigned(From, From.AddDays(1 + days));
+            new CertificateRequest(name, key, HashAlgorithmName.SHA256).CreateSelfSigned(From, From.AddDays(1 + days));
         return Pem(certificate);
     }
 

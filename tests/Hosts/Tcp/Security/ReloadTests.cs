@@ -146,6 +146,38 @@ public sealed class ReloadTests : IDisposable
             problem => problem.Contains("CN=next does not name localhost", StringComparison.Ordinal));
     }
 
+    /// <summary>Each text has the hosts of a certificate, or the subject of one that lists none.</summary>
+    [Theory]
+    [InlineData("*.zk.example.com", "one.example.org", false), InlineData("*.zk.example.com", "*.example.org", false)]
+    [InlineData("*.zk.example.com", "one.zk.example.com", true), InlineData("one.zk.example.com", "*.zk.example.com", true)]
+    [InlineData("*.zk.example.com", "*.zk.example.com two", true), InlineData("one localhost", "two localhost", false)]
+    [InlineData("CN=one", "CN=two", false), InlineData("CN=one", "one", true), InlineData("CN=our server", "two", true)]
+    public void A_certificate_for_clients_must_keep_a_host_of_the_former_one(string former, string next, bool isUsed)
+    {
+        var certificates = TlsCertificates.Read(new() { KeyStore = _folder.Write("key", PemOf(former)), WatchesFiles = false }, "ssl.");
+        using var files = new FileReloader([certificates], _log);
+        _folder.Write("key", PemOf(next));
+        files.Reload();
+        Assert.Equal(isUsed, certificates.Problem is null);
+        Assert.Equal(!isUsed, files.Warnings().Any(static it => it.EndsWith("kill -HUP PID.", StringComparison.Ordinal)));
+
+        string PemOf(string hosts) => hosts.StartsWith("CN=", StringComparison.Ordinal)
+            ? Certificates.SelfSignedPem(days: 365, hosts)
+            : Certificates.Pem(_authority.Issue("CN=server", hosts.Split(' ')[0], [.. hosts.Split(' ').Skip(1)]));
+    }
+
+    [Fact]
+    public void A_trust_store_whose_last_authority_expires_is_reported()
+    {
+        var (key, trust) = (_folder.Write("key", Certificates.SelfSignedPem(days: 365)), Certificates.SelfSignedPem(days: 3, "CN=clients"));
+        var certificates = TlsCertificates.Read(new() { KeyStore = key, TrustStore = _folder.Write("trust", trust) }, "ssl.");
+        using var files = new FileReloader([certificates], _log);
+        Assert.Contains("ssl.trustStore.location, CN=clients, expires on ", Assert.Single(files.Warnings()), StringComparison.Ordinal);
+        _folder.Write("trust", trust + Certificates.SelfSignedPem(days: 365, "CN=next"));
+        files.Reload();
+        Assert.Empty(files.Warnings());
+    }
+
     /// <summary>The system refuses the short key, and the cipher suite needs ECDSA.</summary>
     [Theory]
     [InlineData(1024, "")]
