@@ -43,7 +43,11 @@ internal sealed class BackupPipe : IDisposable
     public void Send()
     {
         using var draft = File.OpenRead(Draft);
+        // A descriptor of a file may be shared with a shell, which has written to it and writes to it again.
+        if (_target.CanSeek)
+            _target.Seek(0, SeekOrigin.End);
         draft.CopyTo(_target);
+        _ = (_target as FileStream)?.SafeFileHandle;   // only this moves the offset of the descriptor to that of the stream
     }
 
     public void Dispose()

@@ -23,6 +23,10 @@ public sealed class BackupPipeTests
             test -L output
             quorate inspect /dev/stdin < <(cat redirected)
 
+            { quorate snapshot data --to -; echo end; } > shared
+            quorate snapshot data --to /dev/fd/3 3>> shared
+            test "$(grep -ao 'QUORBKUP' shared | wc -l)" = 2; grep -aq 'end$' shared
+
             mkfifo pipe; mkdir -p volume/lost+found
             quorate snapshot data --to pipe --force & quorate export pipe --to volume --no-wait
             wait $!; test -p pipe
