@@ -24,12 +24,17 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
     private const string ContentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
         + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
+    /// <summary>The bytes of a write, which Kestrel copies. Pages up to this size are always sent.</summary>
+    private const int WriteBytes = 64 << 10;
+
     private readonly Func<HttpRequest, Task<Page>> _find;
     private readonly ILogger _log;
     private readonly KestrelServer _kestrel;
     private readonly bool _isLocal;
     private readonly FairSlots<ConnectionContext> _slots;
     private readonly RepeatedMessageFilter _logLimiter = new(TimeSpan.FromSeconds(30));
+    private readonly long _unreadMax;
+    private long _unread;   // the bytes of the large pages that are being sent
 
     /// <summary>Binds a port.</summary>
     /// <param name="address">The address.</param>
@@ -41,8 +46,9 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
     public HttpPort(ListenAddress address, TimeSpan idleTimeout, Limits limits, Func<HttpRequest, Task<Page>> find, ILogger log)
     {
         var socket = address.Bind(backlog: 512);
-        socket.NoDelay = true;   // accepted sockets inherit it
-        (_find, _log) = (find, log);
+        socket.NoDelay = true;   // accepted sockets inherit both
+        socket.SendBufferSize = 4 * WriteBytes;
+        (_find, _log, _unreadMax) = (find, log, limits.UnreadBytes);
         _slots = new(limits.HttpConnections, timeoutWhenFull: TimeSpan.Zero);
         Endpoint = (IPEndPoint)socket.LocalEndPoint!;
         _isLocal = IPAddress.IsLoopback(Endpoint.Address);
@@ -75,7 +81,29 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
 
     async Task IHttpApplication<HttpContext>.ProcessRequestAsync(HttpContext context)
     {
+        // Clients choose how large a page is, and a caller that does not read keeps it in the memory.
         var page = await Answer(context.Request);
+        var size = page.Body.Length > WriteBytes ? page.Body.Length : 0;
+        var unread = Interlocked.Add(ref _unread, size);
+        if (size > 0 && unread > Math.Max(size, _unreadMax))
+        {
+            Interlocked.Add(ref _unread, -size);
+            size = 0;
+            page = Page.Text(
+                StatusCodes.Status503ServiceUnavailable, "Other callers have not read their pages (quorate.maxUnreadBytes). Try again.");
+        }
+        try
+        {
+            await Send(page, context);
+        }
+        finally
+        {
+            Interlocked.Add(ref _unread, -size);
+        }
+    }
+
+    private static async Task Send(Page page, HttpContext context)
+    {
         var response = context.Response;
         response.StatusCode = page.Status;
         response.ContentType = page.Type;
@@ -83,8 +111,8 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
         response.Headers.CacheControl = "no-store";
         response.Headers.XContentTypeOptions = "nosniff";
         response.Headers.ContentSecurityPolicy = page.ContentPolicy ?? ContentPolicy;
-        if (!HttpMethods.IsHead(context.Request.Method))
-            await response.Body.WriteAsync(page.Body, context.RequestAborted);
+        for (var sent = 0; sent < page.Body.Length && !HttpMethods.IsHead(context.Request.Method); sent += WriteBytes)
+            await response.Body.WriteAsync(page.Body.Slice(sent, Math.Min(WriteBytes, page.Body.Length - sent)), context.RequestAborted);
     }
 
     /// <summary>Serves a connection. At the limit an old one is closed: after refused probes, Kubernetes ends the server.</summary>

@@ -31,6 +31,6 @@ internal sealed record Page(int Status, string Type, ReadOnlyMemory<byte> Body)
             members(json);
             json.WriteEndObject();
         }
-        return new(status, "application/json", body.WrittenMemory);
+        return new(status, "application/json", body.WrittenSpan.ToArray());   // the buffer can be several times as large
     }
 }

@@ -55,6 +55,26 @@ public sealed class HttpPrivacyTests
         Assert.Equal(HttpStatusCode.OK, (await Get("attacker.example.com", "/metrics")).Status);
     }
 
+    [Fact]
+    public async Task Callers_that_do_not_read_cannot_fill_the_memory_with_pages()
+    {
+        using var folder = new TempFolder();
+        await using var server = await Hosts.RunningServer.Start(folder.Path, Cancel, options => options with
+        {
+            Http = new() { Admin = new("127.0.0.1", _port, "admin.serverPort") },
+            Limits = options.Limits with { UnreadBytes = 8 << 20 },
+        });
+        using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+        Assert.Equal(0, (await client.Create("/" + new string('<', 1_000_000), [], 0, Cancel)).Error);   // 6 bytes each in JSON
+        using var http = new HttpClient();
+        using var unread = await http.GetAsync(
+            new Uri($"http://127.0.0.1:{_port}/api/znode/"), HttpCompletionOption.ResponseHeadersRead, Cancel);
+
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await Get("localhost", "/api/znode/")).Status);
+        Assert.Equal(HttpStatusCode.OK, (await Get("localhost", "/livez")).Status);
+        Assert.InRange((await unread.Content.ReadAsByteArrayAsync(Cancel)).Length, 6_000_000, 6_010_000);
+    }
+
     private async Task<QuorateProcess> Start()
     {
         var server = new QuorateProcess(new Dictionary<string, string>
