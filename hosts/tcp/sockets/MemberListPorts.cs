@@ -17,9 +17,11 @@ internal static class MemberListPorts
     }
 
     /// <summary>Returns the address for clients without encryption; null for none.</summary>
+    /// <remarks>A listed line without a host, such as ;2181, must not open a port that clientPortAddress restricts.</remarks>
     public static ListenAddress? Clients(ServerOptions options, MemberList? list) =>
         options.Clients is { } configured && Own(options, list) is { } own && PeerAddress.TryParse(own.ClientAddress, out var address)
-            ? Listed(configured, ServerLine.IsAny(address.Host) ? null : address.Host, address.Port, own)
+            ? Listed(configured, !ServerLine.IsAny(address.Host) ? address.Host : configured.Line is null ? configured.Host : null,
+                address.Port, own)
             : options.Clients;
 
     /// <summary>Whether <see cref="ServerListeners.BoundClients"/> is the client address of a server line.</summary>

@@ -85,6 +85,14 @@ public sealed class ProtectiveKeyTests : IDisposable
     public void A_harmless_value_is_accepted(string settings) => Assert.NotNull(Config(settings).Build());
 
     [Fact]
+    public void A_member_list_without_a_host_does_not_open_a_restricted_client_port()
+    {
+        var options = Config(Three + "clientPortAddress=127.0.0.1").Build();
+        Quorate.Kernel.EnsembleMember own = new(options.Settings.Id, "127.0.0.1:11:12", "0.0.0.0:2182");
+        Assert.Equal("127.0.0.1:2182", $"{MemberListPorts.Clients(options, new([own], IsReconfigured: true))}");
+    }
+
+    [Fact]
     public void A_known_key_with_a_harmless_value_is_not_called_unknown() => Assert.Contains(
         Config("ssl.revocationEnabled=false").Build().Notes,
         static note => note.Text.Contains("ssl.revocationEnabled is ignored", StringComparison.Ordinal));
