@@ -63,7 +63,9 @@ internal static partial class FolderAccess
             || own is not ({ IsFolder: true } or { IsRegular: true, Links: 1 } or { IsSocket: true, Links: 1 })
             || own.Owner != FileStatus.User())
             return;
-        var isHandedOver = own.Owner == Root && folder.Owner != Root && !IsPlanted(namedParent, folder.Owner);
+        if (folder.IsForeign() && IsPlanted(namedParent, folder.Owner))
+            return;
+        var isHandedOver = own.Owner == Root && folder.Owner != Root;
         var isOfGroup = !own.IsSocket && IsOfGroup(parent);   // the next server makes its own socket
         if (isHandedOver || isOfGroup)
             _ = ChangeOwner(path, isHandedOver ? folder.Owner : Unchanged, folder.Group);
@@ -73,10 +75,12 @@ internal static partial class FolderAccess
                 FileStatus.OfLink);
     }
 
-    /// <summary>Whether a user has a folder only because anybody can create one there, as in /tmp. It must not get root's data.</summary>
+    /// <summary>Whether a user has a folder only because anybody can create one there, as in /tmp.</summary>
+    /// <remarks>Neither that user nor the group of the folder must get the data of others. A volume is no such place.</remarks>
     private static bool IsPlanted(string folder, uint user) =>
         Path.GetDirectoryName(folder) is { } parent && FileStatus.Of(parent) is { } above
-        && (above.Owner == user ? IsPlanted(parent, user) : above.Mode.HasFlag(UnixFileMode.OtherWrite));
+        && ((above.Owner != user && above.Mode.HasFlag(UnixFileMode.OtherWrite) && !IsOfGroup(parent))
+            || (above.IsForeign() && IsPlanted(parent, above.Owner)));
 
     // Not myid, zoo.cfg or a backup, which the server does not change.
     private static IEnumerable<string> FilesOfServer(string folder) => Directory.EnumerateFileSystemEntries(folder).Where(

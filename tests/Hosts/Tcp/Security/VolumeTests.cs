@@ -104,6 +104,16 @@ public sealed class VolumeTests : IDisposable
         Assert.Equal("", await Shell("find . -type f ! -user 0"));
     }
 
+    [Theory]
+    [InlineData("1777", "770", "0 600"), InlineData("1777", "2777", "0 600"), InlineData("2777", "2770", "1234 660")]
+    public async Task The_group_of_a_folder_gets_files_in_a_volume_but_not_in_a_public_folder(string above, string mode, string expected)
+    {
+        await Shell($"install -d -m {above} above; install -d -o 1234 -g 1234 -m {mode} above/data; "
+            + "touch above/data/file; chmod 600 above/data/file");
+        FolderAccess.Inherit(_folder["above/data/file"]);
+        Assert.Equal(expected, await Shell("stat -c '%u %a' above/data/file"));
+    }
+
     [Fact]
     public async Task An_import_follows_a_link_to_the_folder_of_ZooKeeper_only_if_no_other_user_has_planted_it()
     {
