@@ -16,6 +16,9 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
 
     private readonly HandshakeLimiter _handshakes = new(services.Limits.PeerHandshakes, TimeoutWhenFull);
 
+    /// <summary>A stranger can vary the reason of its refusal, as by the name in its certificate.</summary>
+    private readonly RateLimitedLogger _refusals = new(services.Log, linesMax: 20, TimeSpan.FromSeconds(10));
+
     public override async Task Run()
     {
         HostLog.PeersExpected(services.Log, Local.ToString());
@@ -103,7 +106,7 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
     {
         // Limit the rate per address and reason; the port differs each time.
         if (services.LogLimiter.Allows(caller[..Math.Max(0, caller.LastIndexOf(':'))] + why))
-            HostLog.CallerRefused(services.Log, caller, why);
+            HostLog.CallerRefused(_refusals, caller, why);
         return null;
     }
 

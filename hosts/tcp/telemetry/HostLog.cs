@@ -95,7 +95,7 @@ internal static partial class HostLog
         + "member stays disconnected. Correct the address with another reconfig.")]
     public static partial void NewAddressUnreached(ILogger log, ServerId member, string address, string reason);
 
-    [LoggerMessage(EventId = 27, Message = "Omitted {Count} more lines about client connections within {Seconds} s.")]
+    [LoggerMessage(EventId = 27, Message = "Omitted {Count} more lines about connections within {Seconds} s.")]
     public static partial void LinesOmitted(ILogger log, LogLevel level, long count, double seconds);
 
     [LoggerMessage(28, LogLevel.Warning,

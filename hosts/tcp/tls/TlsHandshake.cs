@@ -12,6 +12,8 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="missing">The refusal of a side without a certificate.</param>
 internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificates> source, string missing = "it has no certificate")
 {
+    private const int SubjectMax = 256;
+
     /// <summary>The age from which an authority is asked again about revocations: for a new connection, and for an existing one.</summary>
     private static readonly TimeSpan AgeForNew = TimeSpan.FromSeconds(5), AgeForExisting = TimeSpan.FromMinutes(1);
 
@@ -107,7 +109,10 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
         return null;
     }
 
-    private string? About(string? fault) => fault is null ? null : $"its certificate {Certificate?.Subject} {fault}";
+    /// <summary>Cuts the subject, since a stranger chooses its length.</summary>
+    private string? About(string? fault) => fault is null ? null
+        : $"its certificate {(Certificate?.Subject is { Length: > SubjectMax } all ? all[..SubjectMax] + "…" : Certificate?.Subject)} "
+            + fault;
 
     private static bool NamesHostOf(X509Certificate2 certificate, IPAddress address)
     {

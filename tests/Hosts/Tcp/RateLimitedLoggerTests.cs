@@ -58,7 +58,7 @@ public sealed class RateLimitedLoggerTests
                 // The server refused the connection before the client sent anything.
             }
         }
-        await log.Has("more lines about client connections", Cancel);
+        await log.Has("more lines about connections", Cancel);
         Assert.InRange(log.All.Length, 10, 100);
     }
 }

@@ -89,6 +89,24 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     [Fact]
+    public async Task Strangers_cannot_flood_the_log_with_the_names_in_their_certificates()
+    {
+        using var others = new Certificates("CN=others");
+        var (one, two) = (End(1, Options(_authority)), End(2, Options(_authority)));
+        var begun = Environment.TickCount64;
+        Start(one, two);
+        for (var i = 0; i < 30; i++)
+        {
+            using var stranger = others.Issue($"CN=stranger {i}, OU={new string('x', 2000)}");
+            Assert.False(await TlsPort.Serves(one.Port, TlsPort.As(stranger)));
+        }
+        await one.Log.Has("is not from a trusted authority", Cancel);
+        var lines = Array.FindAll(one.Log.All, static line => line.Contains("Refused a link", StringComparison.Ordinal));
+        Assert.InRange(lines.LongLength, 1, 20 * (1 + ((Environment.TickCount64 - begun + 1000) / 10_000)));
+        Assert.All(lines, static line => Assert.InRange(line.Length, 1, 500));
+    }
+
+    [Fact]
     public void Without_a_trust_store_no_server_starts()
     {
         var options = Options(_authority);
