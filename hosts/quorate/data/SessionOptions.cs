@@ -32,7 +32,8 @@ internal sealed class SessionOptions
     private readonly Option<bool> _tls = new("--tls")
     {
         Description = "Connect with TLS, as the other TLS options imply. Without it, QUORATE_TLS=true counts.",
-        DefaultValueFactory = static _ => Environment.GetEnvironmentVariable("QUORATE_TLS") is "true" or "1",
+        DefaultValueFactory = static _ =>
+            Environment.GetEnvironmentVariable("QUORATE_TLS")?.ToUpperInvariant() is not (null or "" or "FALSE" or "NO" or "OFF" or "0"),
     };
 
     private readonly Option<string?> _authority =

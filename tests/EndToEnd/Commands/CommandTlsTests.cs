@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
 using Quorate.Tests.Foreign;
 
 namespace Quorate.Tests.Processes;
@@ -35,6 +37,33 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
         var (refused, _, errors) = await QuorateProcess.Run(cancel, "get", "/", "--tls-ca", "missing.pem");
         Assert.Equal(1, refused);
         Assert.Contains("'missing.pem' cannot be used for TLS", errors, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Another_spelling_of_true_does_not_turn_TLS_off()
+    {
+        const byte HandshakeRecord = 22;
+        var cancel = TestContext.Current.CancellationToken;
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var list = new ProcessStartInfo(
+            Tools.Dotnet, [QuorateProcess.CommandFile(), "ls", "/", "-s", $"{listener.LocalEndpoint}", "--wait", "120"]);
+        list.Environment["QUORATE_TLS"] = "True";
+        using var command = Process.Start(list)!;
+        try
+        {
+            var first = new byte[1];
+            for (var received = 0; received == 0;)   // on a busy machine, the command gives up an attempt
+            {
+                using var accepted = await listener.AcceptSocketAsync(cancel);
+                received = await accepted.ReceiveAsync(first.AsMemory(), cancel);
+            }
+            Assert.Equal(HandshakeRecord, first[0]);
+        }
+        finally
+        {
+            command.Kill();
+        }
     }
 
     [Fact(Timeout = 300_000)]
