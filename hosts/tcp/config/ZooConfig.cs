@@ -225,6 +225,9 @@ public sealed class ZooConfig
         var meant = KeyLike(value.Key) ?? KeyLike(value.Key is [.. var stem, 'd' or 'D'] ? stem : value.Key + "d");
         if (meant is not null && ProtectiveKeys.Tightens(meant, value) && !_values.Exists(other => other.Key == meant))
             throw value.Refused($"the key is spelled {meant}. Correct it, or the server would run without this protection");
+        if (meant is not null && meant != value.Key && !_values.Exists(other => other.Key == meant)
+            && (meant == DynamicFileKey || (meant != ServerLine.Prefix && meant.StartsWith(ServerLine.Prefix, StringComparison.Ordinal))))
+            throw value.Refused($"the key is spelled {meant}. Correct it, or the server would count another quorum");
         _ignored.Add(meant is not null && ProtectiveKeys.Names.Contains(meant) ? value with { Key = meant } : value);
         if ((IgnoredKeys.Reason(value.Key) ?? (meant == value.Key ? "Quorate has no such setting" : null)) is { } reason)
             _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: {reason}.");
