@@ -118,8 +118,8 @@ internal sealed class ServerOptionsBuilder
             Settings = settings with
             {
                 Version = $"{settings.Version}, built on {BuildDate.Text}",
-                ConfLines = ConfCommand.Lines(options, Ensemble.Own, TickMilliseconds),
-                EnviLines = EnviCommand.Lines(),
+                ConfLines = [.. ConfCommand.Lines(options, Ensemble.Own, TickMilliseconds).Select(static it => PrintableText.Escape(it))],
+                EnviLines = [.. EnviCommand.Lines().Select(static it => PrintableText.Escape(it))],
             },
         };
     }

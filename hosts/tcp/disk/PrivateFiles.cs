@@ -111,12 +111,13 @@ internal static class PrivateFiles
         }
     }
 
-    /// <summary>Whether all users of this machine can read a file.</summary>
+    /// <summary>Whether all users of this machine can read a file. A device or a folder does not count: others need it.</summary>
     public static bool IsPublic(string path)
     {
         try
         {
-            return !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(UnixFileMode.OtherRead);
+            return !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(UnixFileMode.OtherRead)
+                && FileStatus.Of(path) is not { IsRegular: false };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

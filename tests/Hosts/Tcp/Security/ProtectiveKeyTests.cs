@@ -96,6 +96,14 @@ public sealed class ProtectiveKeyTests : IDisposable
     }
 
     [Fact]
+    public void The_word_conf_escapes_the_text_of_the_configuration() => Assert.Contains(
+        Config(@"dataLogDir=/a\u001bb").Build().Settings.ConfLines, static line => line.EndsWith(@"a\u001bb", StringComparison.Ordinal));
+
+    [Fact]
+    public void The_log_does_not_advise_to_lock_others_out_of_a_device() => Assert.DoesNotContain(
+        Config("quorate.digestFile=/dev/null").Build().Notes, static note => note.Text.Contains("chmod", StringComparison.Ordinal));
+
+    [Fact]
     public void A_known_key_with_a_harmless_value_is_not_called_unknown() => Assert.Contains(
         Config("ssl.revocationEnabled=false").Build().Notes,
         static note => note.Text.Contains("ssl.revocationEnabled is ignored", StringComparison.Ordinal));
