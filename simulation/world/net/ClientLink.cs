@@ -46,7 +46,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private bool _isPaused, _isHungUp, _isFrameServed;
     private long _pendingToClient;
     private bool _stalls;
-    private bool _hasClosedSession;
+    private bool _hasSentLastRequest;
     private uint _processNumber;
     private Zxid _appliedAtHangUp;
     private int _unanswered;
@@ -355,15 +355,17 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
                 CloseServer();   // the frames before it are still served
                 return;
             }
-            if (AskedAt == TrueTime.Never)
+            var isHandshake = AskedAt == TrueTime.Never;
+            if (isHandshake)
                 world.Cutovers.TranslatePassword(_unread.AsSpan(done + start, length));
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
             var frame = _unread.AsSpan(done + start, length);
-            // A client that has closed its session cannot keep it open, however long the close takes to be committed.
-            if (!_hasClosedSession && frame.Length >= 2 * sizeof(int)
-                && BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]) == (int)OpCode.CloseSession)
-                (_hasClosedSession, _closeXid) = (true, XidOf(frame));
-            if (XidOf(frame) == PingXid && !_hasClosedSession)
+            // The protocol ends a connection after a closeSession or an unknown type, however long the requests before it take.
+            if (!_hasSentLastRequest && !isHandshake && frame.Length >= 2 * sizeof(int)
+                && (OpCode)BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]) is var op
+                && (op == OpCode.CloseSession || Operations.IsUnknown(op)))
+                (_hasSentLastRequest, _closeXid) = (true, op == OpCode.CloseSession ? XidOf(frame) : null);
+            if (XidOf(frame) == PingXid && !_hasSentLastRequest)
                 world.Liveness.PingArrived(this);
             ServedAt = _unanswered++ == 0 ? world.Now : ServedAt;
             world.Liveness.CountDemand(length);
