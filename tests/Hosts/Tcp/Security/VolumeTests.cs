@@ -63,7 +63,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Theory]
-    [InlineData("mount -o remount,bind,ro volume/data", "data cannot be written (")]
+    [InlineData("mount -o remount,bind,ro view", "data cannot be written (")]
     [InlineData("touch $(seq -f volume/%g 100) || true", "inodes are free for")]
     public async Task The_status_reports_a_volume_with_free_space_that_takes_no_new_files(string mistake, string words)
     {
@@ -74,9 +74,10 @@ public sealed class VolumeTests : IDisposable
         {
             await using var server = await RunningServer.Start(_folder["volume/data"], Cancel);
             Assert.DoesNotContain(words, string.Concat((await server.Server.Operators!.Status()).Problems), StringComparison.Ordinal);
-            await Shell($"mount --bind volume/data volume/data; {mistake}");
+            // A mount through which the server has opened a file cannot become read-only, so it is prepared elsewhere.
+            await Shell($"mkdir view; mount --bind volume/data view; {mistake}; mount --bind view volume/data; umount view");
             var problems = string.Concat((await server.Server.Operators!.Status()).Problems);
-            await Shell("umount volume/data; rm -f volume/[0-9]*");
+            await Shell("umount -l volume/data; rm -f volume/[0-9]*");
             Assert.Contains(words, problems, StringComparison.Ordinal);
         }
         finally
