@@ -58,15 +58,14 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     private void NoteSlot(string file, int slot, BlockCondition condition)
     {
         if (condition is BlockCondition.Damaged or BlockCondition.Newer or BlockCondition.Older)
-            _damage.Add(Text($"{file}, slot {slot}: {Word(condition)}."));
+            _damage.Add($"{file}, slot {slot}: {Word(condition)}.");
     }
 
     private List<SegmentView> Journal(List<(DiskFile File, long Length)> found, SuperblockSlotReport? newest)
     {
         var segments = found.FindAll(static it => it.File.Kind == DiskFileKind.Journal);
-        var reports = new List<JournalSegmentReport>();
-        foreach (var (file, _) in segments)
-            reports.Add(DataFolderReport.Segment(file.Number, newest?.Birth ?? 0, Bytes(file, DataFolderReport.SegmentPreambleBytes)));
+        var reports = segments.ConvertAll(it =>
+            DataFolderReport.Segment(it.File.Number, newest?.Birth ?? 0, Bytes(it.File, DataFolderReport.SegmentPreambleBytes)));
         // Without a superblock, use the ids in the headers of the segments.
         var birth = newest?.Birth ?? reports.Find(static it => it.Condition == BlockCondition.Valid)?.Birth ?? 0;
         var classifier = new JournalClassifier(
@@ -88,7 +87,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         {
             var record = report.Records[i];
             if (statuses[i] == RecordStatus.Damaged)
-                _damage.Add(Text($"{name}, offset {record.Offset}: {record.Bytes} bytes are damaged."));
+                _damage.Add($"{name}, offset {record.Offset}: {record.Bytes} bytes are damaged.");
             if (allRecords || statuses[i] is RecordStatus.Damaged or RecordStatus.Torn || i >= statuses.Length - RecordsShown)
                 shown.Add(View(record, statuses[i], bytes));
         }
@@ -105,7 +104,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         foreach (var pointer in newest?.Snapshots ?? [])
             if (!views.Exists(it => it.Number == pointer.Number))
                 _damage.Add(
-                    Text($"{DiskFiles.NameOf(new(DiskFileKind.Snapshot, pointer.Number))} is missing, although the superblock names it."));
+                    $"{DiskFiles.NameOf(new(DiskFileKind.Snapshot, pointer.Number))} is missing, although the superblock names it.");
         return views;
     }
 
@@ -135,7 +134,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         var isNamed = role != Unnamed;
         if (isNamed && (condition != BlockCondition.Valid || digest is null))
             _damage.Add(
-                Text($"{DiskFiles.NameOf(file)}, offset {offset}: chunk {chunks} is {(offset < length ? Word(condition) : "missing")}."));
+                $"{DiskFiles.NameOf(file)}, offset {offset}: chunk {chunks} is {(offset < length ? Word(condition) : "missing")}.");
         var word = condition == BlockCondition.Newer ? Word(condition) : digest is not null && condition == BlockCondition.Valid ? "ok"
             : isNamed ? "damaged" : "unfinished";
         return new(
@@ -172,7 +171,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     {
         if (length > Array.MaxLength)
         {
-            _notes.Add(Text($"{DiskFiles.NameOf(file)} is too large to list completely: its first {Array.MaxLength} bytes are shown."));
+            _notes.Add($"{DiskFiles.NameOf(file)} is too large to list completely: its first {Array.MaxLength} bytes are shown.");
             length = Array.MaxLength;
         }
         var bytes = new byte[length];
@@ -242,6 +241,4 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         RecordStatus.Torn => "torn",
         _ => "damaged",
     };
-
-    private static string Text(FormattableString text) => FormattableString.Invariant(text);
 }

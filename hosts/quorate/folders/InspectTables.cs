@@ -1,4 +1,3 @@
-using System.Globalization;
 using Quorate.Hosts.Tcp;
 using Spectre.Console;
 using Spectre.Console.Rendering;
@@ -17,143 +16,89 @@ internal static class InspectTables
         var console = AnsiConsole.Create(new() { Out = new AnsiConsoleOutput(Console.Out) });
         if (Console.IsOutputRedirected)
             console.Profile.Width = WidthOfPipes;
-        console.Write(Line($"Data folder {report.Folder}"));
-        Superblock(console, report);
-        TailMark(console, report);
-        Journal(console, report);
-        Snapshots(console, report);
-        State(console, report);
-        if (report.Tree is { } tree)
-            Tree(console, tree);
-        Conclude(console, report);
+        foreach (var part in Files(report).Concat(State(report)).Concat(Conclusion(report).Select(Line)))
+            console.Write(part);
     }
 
-    private static void Superblock(IAnsiConsole console, InspectReport report)
+    private static IEnumerable<IRenderable> Files(InspectReport report)
     {
-        var table = Table(
-            "superblock", "slot", "condition", "generation", "ensemble", "birth", "starts", "term", "vote", "members", "snapshots (index)",
-            "first segment");
-        foreach (var slot in report.Superblock)
-        {
-            if (slot.Content is not { } it)
-                Row(table, slot.Slot, slot.Condition);
-            else
-                Row(table, slot.Slot, slot.Condition, it.Generation, it.Ensemble, it.Birth, it.Starts, it.Term, it.VotedFor, it.Members,
-                    string.Join(
-                        ", ", it.Snapshots.Select(static pointer => FormattableString.Invariant($"{pointer.Number} ({pointer.Index})"))),
-                    it.FirstSegment);
-        }
-        console.Write(table);
+        yield return Line($"Data folder {report.Folder}");
+        yield return Table(
+            "superblock",
+            [
+                "slot", "condition", "generation", "ensemble", "birth", "starts", "term", "vote", "members", "snapshots (index)",
+                "first segment",
+            ],
+            report.Superblock, Cells);
+        yield return Table(
+            "tail mark", ["slot", "condition", "sequence", "index", "term", "chain", "segment"], report.TailMark,
+            static it => it.Condition != "ok"
+                ? [it.Slot, it.Condition]
+                : [it.Slot, it.Condition, it.Sequence, it.Index, it.Term, it.Chain, it.Segment]);
+        yield return Table(
+            "journal", ["file", "bytes", "header", "first index", "flushed before", "marked", "records"], report.Journal,
+            static it => [it.File, it.Bytes, it.Header, it.FirstIndex, it.Flushed, it.Marked, it.RecordCount]);
+        foreach (var segment in report.Journal.Where(static it => it.Records.Count > 0))
+            yield return Records(segment);
+        yield return Table(
+            "snapshots", ["file", "bytes", "role", "condition", "index", "term", "chunks", "records", "digest"], report.Snapshots,
+            static it => [it.File, it.Bytes, it.Role, it.Condition, it.Index, it.Term, it.Chunks, it.Records, it.Digest]);
     }
 
-    private static void TailMark(IAnsiConsole console, InspectReport report)
+    private static object?[] Cells(SlotView slot)
     {
-        var table = Table("tail mark", "slot", "condition", "sequence", "index", "term", "chain", "segment");
-        foreach (var slot in report.TailMark)
-        {
-            if (slot.Condition != "ok")
-                Row(table, slot.Slot, slot.Condition);
-            else
-                Row(table, slot.Slot, slot.Condition, slot.Sequence, slot.Index, slot.Term, slot.Chain, slot.Segment);
-        }
-        console.Write(table);
+        if (slot.Content is not { } it)
+            return [slot.Slot, slot.Condition];
+        var snapshots = string.Join(", ", it.Snapshots.Select(static pointer => $"{pointer.Number} ({pointer.Index})"));
+        return [slot.Slot, slot.Condition, it.Generation, it.Ensemble, it.Birth, it.Starts, it.Term, it.VotedFor, it.Members, snapshots,
+            it.FirstSegment];
     }
 
-    private static void Journal(IAnsiConsole console, InspectReport report)
-    {
-        var segments = Table("journal", "file", "bytes", "header", "first index", "flushed before", "marked", "records");
-        foreach (var it in report.Journal)
-            Row(segments, it.File, it.Bytes, it.Header, it.FirstIndex, it.Flushed, it.Marked, it.RecordCount);
-        console.Write(segments);
-        foreach (var segment in report.Journal)
-            if (segment.Records.Count > 0)
-                Records(console, segment);
-    }
+    private static Table Records(SegmentView segment) => Table(
+        segment.File + (segment.RecordCount - segment.Records.Count is not 0 and var hidden ? $" ({hidden} more with --records)" : ""),
+        ["offset", "index", "term", "time", "kind", "session", "sequence", "body", "condition", "path"], segment.Records,
+        static it => it.Index == 0
+            ? [it.Offset, "", "", "", "", "", "", "", it.Condition, $"({it.Bytes} bytes that are not a record)"]
+            : [it.Offset, it.Index, it.Term, it.Time, it.Op ?? it.Kind, it.Session, it.Sequence, it.BodyBytes, it.Condition, it.Path]);
 
-    private static void Records(IAnsiConsole console, SegmentView segment)
+    private static IEnumerable<IRenderable> State(InspectReport report)
     {
-        var hidden = segment.RecordCount - segment.Records.Count;
-        var title = hidden == 0 ? segment.File : FormattableString.Invariant($"{segment.File} ({hidden} more with --records)");
-        var table = Table(title, "offset", "index", "term", "time", "kind", "session", "sequence", "body", "condition", "path");
-        foreach (var it in segment.Records)
-        {
-            if (it.Index == 0)
-                Row(
-                    table, it.Offset, "", "", "", "", "", "", "", it.Condition,
-                    FormattableString.Invariant($"({it.Bytes} bytes that are not a record)"));
-            else
-                Row(
-                    table, it.Offset, it.Index, it.Term, it.Time ?? "", it.Op ?? it.Kind, it.Session ?? "", it.Sequence, it.BodyBytes,
-                    it.Condition, it.Path);
-        }
-        console.Write(table);
-    }
-
-    private static void Snapshots(IAnsiConsole console, InspectReport report)
-    {
-        var table = Table("snapshots", "file", "bytes", "role", "condition", "index", "term", "chunks", "records", "digest");
-        foreach (var it in report.Snapshots)
-            Row(table, it.File, it.Bytes, it.Role, it.Condition, it.Index, it.Term, it.Chunks, it.Records, it.Digest ?? "");
-        console.Write(table);
-    }
-
-    private static void State(IAnsiConsole console, InspectReport report)
-    {
-        if (report.State is not { } it)
-        {
-            console.Write(Line("No state can be rebuilt from this folder."));
-            return;
-        }
-        var table = Table("newest state", "index", "term", "zxid", "digest", "znodes", "ephemerals", "sessions", "bytes");
-        Row(table, it.Index, it.Term, it.Zxid, it.Digest, it.Znodes, it.Ephemerals, it.Sessions, it.Bytes);
-        console.Write(table);
-        if (report.Sessions.Count == 0)
-            return;
-        var sessions = Table("sessions", "id", "timeout ms", "attachment", "ephemerals");
-        foreach (var session in report.Sessions)
-            Row(sessions, session.Id, session.TimeoutMilliseconds, session.Attachment, session.Ephemerals);
-        console.Write(sessions);
-    }
-
-    private static void Tree(IAnsiConsole console, IReadOnlyList<ZnodeView> tree)
-    {
-        var table = Table(
-            "tree", "path", "kind", "data", "children", "version", "cversion", "aversion", "czxid", "mzxid", "pzxid", "mtime", "owner");
-        foreach (var it in tree)
-            Row(
-                table, it.Path, it.TtlMilliseconds is { } ttl ? FormattableString.Invariant($"ttl {ttl} ms") : it.Kind, it.DataLength,
-                it.NumChildren,
-                it.Version, it.Cversion, it.Aversion, it.Czxid, it.Mzxid, it.Pzxid, it.Mtime, it.Owner ?? "");
-        console.Write(table);
-    }
-
-    private static void Conclude(IAnsiConsole console, InspectReport report)
-    {
-        foreach (var note in report.Notes)
-            console.Write(Line($"Note: {note}"));
-        foreach (var damage in report.Damage)
-            console.Write(Line($"Damage: {damage}"));
-        if (report.Refusal is { } refusal)
-            console.Write(Line($"A server refuses this folder: {refusal}"));
+        if (report.State is not { } state)
+            yield return Line("No state can be rebuilt from this folder.");
         else
-            console.Write(Line(report.Sound ? "Nothing is damaged." : "A server can start from the intact part."));
+            yield return Table<StateView>(
+                "newest state", ["index", "term", "zxid", "digest", "znodes", "ephemerals", "sessions", "bytes"], [state],
+                static it => [it.Index, it.Term, it.Zxid, it.Digest, it.Znodes, it.Ephemerals, it.Sessions, it.Bytes]);
+        if (report is { State: not null, Sessions.Count: > 0 })
+            yield return Table(
+                "sessions", ["id", "timeout ms", "attachment", "ephemerals"], report.Sessions,
+                static it => [it.Id, it.TimeoutMilliseconds, it.Attachment, it.Ephemerals]);
+        if (report.Tree is { } tree)
+            yield return Table(
+                "tree",
+                ["path", "kind", "data", "children", "version", "cversion", "aversion", "czxid", "mzxid", "pzxid", "mtime", "owner"],
+                tree, static it => [it.Path, it.TtlMilliseconds is { } ttl ? $"ttl {ttl} ms" : it.Kind, it.DataLength, it.NumChildren,
+                    it.Version, it.Cversion, it.Aversion, it.Czxid, it.Mzxid, it.Pzxid, it.Mtime, it.Owner]);
     }
 
-    private static Table Table(string title, params string[] columns)
+    private static IEnumerable<string> Conclusion(InspectReport report) =>
+    [
+        .. report.Notes.Select(static note => $"Note: {note}"),
+        .. report.Damage.Select(static damage => $"Damage: {damage}"),
+        report.Refusal is { } refusal ? $"A server refuses this folder: {refusal}"
+        : report.Sound ? "Nothing is damaged." : "A server can start from the intact part.",
+    ];
+
+    /// <summary>Makes a table with a row for each item. Cells that are null or missing stay empty.</summary>
+    private static Table Table<T>(string title, string[] columns, IEnumerable<T> items, Func<T, object?[]> cellsOf)
     {
         var table = new Table { Border = TableBorder.Simple, Title = new(Markup.Escape(PrintableText.Escape(title))) };
         table.Title.Style = new(decoration: Decoration.Bold);
         foreach (var column in columns)
             table.AddColumn(new TableColumn(new Text(column)) { NoWrap = column is not ("path" or "digest") });
+        foreach (var cells in items.Select(cellsOf))
+            table.AddRow(columns.Select(IRenderable (_, i) => new Text(PrintableText.Escape($"{cells.ElementAtOrDefault(i)}"))).ToArray());
         return table;
-    }
-
-    private static void Row(Table table, params object[] cells)
-    {
-        var texts = new IRenderable[table.Columns.Count];
-        for (var i = 0; i < texts.Length; i++)
-            texts[i] = new Text(i < cells.Length ? PrintableText.Escape(Convert.ToString(cells[i], CultureInfo.InvariantCulture)!) : "");
-        table.AddRow(texts);
     }
 
     private static Text Line(string text) => new(PrintableText.Escape(text) + "\n");
