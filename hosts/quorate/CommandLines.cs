@@ -26,10 +26,7 @@ internal static class CommandLines
             foreach (var token in parsed.CommandResult.Children.Where(NamesFiles).SelectMany(static result => result.Tokens))
                 SafePaths.RefusePlanted(token.Value);
             var code = await parsed.InvokeAsync(new() { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
-            if (Terminal.Failure is not { } failure)
-                return code;
-            await Console.Error.WriteLineAsync($"quorate: {failure}");
-            return code == 0 ? Failed : code;
+            return Terminal.Failure is { } failure ? Fail(failure, code == 0 ? Failed : code) : code;
         }
         catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException
             || (e is ArgumentException { ParamName: "path" } && parsed.Tokens.Any(static token => token.Value.Length == 0)))
@@ -48,6 +45,13 @@ internal static class CommandLines
                     + "files that it reads. If they are intact, run it with QUORATE_LOG_LEVEL=debug, and report the output as a bug.");
             return Failed;
         }
+    }
+
+    /// <summary>Prints why a command has failed, and returns its exit code.</summary>
+    public static int Fail(string reason, int code)
+    {
+        Console.Error.WriteLine($"quorate: {reason}");
+        return code;
     }
 
     /// <summary>Returns the message of an exception without the name of a parameter, which means nothing to an operator.</summary>

@@ -59,9 +59,8 @@ internal static class DataCommand
             }
             catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
             {
-                await Console.Error.WriteLineAsync($"quorate: {e.Reason()}");
-                return e is UnknownOutcomeException or ConnectionLossException or SessionExpiredException
-                    || (e is StartRefusedException && !hasSession) ? Unanswered : Refused;
+                return CommandLines.Fail(e.Reason(), e is UnknownOutcomeException or ConnectionLossException or SessionExpiredException
+                    || (e is StartRefusedException && !hasSession) ? Unanswered : Refused);
             }
         });
         return command;

@@ -96,14 +96,12 @@ internal sealed class DnsCommand
         }
         catch (Exception e) when ((e as SocketException ?? e.InnerException) is SocketException cause && e is not ZooException)
         {
-            await Console.Error.WriteLineAsync(
-                $"quorate: Cannot listen on {parsed.GetValue(opening)}: {cause.Message}. Choose another address with {opening.Name}.");
-            return Refused;
+            return CommandLines.Fail(
+                $"Cannot listen on {parsed.GetValue(opening)}: {cause.Message}. Choose another address with {opening.Name}.", Refused);
         }
         catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
         {
-            await Console.Error.WriteLineAsync($"quorate: {e.Reason()}");
-            return Refused;
+            return CommandLines.Fail(e.Reason(), Refused);
         }
     }
 

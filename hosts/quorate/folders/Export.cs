@@ -81,8 +81,7 @@ internal static class Export
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            await Console.Error.WriteLineAsync($"quorate: the export could not be written: {e.Message}");
-            return Failed;
+            return CommandLines.Fail($"the export could not be written: {e.Message}", Failed);
         }
     }
 

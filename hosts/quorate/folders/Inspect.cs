@@ -41,10 +41,7 @@ internal static class Inspect
     {
         var backup = BackupFile.Read(path);
         if (backup.Summary is null)
-        {
-            Console.Error.WriteLine($"quorate: {path}, {backup.Refusal}");
-            return Damaged;
-        }
+            return CommandLines.Fail($"{path}, {backup.Refusal}", Damaged);
         Console.WriteLine($"Backup {path}");
         BackupReport.Write(backup.Summary);
         Console.WriteLine("Nothing is damaged.");

@@ -13,12 +13,8 @@ internal static class NewFolder
     public static ulong Seed() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
     /// <summary>Says that a command has not filled a folder. Returns the exit code.</summary>
-    public static int Fail(DataFolder folder, string? failure, string done)
-    {
-        Console.Error.WriteLine(
-            $"quorate: {failure ?? "The data folder could not be written."} Nothing was {done}; delete what was written to {folder.Path}.");
-        return Failed;
-    }
+    public static int Fail(DataFolder folder, string? failure, string done) => CommandLines.Fail(
+        $"{failure ?? "The data folder could not be written."} Nothing was {done}; delete what was written to {folder.Path}.", Failed);
 
     /// <summary>Performs the disk requests with which a job begins, and those that their completions add.</summary>
     public static void Write(DataFolder folder, Action<Effects> begin, Action<DiskTicket, DiskOutcome, Effects> completed)

@@ -63,9 +63,8 @@ internal static class Snapshot
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            await Console.Error.WriteLineAsync($"quorate: the backup could not be written: {e.Message.TrimEnd('.')}. "
-                + $"Check --to, and for a pipe also the folder for its draft, {Path.GetTempPath()} (TMPDIR).");
-            return Failed;
+            return CommandLines.Fail($"the backup could not be written: {e.Message.TrimEnd('.')}. "
+                + $"Check --to, and for a pipe also the folder for its draft, {Path.GetTempPath()} (TMPDIR).", Failed);
         }
     }
 

@@ -54,17 +54,12 @@ internal static class OperatorCommand
             }
             catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
             {
-                await Console.Error.WriteLineAsync($"quorate: {e.Reason()}");
-                return e is StartRefusedException ? Unanswered : Refused;
+                return CommandLines.Fail(e.Reason(), e is StartRefusedException ? Unanswered : Refused);
             }
         });
         return command;
     }
 
     /// <summary>Prints why the command did nothing. Returns the exit code.</summary>
-    public static async Task<int> Refuse(string reason)
-    {
-        await Console.Error.WriteLineAsync($"quorate: {reason}");
-        return Refused;
-    }
+    public static Task<int> Refuse(string reason) => Task.FromResult(CommandLines.Fail(reason, Refused));
 }

@@ -35,8 +35,7 @@ internal static class WitnessCommand
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or StartRefusedException)
             {
-                Console.Error.WriteLine($"quorate: The witness of {parsed.GetValue(folder)} cannot start. {e.Reason()}");
-                return 1;
+                return CommandLines.Fail($"The witness of {parsed.GetValue(folder)} cannot start. {e.Reason()}", 1);
             }
         });
         return command;

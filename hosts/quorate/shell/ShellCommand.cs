@@ -30,8 +30,7 @@ internal static partial class ShellCommand
             }
             catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
             {
-                await Console.Error.WriteLineAsync($"quorate: {e.Reason()}");
-                return 2;
+                return CommandLines.Fail(e.Reason(), 2);
             }
             finally
             {

@@ -120,8 +120,7 @@ internal static class Simulate
         catch (Exception e) when (
             e is StartRefusedException or IOException or InvalidDataException or UnauthorizedAccessException or FormatException)
         {
-            Console.Error.WriteLine($"quorate: {e.Message}");
-            return Refused;
+            return CommandLines.Fail(e.Message, Refused);
         }
     }
 
