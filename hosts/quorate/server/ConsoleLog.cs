@@ -48,9 +48,18 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     public bool IsEnabled(LogLevel logLevel) => LogThreshold.Includes(logLevel);
 
     public void Log<TState>(
-        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-        Enqueue(eventId, Line(
-            logLevel, eventId, formatter(state, exception), state as IEnumerable<KeyValuePair<string, object?>>, exception));
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    {
+        var values = state as IEnumerable<KeyValuePair<string, object?>>;
+        var line = Line(new(logLevel, eventId, formatter(state, exception), values, exception));
+        if (Volatile.Read(ref _waitingBytes) > _waitingBytesMax)
+        {
+            Interlocked.Increment(ref _dropped);
+            return;
+        }
+        Interlocked.Add(ref _waitingBytes, line.Length);
+        _lines.Add((line, eventId.Id == HostLog.AuditEvent ? _audit?.Last : null));
+    }
 
     /// <summary>Tells a server from now on which lines of its audit log have left the queue.</summary>
     public void ReportTo(AuditCursor audit) => (_audit = audit).IsQueued = true;
@@ -78,7 +87,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
             if (count > 0)
                 Write(batch.WrittenSpan, count, audited);
             if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
-                Write(Line(LogLevel.Error, default, $"Dropped {dropped} lines: the log could not be written.", null, null), dropped);
+                Write(Line(new(LogLevel.Error, default, $"Dropped {dropped} lines: the log could not be written.")), dropped);
         }
     }
 
@@ -108,21 +117,8 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
         }
     }
 
-    private byte[] Line(
-        LogLevel level, EventId id, string text, IEnumerable<KeyValuePair<string, object?>>? values, Exception? exception) =>
-        Encoding.UTF8.GetBytes(PrintableText.Escape(
-            LogLineFormat.Line(_format, DateTimeOffset.Now, level, id, text, values, exception), keepsLines: true) + Environment.NewLine);
-
-    private void Enqueue(EventId id, byte[] line)
-    {
-        if (Volatile.Read(ref _waitingBytes) > _waitingBytesMax)
-        {
-            Interlocked.Increment(ref _dropped);
-            return;
-        }
-        Interlocked.Add(ref _waitingBytes, line.Length);
-        _lines.Add((line, id.Id == HostLog.AuditEvent ? _audit?.Last : null));
-    }
+    private byte[] Line(LogMessage message) =>
+        Encoding.UTF8.GetBytes(PrintableText.Escape(message.In(_format), keepsLines: true) + Environment.NewLine);
 
     [LibraryImport("libc", EntryPoint = "poll")]
     private static partial int Poll(Span<int> descriptorAndEvents, nuint count, int timeout);

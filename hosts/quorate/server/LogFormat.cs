@@ -24,16 +24,8 @@ internal static class LogFormats
     {
         // systemd sets the variable to DEVICE:INODE. A child process inherits it, even if its output goes elsewhere.
         var stream = Environment.GetEnvironmentVariable("JOURNAL_STREAM")?.Split(':');
-        if (stream is not [_, var inode] || !OperatingSystem.IsLinux())
-            return LogFormat.Text;
-        try
-        {
-            var target = File.ResolveLinkTarget(StandardError, returnFinalTarget: false)?.Name;
-            return target == $"socket:[{inode}]" ? LogFormat.Journald : LogFormat.Text;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return LogFormat.Text;
-        }
+        return stream is [_, var inode] && OperatingSystem.IsLinux() && new FileInfo(StandardError).LinkTarget == $"socket:[{inode}]"
+            ? LogFormat.Journald
+            : LogFormat.Text;
     }
 }
