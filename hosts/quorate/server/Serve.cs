@@ -38,9 +38,8 @@ internal static class Serve
         var sets = ValueOption.Of<string[]>("--set", "KEY=VALUE", "sets any key of a zoo.cfg, as in --set snapCount=50000");
         var command = new Command("serve", "Runs a server until you stop it (Ctrl-C, SIGTERM).") { file, sets };
         var log = new LogOptions(command);
-        var keys = new List<Option<string>>();
-        foreach (var (name, about) in ZooConfig.Keys)
-            keys.Add(new("--" + name) { Description = about, HelpName = "VALUE" });
+        var keys = Array.ConvertAll(
+            ConfigKeys.Honoured, static key => new Option<string>("--" + key.Name) { Description = key.Description, HelpName = "VALUE" });
         foreach (var key in keys)
             command.Add(key);
 

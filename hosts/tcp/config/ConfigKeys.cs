@@ -163,11 +163,11 @@ internal static class ConfigKeys
             static (d, v) => d.Http.ServerPort = Port(v)),
         new("admin.serverAddress", "address or name of this machine for that port (127.0.0.1); 0.0.0.0 for every address",
             static (d, v) => d.Http.ServerAddress = v.Text("an address or a name of this machine")),
-        new("quorate.httpHostNames", "further DNS names under which that port shows the page and the commands, separated by commas",
-            static (d, v) => d.Http.HostNames = v.Text("DNS names")),
-        new("admin.commandURL", "path of the commands on that port (/commands)", static (d, v) => d.Http.CommandUrl = CommandUrl(v)),
-        new("admin.idleTimeout", "milliseconds after which an idle HTTP connection is closed (30000)",
-            static (d, v) => d.Http.IdleTimeout = v.Number(1, Day, "milliseconds")),
+        Http("quorate.httpHostNames", "further DNS names under which that port shows the page and the commands, separated by commas",
+            static (o, v) => o with { HostNames = v.Value.Length > 0 ? v.List() : throw v.Refused("DNS names") }),
+        Http("admin.commandURL", "path of the commands on that port (/commands)", static (o, v) => o with { CommandPath = CommandUrl(v) }),
+        Http("admin.idleTimeout", "milliseconds after which an idle HTTP connection is closed (30000)",
+            static (o, v) => o with { IdleTimeout = TimeSpan.FromMilliseconds(v.Number(1, Day, "milliseconds")) }),
         new("admin.forceHttps", "true: closes that port, because it has no TLS (false)",
             static (d, v) => d.Http.ForceHttps = v.Boolean() ? v : null),
         new("metricsProvider.className", "a class PrometheusMetricsProvider opens the HTTP port metricsProvider.httpPort",
@@ -176,8 +176,8 @@ internal static class ConfigKeys
             static (d, v) => d.Http.MetricsPort = Port(v)),
         new("metricsProvider.httpHost", "address or name of this machine for that port (127.0.0.1); 0.0.0.0 for every address",
             static (d, v) => d.Http.MetricsHost = v.Text("an address or a name of this machine")),
-        new("quorate.otlpEndpoint", "URL to which the metrics are sent by OTLP, as in http://collector:4318",
-            static (d, v) => d.Http.Otlp = Url(v)),
+        Http("quorate.otlpEndpoint", "URL to which the metrics are sent by OTLP, as in http://collector:4318",
+            static (o, v) => o with { Otlp = Url(v) }),
         Setting("extendedTypesEnabled", "true: TTL znodes may be created (true)", static (s, v) => s with { ExtendedTypes = v.Boolean() }),
         Setting("enforceQuota", "true: hard quotas refuse writes (false)", static (s, v) => s with { EnforceQuota = v.Boolean() }),
         Setting("skipACL", "yes: access control lists are ignored (no)", static (s, v) => s with { SkipAcl = v.YesOrNo() }),
@@ -216,8 +216,8 @@ internal static class ConfigKeys
         new("quorate.digestFile", "file with the digest identities that count as verified, a line USER:HASH for each",
             static (d, v) => d.DigestFile = v.Text("a file")),
         new("enforce.auth.schemes", "schemes for enforce.auth.enabled, separated by commas", Schemes),
-        new("ensembleAuthName", "names of this ensemble, separated by commas; clients that ask for another name are refused",
-            static (d, v) => d.EnsembleNames = v.List()),
+        Setting("ensembleAuthName", "names of this ensemble, separated by commas; clients that ask for another name are refused",
+            static (s, v) => s with { EnsembleNames = v.List() }),
         new("java.security.auth.login.config", "JAAS file with the users and the Kerberos key for SASL, in the section Server",
             static (d, v) => d.JaasFile = v.Text("a file")),
         new("sasl.serverconfig", "name of that section (Server)",
@@ -236,7 +236,7 @@ internal static class ConfigKeys
             static (d, v) => d.Sasl = d.Sasl with { Rules = PrincipalRules.Parse(v.Value) ?? throw v.Refused(PrincipalRules.Expected) }),
         .. TlsKeys("ssl.", "clients", static d => d.Tls),
         new("client.certReload", "false: changed certificates for clients are read only after SIGHUP (true)",
-            static (d, v) => d.Tls.WatchesFiles = v.Boolean()),
+            static (d, v) => d.Tls.Options = d.Tls.Options with { WatchesFiles = v.Boolean() }),
         new("ssl.clientAuth", "whether clients must show a certificate: none, want or need (need)",
             static (d, v) => d.Tls.ClientCertificates = (ClientCertificates)v.OneOf("none", "want", "need")),
         new("ssl.clientHostnameVerification", "true: a client's certificate must name its address, or the DNS name of that (false)",
@@ -271,7 +271,7 @@ internal static class ConfigKeys
         new("sslQuorum", "true: members use TLS and certificates among each other (false)",
             static (d, v) => d.Ensemble.IsEncrypted = v.Boolean()),
         new("sslQuorumReloadCertFiles", "false: changed certificates of members are read only after SIGHUP (true)",
-            static (d, v) => d.Ensemble.Tls.WatchesFiles = v.Boolean()),
+            static (d, v) => d.Ensemble.Tls.Options = d.Ensemble.Tls.Options with { WatchesFiles = v.Boolean() }),
         .. TlsKeys("ssl.quorum.", "members", static d => d.Ensemble.Tls),
         new("ssl.quorum.hostnameVerification", "true: a member's certificate must name the host of its server line (true)",
             static (d, v) => d.Ensemble.VerifyHostNames = v.Boolean()),
@@ -294,6 +294,9 @@ internal static class ConfigKeys
 
     private static ConfigKey Setting(string name, string description, Func<Settings, ConfigValue, Settings> set) =>
         new(name, description, (d, v) => d.Settings = set(d.Settings, v));
+
+    private static ConfigKey Http(string name, string description, Func<HttpOptions, ConfigValue, HttpOptions> set) =>
+        new(name, description, (d, v) => d.Http.Options = set(d.Http.Options, v));
 
     /// <summary>Returns the keys that TLS has both for clients and for members.</summary>
     private static ConfigKey[] TlsKeys(string prefix, string peers, Func<ServerOptionsBuilder, TlsOptionsBuilder> of)
@@ -357,14 +360,12 @@ internal static class ConfigKeys
         draft.Schemes = value.List().All(static scheme => scheme is "digest" or "x509" or "ip" or "sasl")
             ? value.List() : throw value.Refused("a list of digest, x509, ip, sasl");
 
-    private static SslProtocols Protocols(ConfigValue value)
-    {
-        return value.List().DefaultIfEmpty().Aggregate(SslProtocols.None, (all, name) => all | name switch
+    private static SslProtocols Protocols(ConfigValue value) =>
+        value.List().DefaultIfEmpty().Aggregate(SslProtocols.None, (all, name) => all | name switch
         {
             "TLSv1.2" => SslProtocols.Tls12,
             "TLSv1.3" => SslProtocols.Tls13,
             "TLS" => SslProtocols.Tls12 | SslProtocols.Tls13,
             _ => throw value.Refused("TLSv1.2, TLSv1.3 or TLS"),
         });
-    }
 }

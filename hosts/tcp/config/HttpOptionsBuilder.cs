@@ -9,17 +9,16 @@ internal sealed class HttpOptionsBuilder
     private const int MetricsPortDefault = 7000;
     private const string Loopback = "127.0.0.1";
 
+    /// <summary>The options that a key sets directly, and the defaults of the others.</summary>
+    public HttpOptions Options { get; set; } = new();
+
     public bool? EnableServer { get; set; }
     public int? ServerPort { get; set; }
     public string? ServerAddress { get; set; }
-    public string? CommandUrl { get; set; }
-    public string HostNames { get; set; } = "";
-    public int? IdleTimeout { get; set; }
     public ConfigValue? ForceHttps { get; set; }
     public ConfigValue? Provider { get; set; }
     public int? MetricsPort { get; set; }
     public string? MetricsHost { get; set; }
-    public Uri? Otlp { get; set; }
 
     /// <summary>Whether the port for commands is wanted: an address or a port alone opens it too.</summary>
     public bool IsAdminWanted => EnableServer ?? (ServerPort is not null || ServerAddress is not null);
@@ -35,18 +34,7 @@ internal sealed class HttpOptionsBuilder
             : null;
         if (metrics is not null && metrics.IsSameAs(admin))
             metrics = null;   // the port for commands has the metrics too
-        if (admin is null && metrics is null && Otlp is null)
-            return null;
-        var defaults = new HttpOptions();
-        return new()
-        {
-            Admin = admin,
-            Metrics = metrics,
-            CommandPath = CommandUrl ?? defaults.CommandPath,
-            IdleTimeout = IdleTimeout is { } milliseconds ? TimeSpan.FromMilliseconds(milliseconds) : defaults.IdleTimeout,
-            HostNames = HostNames.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries),
-            Otlp = Otlp,
-        };
+        return admin is null && metrics is null && Options.Otlp is null ? null : Options with { Admin = admin, Metrics = metrics };
     }
 
     private static ListenAddress? Address(int port, string? host, string key, string hostKey, Action<LogLevel, string> note)

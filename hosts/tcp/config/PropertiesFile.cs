@@ -38,11 +38,7 @@ internal static partial class PropertiesFile
     /// <summary>Returns a path as a value. Paths on Windows have backslashes, which would begin escapes.</summary>
     public static string Quote(string path) => path.Replace(@"\", @"\\", StringComparison.Ordinal);
 
-    private static bool Continues(string line)
-    {
-        var backslashes = line.Length - line.TrimEnd('\\').Length;
-        return backslashes % 2 == 1;
-    }
+    private static bool Continues(string line) => (line.Length - line.TrimEnd('\\').Length) % 2 == 1;
 
     private static string Unescape(string text, int line) => Escape().Replace(text, escape => escape.Value[1..] switch
     {

@@ -48,7 +48,6 @@ internal sealed class ServerOptionsBuilder
     public bool IsClosed { get; set; }
     public string? DigestFile { get; set; }
     public string[] Schemes { get; set; } = [];
-    public string[]? EnsembleNames { get; set; }
     public int? LeaderlessTimeout { get; set; }
     public int? Heartbeat { get; set; }
     public TlsOptionsBuilder Tls { get; } = new("ssl.");
@@ -170,7 +169,6 @@ internal sealed class ServerOptionsBuilder
             StandaloneEnabled = Ensemble.StandaloneEnabled,
             SaslEnabled = SaslScheme || JaasFile is not null,
             SuperSasl = SuperSasl,
-            EnsembleNames = EnsembleNames,
             RequiredSchemes = EnforceAuth || IsClosed ? Schemes : [],
             ClosedRoot = IsClosed,
             RequiresVerifiedIdentity = IsClosed,

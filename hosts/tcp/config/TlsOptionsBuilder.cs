@@ -10,7 +10,6 @@ internal sealed class TlsOptionsBuilder(string prefix)
     /// <summary>The options that a key sets directly, and the defaults of the others.</summary>
     public TlsOptions Options { get; set; } = new() { KeyStore = "" };
 
-    public bool WatchesFiles { get; set; } = true;
     public ClientCertificates ClientCertificates { get; set; } = ClientCertificates.Need;
     public SslProtocols? EnabledProtocols { get; set; }
     public ConfigValue? CipherSuites { get; set; }
@@ -25,7 +24,6 @@ internal sealed class TlsOptionsBuilder(string prefix)
     {
         KeyStore = Options.KeyStore is not "" ? Options.KeyStore : throw new StartRefusedException(
             $"{because}, but {prefix}keyStore.location is not set: name a PEM, PKCS#12 or JKS file with the server's certificate and key."),
-        WatchesFiles = WatchesFiles,
         Clients = ClientCertificates,
         Protocols = EnabledProtocols ?? Options.Protocols,
         VerifiesClientHosts = VerifiesHosts && VerifiesClientHosts,

@@ -24,7 +24,6 @@ public sealed class ZooConfig
     /// <summary>The key in that section that names a zoo.cfg. That file is read first.</summary>
     internal const string FileKey = "config";
 
-    private const string SystemPropertyPrefix = "zookeeper.";
     private const string OwnPrefix = "quorate.";
 
     /// <summary>The keys that end in a number.</summary>
@@ -44,10 +43,6 @@ public sealed class ZooConfig
     private readonly ServerOptionsBuilder _builder = new();
     private readonly List<ConfigValue> _values = [], _ignored = [];
     private IDictionary? _variables;
-
-    /// <summary>The supported keys with their descriptions.</summary>
-    internal static IEnumerable<(string Name, string About)> Keys =>
-        ConfigKeys.Honoured.Select(static key => (key.Name, key.Description));
 
     /// <summary>Adds a zoo.cfg.</summary>
     /// <exception cref="StartRefusedException">The file cannot be read.</exception>
@@ -201,8 +196,8 @@ public sealed class ZooConfig
     {
         var bare = Bare(name);
         var number = bare[bare.AsSpan().TrimEnd("0123456789").Length..];
-        return Keys.Select(static key => key.Name).Concat(ProtectiveKeys.Names).Concat(NumberedKeys.Select(key => key + number))
-            .FirstOrDefault(key => Bare(key) == bare || Bare(SystemPropertyPrefix + key) == bare || Bare(key) == Bare(OwnPrefix) + bare);
+        return ConfigKeys.Honoured.Select(static it => it.Name).Concat(ProtectiveKeys.Names).Concat(NumberedKeys.Select(it => it + number))
+            .FirstOrDefault(key => Bare(key) == bare || Bare(JvmOptions.Prefix + key) == bare || Bare(key) == Bare(OwnPrefix) + bare);
     }
 
     private void Apply(ConfigValue value)
@@ -241,7 +236,7 @@ public sealed class ZooConfig
         _builder.SaslScheme |= Is("SASL");
         _builder.X509Scheme |= Is("X509");
         if (Is("Ensemble"))
-            _builder.EnsembleNames ??= [];
+            _builder.Settings = _builder.Settings with { EnsembleNames = _builder.Settings.EnsembleNames ?? [] };
         else if (Is("X509") || Is("Digest") || Is("IP"))
             _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: world, ip, digest and x509 are built in.");
         else if (!Is("SASL"))

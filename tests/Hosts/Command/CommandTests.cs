@@ -30,7 +30,7 @@ public sealed class CommandTests : IDisposable
         var (code, output, _) = await Run("serve", "--help");
         Assert.Equal(0, code);
         Assert.Contains("QUORATE_clientPort=2181", output, StringComparison.Ordinal);
-        foreach (var (name, _) in ZooConfig.Keys)
+        foreach (var (name, _, _) in ConfigKeys.Honoured)
             Assert.Contains($"--{name} ", output, StringComparison.Ordinal);
     }
 

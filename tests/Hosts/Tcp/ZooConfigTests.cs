@@ -249,7 +249,7 @@ public class ZooConfigTests
         elsewhere = [.. elsewhere, .. EnsembleConfigTests.Keys];
         var tested =
             Honoured.Select(row => row.Data.Item1.Replace("zookeeper.", "", StringComparison.Ordinal)).Concat(elsewhere).ToHashSet();
-        Assert.Empty(ZooConfig.Keys.Select(key => key.Name).Except(tested));
+        Assert.Empty(ConfigKeys.Honoured.Select(key => key.Name).Except(tested));
     }
 
     /// <summary>The remaining limits are about the log, the disk and other members.</summary>

@@ -10,13 +10,14 @@ public sealed class ConfigurationTests
     [Fact]
     public void Each_key_has_a_row()
     {
-        Assert.DoesNotContain(ZooConfig.Keys, static key => !ConfigurationText.Contains($"\n| `{key.Name}` |", StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            ConfigKeys.Honoured, static key => !ConfigurationText.Contains($"\n| `{key.Name}` |", StringComparison.Ordinal));
     }
 
     [Fact]
     public void Each_limit_has_a_row_in_install_md()
     {
-        var limits = ZooConfig.Keys.Select(static key => key.Name).Where(static key =>
+        var limits = ConfigKeys.Honoured.Select(static key => key.Name).Where(static key =>
             key.StartsWith("quorate.max", StringComparison.Ordinal) || key.StartsWith("max", StringComparison.Ordinal));
         Assert.DoesNotContain(
             limits, static key => key != "maxSessionTimeout" && !InstallText.Contains($" | `{key}` | ", StringComparison.Ordinal));
