@@ -69,7 +69,7 @@ internal static class Import
         string[] from, string? logs, string? to, ImportOptions options, CutoverWait wait, CancellationToken cancel)
     {
         var files = Source(from, logs, to);
-        using var folder = DataFolder.ForImport(to ?? files.DataDir, files.DataDir);
+        using var folder = DataFolder.Fresh(to ?? files.DataDir, "import", files.DataDir);
         var import = files.Read(options);
         if (import.Summary is { } summary)
             PrintNotes(summary);

@@ -54,7 +54,7 @@ internal static class Restore
         var restore = new FolderRestore(backup, NewFolder.Seed(), wait.Began, keepSessions);
         if (restore.Cutover is not { } cutover)
             throw new StartRefusedException($"{file}: {restore.Refusal}");
-        using var folder = DataFolder.ForRestore(to);
+        using var folder = DataFolder.Fresh(to, "restore");
         await wait.Pass(cutover, cancel);
         NewFolder.Write(folder, restore.Begin, restore.Completed);
         if (!restore.IsDurable)

@@ -61,18 +61,12 @@ internal sealed class DataFolder : IDisposable
         }
     }
 
-    /// <summary>Opens and locks a folder for an import. It must not contain the data of a server, except the data to import.</summary>
+    /// <summary>Opens and locks a folder that a command fills. It must not contain the data of a server, except those to import.</summary>
     /// <param name="dataDir">The folder; created if it does not exist.</param>
-    /// <param name="source">The dataDir of ZooKeeper.</param>
+    /// <param name="verb">The command, for messages: import or restore.</param>
+    /// <param name="source">The full path of ZooKeeper's dataDir, for an import.</param>
     /// <exception cref="StartRefusedException">The folder cannot be used. The message says why and what to do.</exception>
-    public static DataFolder ForImport(string dataDir, string source) => Fresh(dataDir, System.IO.Path.GetFullPath(source), "import");
-
-    /// <summary>Opens and locks a folder for the restore of a backup. It must not contain the data of a server.</summary>
-    /// <param name="dataDir">The folder; created if it does not exist.</param>
-    /// <exception cref="StartRefusedException">The folder cannot be used. The message says why and what to do.</exception>
-    public static DataFolder ForRestore(string dataDir) => Fresh(dataDir, source: null, "restore");
-
-    private static DataFolder Fresh(string dataDir, string? source, string verb)
+    public static DataFolder Fresh(string dataDir, string verb, string? source = null)
     {
         RefuseAsOutput(dataDir);
         var folder = new DataFolder(dataDir, dataDir, isImport: true);

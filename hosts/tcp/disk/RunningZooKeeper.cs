@@ -82,10 +82,8 @@ internal static class RunningZooKeeper
     private static bool HasOpen(string process, string[] folders)
     {
         folders = Array.ConvertAll(folders, Canonical);
-        foreach (var file in Directory.EnumerateFiles(Path.Combine(process, "fd")))
-            if (new FileInfo(file).LinkTarget is { } target && Array.Exists(folders, folder => Path.GetDirectoryName(target) == folder))
-                return true;
-        return false;
+        return Directory.EnumerateFiles(Path.Combine(process, "fd"))
+            .Any(file => new FileInfo(file).LinkTarget is { } target && Array.Exists(folders, it => Path.GetDirectoryName(target) == it));
     }
 
     /// <summary>Returns the path of a folder without symbolic links, as the system knows it.</summary>

@@ -4,23 +4,15 @@ using System.IO.Compression;
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The files of a ZooKeeper server: its snapshots, and its logs, which may be in another folder. They are only read.</summary>
-internal sealed class ZooKeeperFiles
+/// <exception cref="StartRefusedException">There are no files below the dataDir or the dataLogDir.</exception>
+internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
 {
     private const string Version2 = "version-2";
     private const string CurrentEpoch = "currentEpoch";
     private static readonly string[] EpochNames = ["acceptedEpoch", CurrentEpoch];
 
-    private readonly string _snapshots;
-    private readonly string _logs;
-
-    /// <summary>Finds the files below a dataDir and a dataLogDir.</summary>
-    /// <exception cref="StartRefusedException">There are no files.</exception>
-    public ZooKeeperFiles(string dataDir, string dataLogDir)
-    {
-        DataDir = Path.GetFullPath(dataDir);
-        _snapshots = Inside(dataDir);
-        _logs = Inside(dataLogDir);
-    }
+    private readonly string _snapshots = Inside(dataDir);
+    private readonly string _logs = Inside(dataLogDir);
 
     /// <summary>Finds the files of a server by its dataDir, or by its zoo.cfg, which names both folders.</summary>
     /// <exception cref="StartRefusedException">There are no files, or the configuration cannot be read.</exception>
@@ -60,7 +52,7 @@ internal sealed class ZooKeeperFiles
     }
 
     /// <summary>The folder of the snapshots, which contains version-2.</summary>
-    public string DataDir { get; }
+    public string DataDir { get; } = Path.GetFullPath(dataDir);
 
     /// <summary>Whether a dataDir or dataLogDir has a folder of ZooKeeper.</summary>
     public static bool AreIn(string folder) => Directory.Exists(Path.Combine(folder, Version2));

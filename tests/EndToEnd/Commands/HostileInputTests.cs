@@ -229,7 +229,7 @@ public sealed class HostileInputTests : IDisposable
         Directory.CreateSymbolicLink(_folder["link"], data);
         foreach (var name in (string[])["link/tailmark", "data/myid", "data/quorate.sock", "data/snapshot-9", "data/recording/1"])
             Assert.Throws<StartRefusedException>(() => PrivateFiles.WriteText(_folder[name], ""));
-        Assert.Throws<StartRefusedException>(() => DataFolder.ForRestore(_folder["data/set-aside"]));
+        Assert.Throws<StartRefusedException>(() => DataFolder.Fresh(_folder["data/set-aside"], "restore"));
         Assert.Throws<StartRefusedException>(() => new ZooKeeperDataDir(_folder["data/journal-9"]));
         PrivateFiles.WriteText(_folder["data/backup"], "");
 

@@ -50,7 +50,7 @@ public sealed class VolumeTests : IDisposable
     public async Task A_restore_by_root_leaves_the_files_of_root_readable_for_the_server(string owner)
     {
         await Shell($"install -d {owner} data; echo 1 > data/myid; touch data/zoo.cfg; chmod 644 data/*");
-        DataFolder.ForRestore(_folder["data"]).Dispose();
+        DataFolder.Fresh(_folder["data"], "restore").Dispose();
         Assert.Equal("644\n644", await Shell("stat -c %a data/myid data/zoo.cfg"));
     }
 
