@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Net;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Hosting;
@@ -125,7 +124,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             HostLog.Note(log, LogLevel.Error, $"The audit log lacks up to {unwritten} lines: the last process ended before it had written "
                 + "them. Those of writes that it had not begun to write follow from the journal, unless a snapshot has replaced them.");
         var trace = new LoggerTrace(log, _clientLog, Leaders, options.AuditsRequests ? Audit : null);
-        var server = new Server(settings, options.Limits, Seed(), trace);
+        var server = new Server(settings, options.Limits, RandomNumber(), trace);
         Queries = new(_mailbox);
         var runner = new BatchRunner(
             server, options, _disk, _meters, _backups, Queries, _links, _listeners, services, sasl, Record(trace));
@@ -200,7 +199,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     {
         if (options.Recording is null)
             return null;
-        _recording = new(options.Recording, options.Settings.Id, run: Seed());
+        _recording = new(options.Recording, options.Settings.Id, run: RandomNumber());
         return new(_recording, options.Recording, trace, log);
     }
 
@@ -244,6 +243,6 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         application.StopApplication();
     }
 
-    /// <summary>Returns the seed for session passwords. It must be unpredictable.</summary>
-    private static ulong Seed() => BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+    /// <summary>Returns a number that nobody can predict, as the seed for session passwords must be.</summary>
+    internal static ulong RandomNumber() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 }

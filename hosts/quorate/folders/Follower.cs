@@ -70,7 +70,8 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
         using var folder = new DataFolder(dataDir, dataLogDir, isImport: true);
         _takeover.BeginImport();
         var import = Read(_source, how with { Limits = _options.Limits, HeldBack = Raft.UncommittedImports });
-        NewFolder.Write(folder, first => _tail = import.BeginFollowing(NewFolder.Seed(), _options.Settings, first), import.Completed);
+        NewFolder.Write(
+            folder, first => _tail = import.BeginFollowing(QuorateServer.RandomNumber(), _options.Settings, first), import.Completed);
         if (!import.IsDurable)
             throw new StartRefusedException(import.Failure!);
     }

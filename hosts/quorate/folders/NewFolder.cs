@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 
@@ -8,9 +7,6 @@ namespace Quorate.Cli;
 internal static class NewFolder
 {
     private const int Failed = 2;
-
-    /// <summary>Returns the seed of the folder's secrets.</summary>
-    public static ulong Seed() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
     /// <summary>Says that a command has not filled a folder. Returns the exit code.</summary>
     public static int Fail(DataFolder folder, string? failure, string done) => CommandLines.Fail(

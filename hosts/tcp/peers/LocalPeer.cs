@@ -1,25 +1,18 @@
-using System.Buffers.Binary;
-using System.Security.Cryptography;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The identity of this server towards other members.</summary>
 /// <param name="id">The id of the server.</param>
-/// <param name="secrets">Returns the secrets that the members share at present.</param>
-internal sealed class LocalPeer(ServerId id, Func<PeerSecrets> secrets)
+/// <param name="secret">The secrets of the configuration; null for none.</param>
+/// <param name="secretFile">The secrets that count instead, and that can change; null if they come from no file.</param>
+internal sealed class LocalPeer(ServerId id, string? secret, Reloadable<PeerSecrets>? secretFile = null)
 {
+    private readonly PeerSecrets _configured = new(secret);
+
     public ServerId Id => id;
 
     /// <summary>A random id, chosen when the process started. It distinguishes two processes with the same server id.</summary>
-    public ulong ProcessId { get; } = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+    public ulong ProcessId { get; } = QuorateServer.RandomNumber();
 
     /// <summary>The secrets that the members share.</summary>
-    public PeerSecrets Secrets => secrets();
-
-    /// <summary>Creates the identity of this process with secrets that do not change.</summary>
-    public static LocalPeer Of(ServerId id, string? secret)
-    {
-        var secrets = new PeerSecrets(secret);
-        return new(id, () => secrets);
-    }
+    public PeerSecrets Secrets => secretFile?.Current ?? _configured;
 }

@@ -39,7 +39,7 @@ internal sealed class PeerLinks : IDisposable
         var tls = options.Tls is null ? null : new PeerTls(options.Tls, options.VerifyHostNames);
         Files = [.. new Reloadable?[] { secrets, tls?.Certificates }.OfType<Reloadable>()];
         _services = new(
-            secrets is null ? LocalPeer.Of(settings.Id, options.Secret) : new(settings.Id, () => secrets.Current),
+            new(settings.Id, options.Secret, secrets),
             tls,
             AcceptsRemote: options.Insecure || options.Secret is not null,
             limits, mailbox, frameBytesMax, options.UnsentBytesMax,
@@ -129,16 +129,10 @@ internal sealed class PeerLinks : IDisposable
     /// <summary>Stops connecting, and waits for the links to end, up to a timeout.</summary>
     public async Task Disconnect(TimeSpan waitMax)
     {
-        var ends = new List<Task>();
         lock (_gate)
-        {
             for (var id = 1; id <= byte.MaxValue; id++)
-            {
                 Forget(id);
-                ends.Add(_slots[id]?.LinkEnded ?? Task.CompletedTask);
-            }
-        }
-        await Task.WhenAny(Task.WhenAll(ends), Task.Delay(waitMax));
+        await Task.WhenAny(Task.WhenAll(_slots.OfType<PeerSlot>().Select(static slot => slot.LinkEnded)), Task.Delay(waitMax));
     }
 
     /// <summary>Closes all links at once.</summary>

@@ -8,27 +8,19 @@ namespace Quorate.Hosts.Tcp;
 /// secret can be changed while the members run: add the new one as the second line everywhere, then put it first everywhere, then remove
 /// the old one.
 /// </remarks>
-internal sealed class PeerSecrets
+/// <param name="text">The text of the setting or file; null if there is none.</param>
+internal sealed class PeerSecrets(string? text)
 {
     private const int LengthMin = 16;
 
     /// <summary>What a secret must be, for error messages.</summary>
     public static readonly string Expected = $"a secret of at least {LengthMin} characters, for example from openssl rand -base64 32";
 
-    private readonly byte[][] _all;
-
-    /// <summary>Parses the text of the setting or file; null if there is none.</summary>
-    public PeerSecrets(string? text)
-    {
-        _all = [.. Lines(text).Select(Encoding.UTF8.GetBytes)];
-        if (_all.Length == 0)
-            _all = [[]];   // the proofs then only show that both sides have the same hellos
-    }
-
     /// <summary>The secret that this member proves to know; empty if there is none.</summary>
-    public byte[] Own => _all[0];
+    public byte[] Own => Accepted[0];
 
-    public IReadOnlyList<byte[]> Accepted => _all;
+    /// <summary>All secrets. Without any it has an empty one: the proofs then only show that both sides have the same hellos.</summary>
+    public IReadOnlyList<byte[]> Accepted { get; } = [.. Lines(text).DefaultIfEmpty("").Select(Encoding.UTF8.GetBytes)];
 
     public bool HasSecret => Own.Length > 0;
 

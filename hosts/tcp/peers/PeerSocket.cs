@@ -20,8 +20,6 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
     private static readonly byte[] EmptyFrame = new byte[PeerFrames.HeadLength];
 
     private readonly SocketInputs _inputs = new(transport, services.Mailbox);
-    private readonly Transport _transport = transport;
-    private readonly PeerServices _services = services;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TaskCompletionSource? _answer;
     private int _questions;   // pings that are not answered yet
@@ -49,12 +47,12 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
     public async Task Receive()
     {
         HostMeters.PeerLinks.Add(1);
-        HostLog.PeerLinked(_services.Log, Id, RemoteAddress);
+        HostLog.PeerLinked(services.Log, Id, RemoteAddress);
         var why = "this server stops";
         var isFault = false;
         try
         {
-            if (await _services.Mailbox.Put(QueuedInput.Of(InputKind.PeerConnected, this)))
+            if (await services.Mailbox.Put(QueuedInput.Of(InputKind.PeerConnected, this)))
                 (why, isFault) = await ReceiveFrames();
         }
         catch (Exception e) when (Transport.IsEnd(e))
@@ -63,14 +61,14 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
         }
         catch (Exception e)
         {
-            HostLog.PeerBroke(_services.Log, e, RemoteAddress);
+            HostLog.PeerBroke(services.Log, e, RemoteAddress);
         }
         finally
         {
-            _transport.Dispose();
-            _services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.PeerDisconnected, this));
+            transport.Dispose();
+            services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.PeerDisconnected, this));
             HostMeters.PeerLinks.Add(-1);
-            HostLog.PeerLinkEnded(_services.Log, isFault ? LogLevel.Warning : LogLevel.Information, Id, RemoteAddress, _endReason ?? why);
+            HostLog.PeerLinkEnded(services.Log, isFault ? LogLevel.Warning : LogLevel.Information, Id, RemoteAddress, _endReason ?? why);
             _ended.SetResult();
         }
     }
@@ -78,7 +76,7 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
     /// <summary>Appends a frame to the output. Closes the link if there are too many unsent bytes. Kernel thread only.</summary>
     public void Append(ReadOnlySpan<byte> frame)
     {
-        Invariant.Holds(frame.Length > 0 && frame.Length <= _services.FrameBytesMax);
+        Invariant.Holds(frame.Length > 0 && frame.Length <= services.FrameBytesMax);
         Span<byte> head = stackalloc byte[PeerFrames.HeadLength];
         BinaryPrimitives.WriteInt32LittleEndian(head, frame.Length);
         if (Output.Append(head, frame) || _endReason is not null)
@@ -91,7 +89,7 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
     public void Abort(string why = "this server stops")
     {
         _endReason ??= why;
-        _transport.Dispose();
+        transport.Dispose();
     }
 
     /// <summary>Closes the link after all flushed frames are sent. Kernel thread only.</summary>
@@ -133,7 +131,7 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
                 held += received;
                 Adapt(held, buffer.Length);
 
-                var whole = PeerFrames.Whole(buffer.AsSpan(0, held), _services.FrameBytesMax, out var empty, out var tooLong);
+                var whole = PeerFrames.Whole(buffer.AsSpan(0, held), services.FrameBytesMax, out var empty, out var tooLong);
                 for (; empty > 0; empty--)
                     OnEmpty();
                 if (whole > 0)
@@ -148,7 +146,7 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
                 }
                 if (tooLong > 0)
                     return ($"it sent a frame of {tooLong} bytes, but only "
-                        + $"{_services.FrameBytesMax} are allowed: run the same version on all members", true);
+                        + $"{services.FrameBytesMax} are allowed: run the same version on all members", true);
             }
         }
         finally

@@ -41,7 +41,7 @@ public sealed class MisbehavingPeerTests : IAsyncDisposable
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
             await socket.ConnectAsync(IPAddress.Loopback, _ports[id], Cancel);
             using var transport = new PlainTransport(socket);
-            Assert.Equal(PeerFault.None, await new PeerHandshake(LocalPeer.Of(new(3), null), transport).Initiate(new((byte)id)));
+            Assert.Equal(PeerFault.None, await new PeerHandshake(new LocalPeer(new(3), null), transport).Initiate(new((byte)id)));
             var heard = await Frame(socket);
             var random = new Random(id);
             for (var i = 0; i < 500; i++)

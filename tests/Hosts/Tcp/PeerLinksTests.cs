@@ -182,7 +182,7 @@ public sealed class PeerLinksTests : IDisposable
         using (var socket = await Dial(one.Port))
         {
             using var transport = new RecordingTransport(new PlainTransport(socket), said);
-            Assert.Equal(PeerFault.None, await new PeerHandshake(LocalPeer.Of(new(2), Shared), transport).Initiate(one.Id));
+            Assert.Equal(PeerFault.None, await new PeerHandshake(new LocalPeer(new(2), Shared), transport).Initiate(one.Id));
             await one.Log.Has("Linked with member 2", Cancel);
         }
         using var again = await Dial(one.Port);
@@ -202,10 +202,10 @@ public sealed class PeerLinksTests : IDisposable
         using var socket = await listener.AcceptSocketAsync(Cancel);
         var hello = new byte[HandshakeRecord.Length];
         await Exactly(socket, hello);
-        await socket.SendAsync(HandshakeRecord.Hello(LocalPeer.Of(new(1), "other"), two.Id, new HandshakeRecord(hello).Payload), Cancel);
+        await socket.SendAsync(HandshakeRecord.Hello(new LocalPeer(new(1), "other"), two.Id, new HandshakeRecord(hello).Payload), Cancel);
         var proof = new byte[HandshakeRecord.Length];
         await Exactly(socket, proof);
-        await socket.SendAsync(HandshakeRecord.Proof(LocalPeer.Of(new(1), "other"), two.Id, new HandshakeRecord(proof).Payload), Cancel);
+        await socket.SendAsync(HandshakeRecord.Proof(new LocalPeer(new(1), "other"), two.Id, new HandshakeRecord(proof).Payload), Cancel);
         await two.Log.Has("the members have different values of quorate.peerSecret", Cancel);
         Assert.DoesNotContain(two.Log.All, line => line.Contains("Linked", StringComparison.Ordinal));
     }
@@ -253,7 +253,7 @@ public sealed class PeerLinksTests : IDisposable
         var one = End(1);
         one.Start();
         var hello =
-            HandshakeRecord.Hello(LocalPeer.Of(new(2), null), one.Id, RandomNumberGenerator.GetBytes(HandshakeRecord.PayloadLength));
+            HandshakeRecord.Hello(new LocalPeer(new(2), null), one.Id, RandomNumberGenerator.GetBytes(HandshakeRecord.PayloadLength));
         hello[at] = value;
         using var socket = await Dial(one.Port);
         await socket.SendAsync(hello, Cancel);
@@ -270,7 +270,7 @@ public sealed class PeerLinksTests : IDisposable
         {
             using var socket = await Dial(one.Port);
             using var transport = new RecordingTransport(new PlainTransport(socket), []) { Flip = at };
-            var fault = await new PeerHandshake(LocalPeer.Of(new(2), "a secret of some length"), transport).Initiate(one.Id);
+            var fault = await new PeerHandshake(new LocalPeer(new(2), "a secret of some length"), transport).Initiate(one.Id);
             var isInProof = at >= HandshakeRecord.Length;
             // In the record of the proof, only the magic number, the version, the kind and the proof itself are checked.
             if (!isInProof || at % HandshakeRecord.Length is <= 8 or >= 32)
@@ -320,7 +320,7 @@ public sealed class PeerLinksTests : IDisposable
         one.Start();
         using var dead = await Dial(one.Port);
         using var transport = new PlainTransport(dead);
-        Assert.Equal(PeerFault.None, await new PeerHandshake(LocalPeer.Of(new(2), null), transport).Initiate(one.Id));
+        Assert.Equal(PeerFault.None, await new PeerHandshake(new LocalPeer(new(2), null), transport).Initiate(one.Id));
         var two = End(2);
         await one.Until(InputKind.PeerConnected, two, 1, Cancel);
 
@@ -336,7 +336,7 @@ public sealed class PeerLinksTests : IDisposable
     {
         var one = End(1);
         one.Start();
-        var self = LocalPeer.Of(new(2), null);
+        var self = new LocalPeer(new(2), null);
         var stand = End(2);
         for (var call = 1; call <= 3; call++)
         {
@@ -371,7 +371,7 @@ public sealed class PeerLinksTests : IDisposable
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(here, one.Port, Cancel);
         using var transport = new PlainTransport(socket);
-        var fault = await new PeerHandshake(LocalPeer.Of(new(2), null), transport).Initiate(one.Id);
+        var fault = await new PeerHandshake(new LocalPeer(new(2), null), transport).Initiate(one.Id);
         Assert.Equal(isLinked ? PeerFault.None : PeerFault.NotAuthenticated, fault);
         if (!isLinked)
             await one.Log.Has("quorate.peerSecretFile", Cancel);
