@@ -12,24 +12,18 @@ internal sealed record JaasModule(string Module, IReadOnlyDictionary<string, str
 /// A section is <c>Name { module flag option="value" ...; ... };</c> with comments as in Java. The flag, such as required, has no meaning
 /// for servers.
 /// </remarks>
-internal sealed partial class JaasFile
+internal sealed partial class JaasFile(string text)
 {
-    private readonly string _text;
     private int _at;
     private string _token = "";
     private bool _isQuoted;
-
-    private JaasFile(string text)
-    {
-        _text = text;
-        Advance();
-    }
 
     /// <summary>Returns the modules of a section; null if there is no such section.</summary>
     /// <exception cref="FormatException">The text is not a JAAS file. The message names the line, and no values.</exception>
     public static IReadOnlyList<JaasModule>? ReadSection(string text, string name)
     {
         var file = new JaasFile(text);
+        file.Advance();
         IReadOnlyList<JaasModule>? found = null;
         while (file._token.Length > 0 || file._isQuoted)
         {
@@ -87,7 +81,7 @@ internal sealed partial class JaasFile
     /// <summary>Reads the next token. At the end of the text it is empty.</summary>
     private void Advance()
     {
-        var token = Token().Match(_text, _at);
+        var token = Token().Match(text, _at);
         (_at, _isQuoted) = (_at + token.Length, token.Groups["quoted"].Success);
         _token = _isQuoted ? Escape().Replace(token.Groups["quoted"].Value, Unescape) : token.Groups["plain"].Value;
         if (_isQuoted && !token.Groups["closed"].Success)
@@ -105,7 +99,7 @@ internal sealed partial class JaasFile
         _ => escape.Value[1..],
     };
 
-    private FormatException Fault(string what) => new($"line {1 + _text.AsSpan(0, _at).Count('\n')}: {what}");
+    private FormatException Fault(string what) => new($"line {1 + text.AsSpan(0, _at).Count('\n')}: {what}");
 
     [GeneratedRegex("""
         \G( \s | //[^\n]* | /\*.*?(\*/|\z) )*                # space and comments

@@ -1,30 +1,11 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The users and the Kerberos key for SASL, from the section of a JAAS file.</summary>
-internal sealed class SaslAccounts
+/// <param name="Passwords">The passwords for DIGEST-MD5, by user.</param>
+/// <param name="Kerberos">The service that clients authenticate to with GSSAPI; null if that is not configured.</param>
+internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Passwords, KerberosService? Kerberos)
 {
     private const string UserPrefix = "user_";
-
-    private SaslAccounts(SaslOptions options, IReadOnlyList<JaasModule> modules)
-    {
-        var passwords = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (module, moduleOptions) in modules)
-        {
-            AddPasswords(moduleOptions, passwords);   // of any module: Kafka's guides use one of Kafka for ZooKeeper
-            if (module.EndsWith(".Krb5LoginModule", StringComparison.Ordinal))
-                Kerberos = new(moduleOptions.GetValueOrDefault("keyTab"), moduleOptions.GetValueOrDefault("principal"), options);
-        }
-        Passwords = passwords;
-        if (passwords.Count == 0 && Kerberos is null)
-            throw new FormatException(
-                $"the section {options.Section} has neither a user, as in user_bob=\"password\", nor a Krb5LoginModule");
-    }
-
-    /// <summary>The passwords for DIGEST-MD5, by user.</summary>
-    public IReadOnlyDictionary<string, string> Passwords { get; }
-
-    /// <summary>The service that clients authenticate to with GSSAPI; null if that is not configured.</summary>
-    public KerberosService? Kerberos { get; }
 
     /// <summary>Reads the file, and again when it has changed.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used. The message has no passwords.</exception>
@@ -37,9 +18,17 @@ internal sealed class SaslAccounts
         {
             var modules = JaasFile.ReadSection(ConfigValue.ReadFile(options.JaasFile), options.Section)
                 ?? throw new FormatException($"there is no section {options.Section} (sasl.serverconfig)");
-            var accounts = new SaslAccounts(options, modules);
-            accounts.Kerberos?.UseKeyTab();
-            return accounts;
+            var passwords = new Dictionary<string, string>(StringComparer.Ordinal);
+            KerberosService? kerberos = null;
+            foreach (var (module, moduleOptions) in modules)
+            {
+                AddPasswords(moduleOptions, passwords);   // of any module: Kafka's guides use one of Kafka for ZooKeeper
+                if (module.EndsWith(".Krb5LoginModule", StringComparison.Ordinal))
+                    kerberos = new(moduleOptions.GetValueOrDefault("keyTab"), moduleOptions.GetValueOrDefault("principal"), options);
+            }
+            kerberos?.UseKeyTab();
+            return passwords.Count > 0 || kerberos is not null ? new(passwords, kerberos) : throw new FormatException(
+                $"the section {options.Section} has neither a user, as in user_bob=\"password\", nor a Krb5LoginModule");
         }
         catch (FormatException e)
         {

@@ -12,11 +12,9 @@ internal abstract class SocketListener(Socket socket, ILogger log) : IListener
 
     public IPEndPoint Local { get; } = (IPEndPoint)socket.LocalEndPoint!;
 
-    protected Socket Listening { get; } = socket;
-
     public abstract Task Run();
 
-    public void Dispose() => Listening.Dispose();
+    public void Dispose() => socket.Dispose();
 
     /// <summary>Passes on each new connection until the listener is disposed.</summary>
     protected async Task Accept(Action<Socket> admit)
@@ -24,7 +22,7 @@ internal abstract class SocketListener(Socket socket, ILogger log) : IListener
         while (true)
             try
             {
-                var accepting = Listening.AcceptAsync();
+                var accepting = socket.AcceptAsync();
                 // A new connection runs batches inline. So a series of them must not keep the thread that polls all sockets, and the
                 // first must not run under the lock of the caller.
                 if (accepting.IsCompleted)
