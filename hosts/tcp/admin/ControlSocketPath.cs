@@ -9,23 +9,15 @@ namespace Quorate.Hosts.Tcp;
 /// The system limits the path of a socket to about a hundred bytes. On Linux a longer path is reached through an open folder. Elsewhere the
 /// socket cannot be used, and <see cref="TooLong"/> is the message.
 /// </remarks>
-internal sealed class ControlSocketPath : IDisposable
+/// <param name="Path">The file of the socket.</param>
+/// <param name="Endpoint">The endpoint of the socket, valid until this object is disposed.</param>
+/// <param name="Folder">The open folder of a long path; otherwise null.</param>
+internal sealed record ControlSocketPath(string Path, UnixDomainSocketEndPoint Endpoint, SafeFileHandle? Folder) : IDisposable
 {
     private const string Name = "quorate.sock";
 
     /// <summary>The longest path that all systems support: 104 bytes with the final zero on macOS, 108 on Linux and Windows.</summary>
     private const int PathBytesMax = 103;
-
-    private readonly SafeFileHandle? _folder;
-
-    private ControlSocketPath(string path, UnixDomainSocketEndPoint endpoint, SafeFileHandle? folder) =>
-        (Path, Endpoint, _folder) = (path, endpoint, folder);
-
-    /// <summary>The file of the socket.</summary>
-    public string Path { get; }
-
-    /// <summary>The endpoint of the socket, valid until this object is disposed.</summary>
-    public UnixDomainSocketEndPoint Endpoint { get; }
 
     /// <summary>Returns the path in a data folder; null if it is too long for this system.</summary>
     public static ControlSocketPath? In(string folder)
@@ -44,5 +36,5 @@ internal sealed class ControlSocketPath : IDisposable
         $"The path {folder} is too long for a socket ({PathBytesMax} bytes with the name of the socket), so the commands of "
         + "operators cannot reach the server. Use a shorter path.";
 
-    public void Dispose() => _folder?.Dispose();
+    public void Dispose() => Folder?.Dispose();
 }

@@ -53,11 +53,8 @@ internal sealed class HostReporter(
         for (byte[] last = []; !kernelEnded.IsCompleted; await Task.Delay(Interval))
         {
             var report = JsonSerializer.SerializeToUtf8Bytes(Examine(), ControlJson.Default.HostStatus);
-            if (report.AsSpan().SequenceEqual(last))
-                continue;
-            var bytes = ReceiveBuffers.Rent(report.Length);
-            (last = report).CopyTo(bytes, 0);
-            mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.DescribeHost, bytes, report.Length));
+            if (!report.AsSpan().SequenceEqual(last))
+                mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.DescribeHost, new ReadOnlySpan<byte>(last = report)));
         }
     }
 

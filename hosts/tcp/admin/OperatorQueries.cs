@@ -164,16 +164,8 @@ internal sealed class OperatorQueries(
     {
         var now = Totals.Of(server);
         var (clients, paths) = counts.Take();
-        return (now, new()
-        {
-            Seconds = (now.At - last.At).TotalSeconds,
-            Reads = Difference(now.Reads, last.Reads),
-            Writes = Difference(now.Writes, last.Writes),
-            Sessions = server.SessionCount,
-            Connections = server.ConnectionCount,
-            Clients = clients,
-            Paths = paths,
-        });
+        var (reads, writes) = (Difference(now.Reads, last.Reads), Difference(now.Writes, last.Writes));
+        return (now, new((now.At - last.At).TotalSeconds, reads, writes, server.SessionCount, server.ConnectionCount, clients, paths));
     }
 
     /// <summary>Returns the requests since the last sample. If the statistics were reset in between, it returns those since then.</summary>
@@ -188,14 +180,10 @@ internal sealed class OperatorQueries(
     {
         public static Totals Of(Server server)
         {
-            var values = server.ReadMetrics();
-            var (reads, writes) = (default(LatencySummary), default(LatencySummary));
-            for (var row = 0; row < values.Count; row++)
-                if (Metrics.All[row].Name == ReadMetric)
-                    reads = values[row]!.Latency;
-                else if (Metrics.All[row].Name == WriteMetric)
-                    writes = values[row]!.Latency;
-            return new(SystemClock.Instant(), reads, writes);
+            var values = Metrics.All.Zip(server.ReadMetrics());
+            return new(SystemClock.Instant(), Latency(ReadMetric), Latency(WriteMetric));
+
+            LatencySummary Latency(string name) => values.FirstOrDefault(row => row.First.Name == name).Second?.Latency ?? default;
         }
     }
 }

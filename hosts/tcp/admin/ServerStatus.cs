@@ -137,24 +137,10 @@ internal sealed record HostStatus(
     Dictionary<string, string>? Settings = null, string? Clients = null);
 
 /// <summary>The requests of a server's clients in a short time.</summary>
-internal sealed record TrafficSample
-{
-    public double Seconds { get; init; }
-
-    public required RequestTimes Reads { get; init; }
-
-    public required RequestTimes Writes { get; init; }
-
-    public int Sessions { get; init; }
-
-    public int Connections { get; init; }
-
-    /// <summary>The clients with the most requests.</summary>
-    public required IReadOnlyList<RequestCount> Clients { get; init; }
-
-    /// <summary>The znodes with the most requests, besides those in transactions.</summary>
-    public required IReadOnlyList<RequestCount> Paths { get; init; }
-}
+/// <remarks>It lists the clients and the znodes with the most requests. For znodes, requests in transactions do not count.</remarks>
+internal sealed record TrafficSample(
+    double Seconds, RequestTimes Reads, RequestTimes Writes, int Sessions, int Connections, IReadOnlyList<RequestCount> Clients,
+    IReadOnlyList<RequestCount> Paths);
 
 /// <summary>The number of requests of a kind, with their latencies in milliseconds.</summary>
 /// <param name="Count">The number of requests in the sample.</param>
