@@ -15,8 +15,6 @@ internal sealed class Clients
     private int _used;
     private ulong _serial;
 
-    public int Count => _used - _free.Count;
-
     public ConnectionId Add(ClientSocket client)
     {
         if (!_free.TryPop(out var position))

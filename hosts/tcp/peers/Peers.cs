@@ -19,9 +19,6 @@ internal sealed class Peers
         _links[link.Id.Value] = null;
     }
 
-    /// <summary>Returns the link with a member; null if there is none.</summary>
-    public PeerSocket? LinkOf(ServerId id) => _links[id.Value];
-
     /// <summary>Appends a frame to a member's output. Without a link the frame is lost.</summary>
     public void Send(ServerId to, ReadOnlySpan<byte> frame)
     {

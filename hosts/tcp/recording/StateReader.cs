@@ -122,7 +122,7 @@ internal sealed class StateReader(BinaryReader input)
             return null;
         var boxed = RuntimeHelpers.GetUninitializedObject(type.Type);
         if (type.IsPlain)
-            input.BaseStream.ReadExactly(BoxedValue.Bytes(boxed, type.Size));
+            input.BaseStream.ReadExactly(type.BytesOf(boxed));
         else
             ReadFields(boxed, type);
         return boxed;

@@ -67,6 +67,9 @@ internal sealed class StateType
     /// <summary>A hash of the names and types of all fields, also of those of items.</summary>
     public ulong Fingerprint { get; }
 
+    /// <summary>Returns the bytes of a boxed value of this type, which must be plain.</summary>
+    public Span<byte> BytesOf(object boxed) => MemoryMarshal.CreateSpan(ref Unsafe.As<StrongBox<byte>>(boxed).Value, Size);
+
     /// <summary>Describes a type.</summary>
     /// <exception cref="NotSupportedException">A value of the type cannot be in an image.</exception>
     public static StateType Of(Type type) => Known.TryGetValue(type, out var known) ? known : Known.GetOrAdd(type, new StateType(type));

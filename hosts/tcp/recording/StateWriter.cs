@@ -147,18 +147,8 @@ internal sealed class StateWriter(ImageBuffer output, Instant deadline)
         if (slot.Value is not { } type)
             WriteReference(value);
         else if (value is not null && type.IsPlain)
-            output.Write(BoxedValue.Bytes(value, type.Size));
+            output.Write(type.BytesOf(value));
         else if (value is not null)
             WriteFields(value, type);
     }
-}
-
-/// <summary>The bytes of a value that is boxed as an object.</summary>
-internal static class BoxedValue
-{
-    /// <summary>Returns the bytes of a boxed value.</summary>
-    /// <param name="boxed">The value; its type has no references.</param>
-    /// <param name="size">The size of the type.</param>
-    public static Span<byte> Bytes(object boxed, int size) =>
-        MemoryMarshal.CreateSpan(ref Unsafe.As<StrongBox<byte>>(boxed).Value, size);
 }

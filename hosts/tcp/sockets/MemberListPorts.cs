@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The ports of a server according to the ensemble's member list, and where its configuration differs from that.</summary>
@@ -96,11 +94,7 @@ internal static class MemberListPorts
         if (host is null && configured.Host is { } any && ServerLine.IsAny(any))
             host = any;
         var listed = new ListenAddress(host, port, configured.Key);
-        return listed.IsSameAs(configured) ? configured : listed with
-        {
-            Line = string.Create(CultureInfo.InvariantCulture, $"server.{own.Id}"),
-            IsListed = true,
-        };
+        return listed.IsSameAs(configured) ? configured : listed with { Line = $"server.{own.Id}", IsListed = true };
     }
 
     private static bool IsSame(string host, string other) => string.Equals(host, other, StringComparison.OrdinalIgnoreCase);

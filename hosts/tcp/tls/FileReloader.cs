@@ -36,9 +36,6 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         select $"{value.Source}: the files have changed, and the server still uses their former content. {problem}"
             + (value.IsWatched ? "" : " Then let the server read the files: systemctl reload quorate, or kill -HUP PID."));
 
-    /// <summary>Reads all files that have changed, because an operator has asked for it.</summary>
-    public void Reload() => Reload(isRequested: true);
-
     public void Dispose() => _timer.Dispose();
 
     private async Task Run()
@@ -56,7 +53,8 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         while (await _timer.WaitForNextTickAsync());
     }
 
-    private void Reload(bool isRequested)
+    /// <summary>Reads the files that have changed, by default because an operator has asked for it, and checks all connections.</summary>
+    public void Reload(bool isRequested = true)
     {
         ReadChanged(isRequested);
         foreach (var value in values)

@@ -9,6 +9,7 @@ internal sealed class TestPeer : IDisposable
     private readonly object _gate = new();
     private readonly List<(InputKind Kind, byte From, byte[] Bytes)> _events = [];
     private readonly Peers _peers = new();
+    private readonly Dictionary<byte, PeerSocket> _linked = [];
     private readonly QueuedInput[] _batch = new QueuedInput[64];
     private readonly Mailbox<QueuedInput> _mailbox;
     private readonly PeerLinks _links;
@@ -49,7 +50,7 @@ internal sealed class TestPeer : IDisposable
     public long UnsentBytes(TestPeer to)
     {
         lock (_gate)
-            return _peers.LinkOf(to.Id)?.Output.UnsentBytes ?? 0;
+            return _linked.GetValueOrDefault(to.Id.Value)?.Output.UnsentBytes ?? 0;
     }
 
     public static ListenAddress Loopback(int port) => new("127.0.0.1", port, "server.1");
@@ -120,11 +121,12 @@ internal sealed class TestPeer : IDisposable
         switch (input.Kind)
         {
             case InputKind.PeerConnected:
-                _peers.Add(input.Peer);
+                _peers.Add(_linked[from] = input.Peer);
                 _events.Add((input.Kind, from, []));
                 break;
             case InputKind.PeerDisconnected:
                 _peers.Remove(input.Peer);
+                _linked.Remove(from);
                 _events.Add((input.Kind, from, []));
                 break;
             default:
