@@ -21,6 +21,24 @@ internal sealed record Page(int Status, string Type, ReadOnlyMemory<byte> Body)
     public static Page Text(int status, string text) =>
         new(status, "text/plain; charset=utf-8", Encoding.UTF8.GetBytes(PrintableText.Escape(text, keepsLines: true) + "\n"));
 
+    /// <summary>Creates a page from the content of a file, and closes that. The name gives the content type.</summary>
+    public static Page OfFile(string name, Stream content)
+    {
+        using var bytes = new MemoryStream();
+        using (content)
+            content.CopyTo(bytes);
+        var type = Path.GetExtension(name) switch
+        {
+            ".html" => "text/html; charset=utf-8",
+            ".css" => "text/css; charset=utf-8",
+            ".js" => "text/javascript; charset=utf-8",
+            ".svg" => "image/svg+xml",
+            ".wasm" => "application/wasm",
+            _ => "application/octet-stream",
+        };
+        return new(StatusCodes.Status200OK, type, bytes.ToArray());
+    }
+
     /// <summary>Creates a page with a JSON object.</summary>
     public static Page Json(Action<Utf8JsonWriter> members, bool isIndented = false, int status = StatusCodes.Status200OK)
     {

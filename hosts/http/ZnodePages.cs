@@ -163,15 +163,9 @@ internal sealed class ZnodePages(ServerOptions options)
     }
 
     /// <summary>Returns permissions as zkCli.sh writes them.</summary>
-    private static string Letters(Permissions permissions)
-    {
-        var letters = "";
-        foreach (var (letter, permission) in ((char, Permissions)[])[
-            ('c', Permissions.Create), ('d', Permissions.Delete), ('r', Permissions.Read), ('w', Permissions.Write),
-            ('a', Permissions.Admin)])
-            letters += permissions.HasFlag(permission) ? letter : "";
-        return letters;
-    }
+    private static string Letters(Permissions permissions) => string.Concat(
+        "cdrwa".Zip((Permissions[])[Permissions.Create, Permissions.Delete, Permissions.Read, Permissions.Write, Permissions.Admin])
+            .Where(it => permissions.HasFlag(it.Second)).Select(static it => it.First));
 
     private static string Text(ReadOnlySpan<byte> utf8) => Encoding.UTF8.GetString(utf8);
 

@@ -82,22 +82,7 @@ internal static class Play
         await Task.Delay(Timeout.Infinite, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private static Page Read(ZipArchiveEntry entry)
-    {
-        using var content = entry.Open();
-        var bytes = new byte[entry.Length];
-        content.ReadExactly(bytes);
-        var type = Path.GetExtension(entry.Name) switch
-        {
-            ".html" => "text/html; charset=utf-8",
-            ".css" => "text/css; charset=utf-8",
-            ".js" => "text/javascript; charset=utf-8",
-            ".svg" => "image/svg+xml",
-            ".wasm" => "application/wasm",
-            _ => "application/octet-stream",
-        };
-        return new(StatusCodes.Status200OK, type, bytes) { ContentPolicy = ContentPolicy };
-    }
+    private static Page Read(ZipArchiveEntry entry) => Page.OfFile(entry.Name, entry.Open()) with { ContentPolicy = ContentPolicy };
 
     private static void OpenBrowser(string address)
     {
