@@ -153,14 +153,10 @@ internal sealed class Incident
 }
 
 /// <summary>A period in which requests of clients waited long, one after the other or at the same time.</summary>
-internal sealed class WaitPeriod(ServerId member, long from)
+/// <param name="Member">The member that the clients were connected to.</param>
+/// <param name="From">When the member received the first of the requests.</param>
+internal sealed record WaitPeriod(ServerId Member, long From)
 {
-    /// <summary>The member that the clients were connected to.</summary>
-    public ServerId Member => member;
-
-    /// <summary>When the member received the first of the requests.</summary>
-    public long From => from;
-
     /// <summary>When the last one was answered or given up.</summary>
     public long To { get; set; }
 

@@ -5,26 +5,22 @@ using Quorate.Simulation.Drawing;
 namespace Quorate.Simulation.Incidents;
 
 /// <summary>The observer of a replayed server. It turns inputs, effects and the trace into events.</summary>
-internal sealed class MemberObserver : ITrace, IPorts
+/// <param name="story">Receives the events with their descriptions.</param>
+/// <param name="copy">Receives their numbers only; null for no copy.</param>
+internal sealed class MemberObserver(MemberTimeline story, RedactedWriter? copy = null) : ITrace, IPorts
 {
-    private readonly MemberTimeline _story;
-    private readonly RedactedWriter? _copy;
-    private readonly ClientObserver _clients;
     private Server _server = null!;
     private Instant _deadline = Instant.Never;
     private long _inputs;
     private bool _begins, _hasGap, _isInBatch;
 
-    /// <summary>Creates an observer.</summary>
-    /// <param name="story">Receives the events with their descriptions.</param>
-    /// <param name="copy">Receives their numbers only; null for no copy.</param>
-    public MemberObserver(MemberTimeline story, RedactedWriter? copy = null) => (_story, _copy, _clients) = (story, copy, new(this, story));
+    private ClientObserver Clients => field ??= new(this, story);
 
     /// <summary>Passes on an event. <see cref="MemberEvent"/> says what its numbers may be.</summary>
     public void Add(MemberEvent kind, ReadOnlySpan<long> numbers, EventWords words = default)
     {
-        _copy?.Write(kind, numbers);
-        _story.Add(kind, numbers, words);
+        copy?.Write(kind, numbers);
+        story.Add(kind, numbers, words);
     }
 
     /// <summary>Begins with a file of the recording.</summary>
@@ -35,7 +31,7 @@ internal sealed class MemberObserver : ITrace, IPorts
         (_server, _begins, _hasGap, _isInBatch) = (server, true, !continues, false);
         if (continues)
             return;
-        _clients.End();
+        Clients.End();
         _deadline = Instant.Never;
     }
 
@@ -56,13 +52,13 @@ internal sealed class MemberObserver : ITrace, IPorts
                 Add(MemberEvent.DiskDone, [(long)input.Subject, (long)input.Outcome]);
                 break;
             case InputKind.ClientOpened:
-                _clients.Opened(input.Subject);
+                Clients.Opened(input.Subject);
                 break;
             case InputKind.ClientFrame or InputKind.ClientAuth:
-                _clients.Received(input.Subject, input.Bytes);
+                Clients.Received(input.Subject, input.Bytes);
                 break;
             case InputKind.ClientClosed:
-                _clients.Closed(input.Subject);
+                Clients.Closed(input.Subject);
                 break;
         }
     }
@@ -73,7 +69,7 @@ internal sealed class MemberObserver : ITrace, IPorts
     /// <param name="isSame">Whether the replay had the same effects as recorded.</param>
     public void End(bool isSame)
     {
-        _clients.End();
+        Clients.End();
         Add(MemberEvent.End, [_inputs, isSame ? 1 : 0]);
     }
 
@@ -82,9 +78,9 @@ internal sealed class MemberObserver : ITrace, IPorts
         if (_begins)
         {
             Add(MemberEvent.File, [now.Instant.Ticks, now.Wall.Milliseconds, _hasGap ? 0 : 1, _server.Term.Value]);
-            var leader = _server.Leads ? _story.Id : _server.Admin.Ensemble?.Leader ?? default;
+            var leader = _server.Leads ? story.Id : _server.Admin.Ensemble?.Leader ?? default;
             ((ITrace)this).RoleChanged(_server.Leads ? Role.Leader : Role.Follower, _server.Term, leader);
-            _clients.Begin(_server);
+            Clients.Begin(_server);
         }
         (_begins, _isInBatch) = (false, true);
         var late = now.Instant <= _deadline ? 0 : (now.Instant - _deadline).Ticks / TimeSpan.TicksPerMicrosecond;
@@ -93,13 +89,13 @@ internal sealed class MemberObserver : ITrace, IPorts
 
     private void AddFrame(MemberEvent kind, ServerId other, ReadOnlySpan<byte> frame)
     {
-        if (_copy is not null || _story.IsInView)
-            Add(kind, [other.Value, .. PeerNumbers.Of(frame)], new(_story.IsInView ? PeerText.Of(frame).Text : null));
+        if (copy is not null || story.IsInView)
+            Add(kind, [other.Value, .. PeerNumbers.Of(frame)], new(story.IsInView ? PeerText.Of(frame).Text : null));
     }
 
     void IPorts.Send(ServerId to, ReadOnlySpan<byte> frame) => AddFrame(MemberEvent.Sent, to, frame);
 
-    void IPorts.Reply(ConnectionId to, ReadOnlySpan<byte> frames) => _clients.Replied(to.Value, frames);
+    void IPorts.Reply(ConnectionId to, ReadOnlySpan<byte> frames) => Clients.Replied(to.Value, frames);
 
     void IPorts.HangUp(ConnectionId connection) { }
 
@@ -133,10 +129,10 @@ internal sealed class MemberObserver : ITrace, IPorts
     {
         var (kind, answer) = (entry.Command.Kind, entry.Answer);
         if (answer == ErrorCode.Ok && kind is CommandKind.ExpireSession or CommandKind.CloseSession)
-            _clients.Ended(entry.Command.Session, kind == CommandKind.ExpireSession);
+            Clients.Ended(entry.Command.Session, kind == CommandKind.ExpireSession);
         Add(
             MemberEvent.Applied,
             [(long)entry.Index.Value, (long)kind, (long)entry.Command.Op, answer is null ? 0 : 1, (long)(answer ?? 0), entry.Zxid.Value],
-            new(_story.IsDrawn(entry.Index) ? PeerText.Of(entry.Command) : null));
+            new(story.IsDrawn(entry.Index) ? PeerText.Of(entry.Command) : null));
     }
 }

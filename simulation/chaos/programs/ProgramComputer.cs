@@ -10,7 +10,9 @@ namespace Quorate.Simulation.Programs;
 /// A computer that runs user code with the real client. While it is paused no code runs, and timers are late. After a crash the code is
 /// discarded, its connections end, and its programs start again.
 /// </summary>
-internal sealed class ProgramComputer : ClientComputer
+internal sealed class ProgramComputer(
+    World world, string name, int node, int number, DriftingClock clock, WorldThread stage, IReadOnlyList<Func<Task>> programs)
+    : ClientComputer(world, name, node, clock)
 {
     private enum Kind { Connected, Received, Closed }
 
@@ -21,7 +23,6 @@ internal sealed class ProgramComputer : ClientComputer
 
     private static readonly TimeSpan RestartPause = TimeSpan.FromSeconds(1);
 
-    private readonly IReadOnlyList<Func<Task>> _programs;
     private readonly SortedDictionary<ulong, ProgramLink> _links = [];
     private readonly List<ClientTap> _taps = [];
 
@@ -31,22 +32,12 @@ internal sealed class ProgramComputer : ClientComputer
     /// </summary>
     private readonly List<ProgramRun> _pastRuns = [];
 
-    private readonly int _number;
-    private RandomStream _seeds;
+    private RandomStream _seeds = new(world.Seed, "program " + name);
     private uint _startedProcess;
 
-    public ProgramComputer(
-        World world, string name, int node, int number, DriftingClock clock, WorldThread stage, IReadOnlyList<Func<Task>> programs)
-        : base(world, name, node, clock)
-    {
-        (_number, WorldThread, _programs) = (number, stage, programs);
-        Time = new(this);
-        _seeds = new(world.Seed, "program " + name);
-    }
+    public WorldThread WorldThread { get; } = stage;
 
-    public WorldThread WorldThread { get; }
-
-    public ProgramTime Time { get; }
+    public ProgramTime Time => field ??= new(this);
 
     /// <summary>The programs since the last start, or null while the computer is off.</summary>
     public ProgramRun? Running { get; private set; }
@@ -91,7 +82,7 @@ internal sealed class ProgramComputer : ClientComputer
         var asks = ConnectRequest.TryRead(frame, out var request) ? request.Session : default;
         if (asks != default && _taps.Find(tap => tap.Session == asks) is { } known)
             return known;
-        var tap = new ClientTap(World.HistoryCheckers.History, _number + _taps.Count * World.Scenario.Clients.Count, () => World.Now);
+        var tap = new ClientTap(World.HistoryCheckers.History, number + _taps.Count * World.Scenario.Clients.Count, () => World.Now);
         _taps.Add(tap);
         return tap;
     }
@@ -171,7 +162,7 @@ internal sealed class ProgramComputer : ClientComputer
         if (_startedProcess != ProcessNumber)
         {
             _startedProcess = ProcessNumber;
-            foreach (var program in _programs)
+            foreach (var program in programs)
                 _ = RunProgram(life, program);
         }
         var steps = 0;

@@ -5,23 +5,18 @@ namespace Quorate.Simulation.Programs;
 /// SynchronizationContext and the TaskScheduler of the code.
 /// </summary>
 /// <remarks>After the queue has ended, no continuation runs any more. The code never continues, as on a computer that lost power.</remarks>
-internal class RunQueue
+internal class RunQueue(string name, WorldThread stage)
 {
     /// <summary>Flows with the execution context of the code. If it appears on another thread, code has left the simulation.</summary>
     private static readonly AsyncLocal<RunQueue?> Origin = new(Moved);
 
     private readonly Queue<(SendOrPostCallback Callback, object? State)> _ready = new();
-    private readonly Scheduler _scheduler;
 
-    public RunQueue(string name, WorldThread stage)
-    {
-        (Name, WorldThread) = (name, stage);
-        _scheduler = new(this);
-    }
+    public string Name { get; } = name;
 
-    public string Name { get; }
+    public WorldThread WorldThread { get; } = stage;
 
-    public WorldThread WorldThread { get; }
+    private Scheduler OwnScheduler => field ??= new(this);
 
     /// <summary>Whether a continuation is ready to run.</summary>
     public bool HasWork => !IsOver && _ready.Count > 0;
@@ -53,7 +48,7 @@ internal class RunQueue
         try
         {
             var turn = new Task(what, TaskCreationOptions.DenyChildAttach);
-            turn.RunSynchronously(_scheduler);
+            turn.RunSynchronously(OwnScheduler);
             turn.GetAwaiter().GetResult();
         }
         finally
