@@ -24,10 +24,8 @@ internal sealed class DnsCommand
     private readonly Option<string?> _root = ValueOption.Of<string?>("--root", "PATH",
         $"The znode above the services. Without it: {ServiceRegistry.DefaultRoot}, or /dubbo for the layout Dubbo.");
 
-    private readonly Option<bool> _suspects = new("--keep-suspects")
-    {
-        Description = "Keep answering with instances that have vanished together. Another program can have their address by then.",
-    };
+    private readonly Option<bool> _suspects = ValueOption.Flag("--keep-suspects",
+        "Keep answering with instances that have vanished together. Another program can have their address by then.");
 
     private readonly Option<string?> _cache = ValueOption.Of<string?>("--cache", "DIR",
         "A folder for the last lists of instances, so that this command can start while no server answers.");

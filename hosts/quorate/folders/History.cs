@@ -80,23 +80,19 @@ internal static class History
         {
             var until = holder.Until is { } end ? ReportRows.Time(end.Milliseconds) : "";
             var label = holder.Data.Length > 0 ? holder.Data : Encoding.UTF8.GetBytes(Path.GetFileName(holder.Znode));
-            if (!output.IsJson)
-                output.Line(Row(
-                    ReportRows.Time(holder.From.Milliseconds), until, holder.Token.Value.ToString(CultureInfo.InvariantCulture),
-                    holder.Session.ToString(), $"{holder.End}  ({Text(label)})"));
-            else
-                output.Json(json =>
-                {
-                    json.WriteString("from", ReportRows.Time(holder.From.Milliseconds));
-                    if (until.Length > 0)
-                        json.WriteString("until", until);
-                    json.WriteString("token", holder.Token.Value.ToString(CultureInfo.InvariantCulture));
-                    json.WriteString("session", holder.Session.ToString());
-                    json.WriteString("path", holder.Znode);
-                    DataOutput.DataMember(json, holder.Data);
-                    if (until.Length > 0)
-                        json.WriteString("end", holder.End);
-                });
+            var (since, token) = (ReportRows.Time(holder.From.Milliseconds), holder.Token.Value.ToString(CultureInfo.InvariantCulture));
+            output.Result(Row(since, until, token, holder.Session.ToString(), $"{holder.End}  ({Text(label)})"), json =>
+            {
+                json.WriteString("from", since);
+                if (until.Length > 0)
+                    json.WriteString("until", until);
+                json.WriteString("token", token);
+                json.WriteString("session", holder.Session.ToString());
+                json.WriteString("path", holder.Znode);
+                DataOutput.DataMember(json, holder.Data);
+                if (until.Length > 0)
+                    json.WriteString("end", holder.End);
+            });
         }
     }
 
@@ -106,24 +102,21 @@ internal static class History
         {
             if (until is { } time && change.Time.Milliseconds > time.ToUnixTimeMilliseconds())
                 continue;
-            if (!output.IsJson)
-                output.Line(
-                    $"{ReportRows.Time(change.Time.Milliseconds)}  {change.Zxid,-16} {NameOf(change.Kind),-9}{change.Path}"
-                    + $"{CauseOf(change)}{(change.Data.Length == 0 ? "" : $"  ({Text(change.Data)})")}");
-            else
-                output.Json(json =>
-                {
-                    json.WriteString("time", ReportRows.Time(change.Time.Milliseconds));
-                    json.WriteString("zxid", change.Zxid.ToString());
-                    json.WriteString("event", NameOf(change.Kind));
-                    json.WriteString("path", change.Path);
-                    if (change.Session != SessionId.None)
-                        json.WriteString("session", change.Session.ToString());
-                    if (change.Owner != SessionId.None)
-                        json.WriteString("ephemeralOwner", change.Owner.ToString());
-                    if (change.Kind != HistoryEventKind.Deleted)
-                        DataOutput.DataMember(json, change.Data);
-                });
+            var text = $"{ReportRows.Time(change.Time.Milliseconds)}  {change.Zxid,-16} {NameOf(change.Kind),-9}{change.Path}"
+                + $"{CauseOf(change)}{(change.Data.Length == 0 ? "" : $"  ({Text(change.Data)})")}";
+            output.Result(text, json =>
+            {
+                json.WriteString("time", ReportRows.Time(change.Time.Milliseconds));
+                json.WriteString("zxid", change.Zxid.ToString());
+                json.WriteString("event", NameOf(change.Kind));
+                json.WriteString("path", change.Path);
+                if (change.Session != SessionId.None)
+                    json.WriteString("session", change.Session.ToString());
+                if (change.Owner != SessionId.None)
+                    json.WriteString("ephemeralOwner", change.Owner.ToString());
+                if (change.Kind != HistoryEventKind.Deleted)
+                    DataOutput.DataMember(json, change.Data);
+            });
         }
     }
 

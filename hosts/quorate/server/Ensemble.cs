@@ -29,10 +29,8 @@ internal static class Ensemble
             static () => "ensemble");
         var port = ValueOption.Of<int?>("--port", "PORT",
             $"Client port of the first member; the others use the next ports. Default: {FirstPort} or the next free one.");
-        var verbose = new Option<bool>("--verbose")
-        {
-            Description = "Print the logs of the members. Without it, they are only in the file log in the folder of each.",
-        };
+        var verbose = ValueOption.Flag("--verbose",
+            "Print the logs of the members. Without it, they are only in the file log in the folder of each.");
         var command = new Command(
             "ensemble", "Runs an ensemble on this machine for experiments, until you stop it (Ctrl-C, SIGTERM).")
         {
