@@ -6,74 +6,97 @@ namespace Quorate.Hosts.Tcp;
 /// <remarks>
 /// The clock is read once per batch, after the batch was taken (kernel/docs/design.md#clock-readings). So a request is never older than its
 /// time. The inputs of clients go through the <see cref="ClientScheduler{TPorts}"/>.
-/// <paramref name="links"/> is null in an ensemble of one, <paramref name="sasl"/> without SASL, and <paramref name="recorder"/> without a
-/// recording.
 /// </remarks>
-internal sealed class BatchRunner(
-    Server server, ServerOptions options, DiskThread disk, KernelMeters meters, BackupRequests backups, KernelQueries queries,
-    PeerLinks? links, ServerListeners listeners, ClientServices services, SaslExchanges? sasl, Recorder? recorder) : IBatchRunner
+internal sealed class BatchRunner : IBatchRunner
 {
-    private readonly SaslExchanges? _sasl = sasl;
+    private readonly Server _server;
+    private readonly ServerId _id;
+    private readonly Driver<TcpPorts> _driver;
+    private readonly KernelMeters _meters;
+    private readonly BackupRequests _backups;
+    private readonly KernelQueries _queries;
+    private readonly PeerLinks? _links;
+    private readonly ServerListeners _listeners;
+    private readonly ClientScheduler<ClientPorts> _scheduler;
+    private readonly RefusedConnections _refused;
+    private readonly SaslExchanges? _sasl;
+    private readonly Recorder? _recorder;
     private readonly Clients _clients = new();
     private readonly Peers _peers = new();
     private readonly LoadDetector _load = new();
     private readonly ClientsToFlush _unflushed = new();
     private readonly List<ClientSocket> _closing = [];
     private IReadOnlyList<EnsembleMember> _contacts = [];
+    private readonly bool _waitsForOthers;
     private MemberList? _list;
 
-    private ClientScheduler<ClientPorts> Scheduler =>
-        field ??= new(options.Settings, options.Limits, new(this)) { IsListedDigest = services.IsListedDigest };
-
-    private Driver<TcpPorts> Driver =>
-        field ??= new(server, new TcpPorts(_clients, Scheduler, _unflushed, _peers, disk, services.Budget, recorder?.Effects));
-
-    private bool WaitsForOthers => links is not null || options.BeforeServing is not null;
+    /// <summary>Connects a kernel with the parts of the host.</summary>
+    /// <remarks>
+    /// <paramref name="links"/> is null in an ensemble of one, <paramref name="sasl"/> without SASL, and <paramref name="recorder"/>
+    /// without a recording.
+    /// </remarks>
+    public BatchRunner(
+        Server server, ServerOptions options, DiskThread disk, KernelMeters meters, BackupRequests backups, KernelQueries queries,
+        PeerLinks? links, ServerListeners listeners, ClientServices services, SaslExchanges? sasl, Recorder? recorder)
+    {
+        (_server, _id) = (server, options.Settings.Id);
+        _scheduler = new(options.Settings, options.Limits, new(this)) { IsListedDigest = services.IsListedDigest };
+        _driver = new(server, new TcpPorts(_clients, _scheduler, _unflushed, _peers, disk, services.Budget, recorder?.Effects));
+        _meters = meters;
+        _backups = backups;
+        _queries = queries;
+        _links = links;
+        _waitsForOthers = links is not null || options.BeforeServing is not null;
+        _listeners = listeners;
+        _refused = services.Refused;
+        _sasl = sasl;
+        _recorder = recorder;
+    }
 
     /// <summary>Whether the data are those of an ensemble with other voters, although the configuration names no other member.</summary>
-    public bool LacksLinks => links is null && server.MemberList?.Members.Any(it => !it.IsObserver && it.Id != options.Settings.Id) == true;
+    public bool LacksLinks => _links is null && _server.MemberList?.Members.Any(it => !it.IsObserver && it.Id != _id) == true;
 
     public bool HasStarted =>
-        server.State is ServerState.Serving || (server.State is ServerState.Looking && (WaitsForOthers || LacksLinks));
+        _server.State is ServerState.Serving || (_server.State is ServerState.Looking && (_waitsForOthers || LacksLinks));
 
-    public bool HasEnded => server.State is ServerState.Stopped or ServerState.Failed;
+    public bool HasEnded => _server.State is ServerState.Stopped or ServerState.Failed;
 
-    public string? Failure => server.State is ServerState.Failed ? server.Failure ?? "the server failed" : null;
+    public string? Failure => _server.State is ServerState.Failed ? _server.Failure ?? "the server failed" : null;
 
-    public bool AllowsInline => server.State is ServerState.Serving && !_load.IsHigh;
+    public bool AllowsInline => _server.State is ServerState.Serving && !_load.IsHigh;
 
-    public Instant NextDeadline => Scheduler.HasWork
+    public Instant NextDeadline => _scheduler.HasWork
         ? Instant.Origin
-        : Instant.Earlier(Instant.Earlier(server.NextDeadline, meters.NextPublish), recorder?.NextDeadline ?? Instant.Never);
+        : Instant.Earlier(Instant.Earlier(_server.NextDeadline, _meters.NextPublish), _recorder?.NextDeadline ?? Instant.Never);
 
     public void Run(ReadOnlySpan<QueuedInput> inputs, int queued)
     {
         var now = SystemClock.Now();
-        var isServing = server.State is ServerState.Serving;   // recovery may take long, and no client waits for it
+        var isServing = _server.State is ServerState.Serving;   // recovery may take long, and no client waits for it
         _load.BeginBatch(now.Instant);
         if (inputs.IsEmpty)
             Deliver(InputKind.Tick, now, 0, []);
-        Scheduler.BeginBatch(now);
+        _scheduler.BeginBatch(now);
         foreach (ref readonly var input in inputs)
             Receive(in input, now);
-        Scheduler.Serve(inputs.Length, queued);
-        Driver.EndBatch();
+        _scheduler.Serve(inputs.Length, queued);
+        _driver.EndBatch();
         Flush();
-        recorder?.EndBatch(server, now.Instant);   // after the replies are sent
+        _recorder?.EndBatch(_server, now.Instant);   // after the replies are sent
         UpdateMembers();
         if (isServing)
             HostMeters.Batch(inputs.Length, SystemClock.Instant() - now.Instant);
-        meters.Served(server, now.Instant, !inputs.IsEmpty);
-        if (backups.IsWatching)
-            backups.Observe(server);
-        queries.Answer(server);
+        _meters.Served(_server, now.Instant, !inputs.IsEmpty);
+        if (_backups.IsWatching)
+            _backups.Observe(_server);
+        _queries.Answer(_server);
     }
 
     public void Close(bool afterException)
     {
         if (afterException)
-            recorder?.Failed();
-        queries.End();
+            _recorder?.Failed();
+        _queries.End();
         foreach (var client in _clients.All().ToArray())
         {
             if (afterException)
@@ -88,12 +111,12 @@ internal sealed class BatchRunner(
     /// <summary>Applies a change of the member list: connects to the members, and listens on the ports that the others use.</summary>
     private void UpdateMembers()
     {
-        if (links is null)
+        if (_links is null)
             return;
-        if (!ReferenceEquals(_contacts, server.Contacts))
-            links.UpdateMembers(_contacts = server.Contacts);
-        if (!ReferenceEquals(_list, server.MemberList))
-            listeners.Follow((_list = server.MemberList)!);
+        if (!ReferenceEquals(_contacts, _server.Contacts))
+            _links.UpdateMembers(_contacts = _server.Contacts);
+        if (!ReferenceEquals(_list, _server.MemberList))
+            _listeners.Follow((_list = _server.MemberList)!);
     }
 
     private void Receive(in QueuedInput input, ClockReading now)
@@ -104,13 +127,13 @@ internal sealed class BatchRunner(
                 Deliver(input.Kind, now, _clients.Add(input.Client!).Value, input.Bytes);
                 break;
             case InputKind.ClientFrame or InputKind.ClientFourLetterWord or InputKind.ClientClosed:
-                Scheduler.Received(input.Client!, input.Kind, input.Buffer, input.Length);
+                _scheduler.Received(input.Client!, input.Kind, input.Buffer, input.Length);
                 return;
             case InputKind.ClientSasl:
-                Scheduler.SaslEvaluated(input.Client!, input.Bytes);
+                _scheduler.SaslEvaluated(input.Client!, input.Bytes);
                 break;
             case InputKind.ClientsRefused:
-                Deliver(input.Kind, now, services.Refused.Take(), []);
+                Deliver(input.Kind, now, _refused.Take(), []);
                 break;
             case InputKind.PeerFrame:
                 DeliverFrames(in input, now);
@@ -124,7 +147,7 @@ internal sealed class BatchRunner(
                 Deliver(input.Kind, now, input.Subject, []);
                 break;
             case InputKind.Tick when input.Client is { } client:
-                Scheduler.Drained(client);
+                _scheduler.Drained(client);
                 break;
             default:
                 Deliver(input.Kind, now, input.Subject, input.Bytes, input.Outcome);
@@ -149,7 +172,7 @@ internal sealed class BatchRunner(
         _peers.Flush();
         _unflushed.Flush();
         foreach (var client in _unflushed.All)
-            Scheduler.Replied(client);
+            _scheduler.Replied(client);
         _unflushed.Clear();
         foreach (var client in _closing)
         {
@@ -165,14 +188,14 @@ internal sealed class BatchRunner(
 
     private void Deliver(in Input input)
     {
-        recorder?.Add(in input);
-        Driver.Deliver(in input);
+        _recorder?.Add(in input);
+        _driver.Deliver(in input);
     }
 
     private void CountRequest(ClientSocket client, ReadOnlySpan<byte> frame)
     {
         _load.Count(client.Id);
-        foreach (var counts in queries.Counts)
+        foreach (var counts in _queries.Counts)
             counts.Add(client.Remote, frame);
     }
 
