@@ -48,7 +48,8 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
     private string Prefix => $"_c_{Session}-lock-";
 
     /// <summary>The name of a provider or consumer. Dubbo puts a whole URL with its parameters there.</summary>
-    private string Url => string.Create(CultureInfo.InvariantCulture, $"host-{Plan.Number}:20880").PadRight(UrlLength, '&');
+    /// <remarks>A process that replaced the znode of its predecessor could lose its own to a late delete of that one.</remarks>
+    private string Url => string.Create(CultureInfo.InvariantCulture, $"host-{Plan.Number}:20880?{Session}").PadRight(UrlLength, '&');
 
     private Request Register => Workload == Waiter ? Create($"{Home}/{Prefix}", EphemeralSequential) : Create($"{Home}/{Url}", Ephemeral);
 
@@ -138,15 +139,12 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
             case (Request.Create { Flags: Persistent }, ErrorCode.Ok or ErrorCode.NodeExists):
                 Ask(request.Path == Home ? Register : List);
                 break;
-            case (Request.Create, ErrorCode.Ok):
-                Znode = answer.Path;
+            case (Request.Create, ErrorCode.Ok or ErrorCode.NodeExists):   // it exists if the reply to an earlier create was lost
+                Znode = answer.Error == ErrorCode.Ok ? answer.Path : request.Path;
                 Ask(Workload == Provider ? null : List);
                 break;
             case (Request.Create, ErrorCode.NoNode):
                 Ask(Create(Home, Persistent));
-                break;
-            case (Request.Create, ErrorCode.NodeExists):   // it may belong to a former session, and would end with that
-                Ask(new Request.Delete(request.Path));
                 break;
             case (Request.Delete, ErrorCode.Ok or ErrorCode.NoNode):
                 Ask(Register);
