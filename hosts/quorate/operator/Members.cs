@@ -71,11 +71,18 @@ internal static class Members
     private static async Task<Attempt> TryAdd(RunningMember member, ServerSpec[] joining, CancellationToken cancel)
     {
         var status = await Changeable(member, cancel);
-        var added = joining.Select(static server => server.Member)
-            .Where(server => status.Members.All(listed => listed.Id != server.Id.Value));
-        foreach (var server in added)
-            if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
-                return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. Check its line, and start it first.");
+        foreach (var server in joining.Select(static it => it.Member))
+        {
+            var listed = status.Members.FirstOrDefault(it => it.Id == server.Id.Value);
+            if (listed is null && await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
+                return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. Check its line, and start it first. "
+                    + "If it runs, run quorate status on its machine.");
+            // The links prefer the process at the address of a member, so that server would lock the working member out.
+            if (listed is { IsConnected: true, HasOtherDisk: false, HasOtherEnsemble: false }
+                && await member.Probe(server.Id.Value, server.PeerAddress, cancel) == PeerFaults.Describe(PeerFault.DuplicateId))
+                return new($"Member {server.Id} runs, and another server with its id answers at {server.PeerAddress}. For a new member, "
+                    + "write an unused id into its myid and its server line, and restart it. To replace the member, stop that first.");
+        }
         EnsembleServer[] lines = [.. joining.Select(static it => new EnsembleServer(
             it.Member.Id.Value, $"{it.Member.PeerAddress}{(it.IsObserver ? ":observer" : "")};{it.Member.ClientAddress}"))];
         var done = lines.Select(static line => $"Server {line.Id} is a member. Put {line} into the configuration of all members.");
@@ -84,7 +91,7 @@ internal static class Members
             : new("A new voter is not connected or still copies the data, or too few voters work. Run quorate status on its machine.");
     }
 
-    /// <summary>Checks the addresses after the change, because only then does a running member open a new one.</summary>
+    /// <summary>Checks the members after the change, because only then does a running member open a new address.</summary>
     private static async Task<Attempt?> FindUnreached(RunningMember member, ServerSpec[] joining, CancellationToken cancel)
     {
         var status = await member.Status(cancel);
@@ -92,6 +99,9 @@ internal static class Members
             if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
                 return new($"Member {server.Id} has the address {server.PeerAddress} now, but cannot be reached there: {why}. "
                     + "If it is down, start it. Check its line before you restart a member.");
+        foreach (var listed in status.Members.Where(it => Array.Exists(joining, server => server.Member.Id.Value == it.Id)))
+            if (listed is { IsConnected: false } or { HasOtherDisk: true } or { HasOtherEnsemble: true })
+                return new($"The member list has the line of server {listed.Id} now. {Diagnosis.ProblemOf(listed, status)}");
         // The member itself tells where it listens: a firewall may close its client port to this machine.
         foreach (var server in joining.Select(static it => it.Member))
             if (status.Members.FirstOrDefault(listed => listed.Id == server.Id.Value)?.Host is { Clients: { } bound } host
@@ -110,7 +120,7 @@ internal static class Members
             {
                 var leaving = parsed.GetValue(ids)!;
                 var status = await Changeable(member, cancel);
-                if (Array.Find(leaving, id => status.Members.All(listed => listed.Id != id)) is var unknown and not 0)
+                if (Array.FindAll(leaving, id => status.Members.All(listed => listed.Id != id)) is [var unknown, ..])
                     return await OperatorCommand.Refuse($"Server {unknown} is not a member.");
                 if (!await TryChange(member, new() { Leaving = leaving }, cancel))
                     return await OperatorCommand.Refuse(

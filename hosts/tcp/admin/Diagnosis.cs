@@ -34,6 +34,14 @@ internal static class Diagnosis
         return problems.OfType<string>();
     }
 
+    /// <summary>Says what is wrong with a member, and what to do; null if nothing is.</summary>
+    public static string? ProblemOf(MemberStatus member, ServerStatus status) =>
+        member.Obstacle ?? (Absence(member, status) ?? Weakness(member, status.Id)) switch
+        {
+            null => null,
+            var text => $"Member {member.Id} {text}",
+        };
+
     /// <summary>Describes a server that runs at the address of a member, and with which the handshake fails.</summary>
     public static string Refused(MemberStatus member, LinkFailure failure) =>
         $"Member {member.Id} is not connected, although a server runs at {failure.Address}: {failure.Why}. {failure.Remedy}";
@@ -106,13 +114,6 @@ internal static class Diagnosis
             ? "This member serves no clients: it has no leader, or has to catch up. If that lasts, its log says why."
         : self.Mode is "read-only" ? "This member has no leader, and serves only reads."
         : null;
-
-    private static string? ProblemOf(MemberStatus member, ServerStatus status) =>
-        member.Obstacle ?? (Absence(member, status) ?? Weakness(member, status.Id)) switch
-        {
-            null => null,
-            var text => $"Member {member.Id} {text}",
-        };
 
     /// <summary>Says why a member does not take part at all. Only a leader can accept another data folder.</summary>
     private static string? Absence(MemberStatus member, ServerStatus status)

@@ -49,6 +49,11 @@ internal sealed class NewAddressCheck(PeerSlot slot, PeerAddress address, PeerSe
             slot.WrongAddress = null;
     }
 
+    /// <summary>Tries once, as <see cref="FindProblem"/>. Another process than the linked one does not count as the member.</summary>
+    public async Task<LinkFailure?> FindProblemOrDuplicate() =>
+        await FindProblem() ?? (slot.LinkedProcess is { } linked && linked != _foundProcess
+            ? new LinkFailure(address, PeerFaults.Describe(PeerFault.DuplicateId), Remedy: null) : null);
+
     /// <summary>Tries once. Returns why the member cannot be reached at the address; null if it can.</summary>
     public async Task<LinkFailure?> FindProblem()
     {

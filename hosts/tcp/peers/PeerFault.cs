@@ -59,8 +59,8 @@ internal sealed record LinkFailure(PeerAddress Address, string Why, string? Reme
 internal static class PeerFaults
 {
     /// <summary>What to do if the TLS handshake fails, or the peer gives no reason.</summary>
-    public const string CompareTls =
-        "The log of that server may say more. sslQuorum must be the same on all members, and their certificates of a trusted authority.";
+    public const string CompareTls = "The log of that server may say more. sslQuorum must be the same on all members, "
+        + "and each needs a certificate for its host from a trusted authority.";
 
     /// <summary>Says what to do about a fault of the handshake with the server at the address of a member.</summary>
     /// <param name="fault">The fault.</param>

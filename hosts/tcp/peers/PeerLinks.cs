@@ -123,8 +123,9 @@ internal sealed class PeerLinks : IDisposable
         SlotOf(id) is { LinkedProcess: { } process, LinkedAddress: { } from } slot
         && !await NewAddressCheck.Listens(slot, process, _services) ? from : null;
 
-    /// <summary>Returns why no server with an id can be reached at an address; null if one can.</summary>
-    public Task<LinkFailure?> Probe(ServerId id, PeerAddress address) => new NewAddressCheck(SlotOf(id), address, _services).FindProblem();
+    /// <summary>Returns why no server with an id can be reached at an address, or that a second one is there; otherwise null.</summary>
+    public Task<LinkFailure?> Probe(ServerId id, PeerAddress address) =>
+        new NewAddressCheck(SlotOf(id), address, _services).FindProblemOrDuplicate();
 
     /// <summary>Stops connecting, and waits for the links to end, up to a timeout.</summary>
     public async Task Disconnect(TimeSpan waitMax)

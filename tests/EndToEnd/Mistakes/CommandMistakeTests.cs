@@ -121,6 +121,44 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_observer_with_another_secret_is_added()
+    {
+        _operator[4].Settings[Machine.SecretKey] = "the secret of another ensemble";
+        await _operator[4].Start();
+        await IsNotAdded(at: 1, $"server.4={_operator[4].Address}:observer;127.0.0.1:{_operator[4].ClientPort}", "the same secret");
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_new_server_is_added_with_the_id_of_a_working_member(int at)
+    {
+        var clone = _operator[4];
+        clone.MyId = "3";
+        clone.Lines = [1, 2, 3];
+        await clone.Start();
+        await _operator.Reads(at: 4, "two members have the same myid");
+        await IsNotAdded(at, $"server.3={clone.Address};127.0.0.1:{clone.ClientPort}", "another server with its id answers");
+        await clone.Stop();
+        await _operator.Recovers(at: 1);
+    }
+
+    [Fact]
+    public async Task A_member_with_a_new_disk_is_added_and_not_replaced()
+    {
+        await _operator[3].Empty();
+        await _operator[3].Start();
+        await _operator.Reads(at: 1, "Member 3 runs with another data folder");
+        await IsNotAdded(at: 1, _operator[3].Line, "quorate members replace 3");
+        await _operator.Recovers(at: 1, "replace");
+    }
+
+    [Fact]
+    public async Task A_member_with_the_id_0_is_removed() =>
+        await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "remove", "0"))
+            .Contains("Server 0 is not a member", StringComparison.Ordinal));
+
+    [Fact]
     public async Task A_working_member_is_removed_while_another_is_down()
     {
         await _operator[3].Stop();
@@ -143,4 +181,12 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator.Follow(at: 1, await _operator.Refused(at: 1, "members", "replace", "2"));
         await _operator.Recovers(at: 2, "lost majority");
     }
+
+    /// <summary>Repeats members add until its error has some words. Fails if the command succeeds.</summary>
+    private Task IsNotAdded(int at, string line, string words) => _operator.Until(async () =>
+    {
+        var (code, errors) = await LiteralOperator.Run(_operator[at], "members", "add", line, "--wait", "0");
+        Assert.NotEqual(0, code);
+        return errors.Contains(words, StringComparison.Ordinal);
+    });
 }
