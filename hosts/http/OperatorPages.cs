@@ -150,6 +150,8 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         ServerState.Recovering => Unavailable("The server reads its data from the disk."),
         ServerState.Looking when state.MemberList is null =>
             Unavailable("The server belongs to no ensemble yet. It waits for the other members."),
+        ServerState.Looking when state.MemberList is { } list && list.Members.All(member => member.Id != options.Settings.Id) =>
+            Unavailable("The server is not a member of the ensemble. quorate status says what to do."),
         ServerState.Looking => Unavailable(state.Admin.Missing ?? WhyNotServing(state.Admin.Ensemble)),
         ServerState.Failed => Unavailable(Failed),
         _ => Unavailable("The server is stopping."),

@@ -13,7 +13,16 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     [Fact]
     public async Task A_new_server_is_not_added()
     {
+        var (cancel, port) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
+        _operator[4].Settings["admin.serverPort"] = $"{port}";
         await _operator[4].Start();
+        await _operator.Reads(at: 4, "is not a member");
+        using var client = new HttpClient();
+        await _operator.Until(async () =>
+        {
+            using var answer = await client.GetAsync(new Uri($"http://127.0.0.1:{port}/readyz"), cancel);
+            return (await answer.Content.ReadAsStringAsync(cancel)).Contains("is not a member", StringComparison.Ordinal);
+        });
         await _operator.Recovers(at: 4, "add");
     }
 
