@@ -60,9 +60,23 @@ internal static partial class ShellCommand
             if (words is [Quit or "exit"])
                 return 0;
             if (words is ["addauth", var scheme, var credential])
-                await SessionOptions.Shared.AddAuthAsync(scheme, System.Text.Encoding.UTF8.GetBytes(credential));
+                await AddAuth(SessionOptions.Shared, scheme, credential);
             else if (words.Length > 0)
                 await CommandLines.Run(root.Parse(ZkCliVerbs.Translate(words), CommandLines.Literal));
+        }
+    }
+
+    private static async Task AddAuth(ZooClient client, string scheme, string credential)
+    {
+        try
+        {
+            await client.AddAuthAsync(scheme, System.Text.Encoding.UTF8.GetBytes(credential));
+        }
+        catch (ZooException e)
+        {
+            await Console.Error.WriteLineAsync($"quorate: {e.Reason()}");
+            if (e is AuthFailedException)
+                await client.Ended;   // so that the next line gets a new session
         }
     }
 

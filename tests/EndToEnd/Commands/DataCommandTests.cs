@@ -64,6 +64,7 @@ public sealed class DataCommandTests : IAsyncLifetime
             RedirectStandardOutput = true,
         };
         using var shell = Process.Start(start)!;
+        await shell.StandardInput.WriteAsync("addauth unknown credential\n");   // ends the first session, but not the shell
         await shell.StandardInput.WriteAsync("create -e /mine data\nget -s /missing\nget /mine\ndeleteall /mine\nls /\nquit\n");
         shell.StandardInput.Close();
         Assert.Equal("/mine\ndata\nDeleted 1 znode.\nzookeeper\n", await shell.StandardOutput.ReadToEndAsync(cancel));
