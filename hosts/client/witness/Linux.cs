@@ -37,7 +37,7 @@ internal static partial class Linux
     /// <exception cref="IOException">/proc does not show it.</exception>
     public static ProcessIdentity Self() => new(
         new(File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim(), Namespace("pid"), Namespace("time")),
-        Environment.ProcessId, ReadStartTime("self"));
+        Environment.ProcessId, ReadStartTime(new DirectoryInfo("/proc/self").LinkTarget ?? "self"));
 
     /// <summary>Returns the start time of a process; null if /proc hides it, or shows the pids of another namespace.</summary>
     public static long? StartTimeOf(int pid)
@@ -104,7 +104,7 @@ internal static partial class Linux
 
     private static long ReadStartTime(string process)
     {
-        var stat = File.ReadAllText($"/proc/{process}/stat");
+        var stat = File.ReadAllText($"/proc/{process}/task/{process}/stat");   // QEMU makes up /proc/self/stat, but not this file
         var fields = stat[(stat.LastIndexOf(')') + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
         return long.TryParse(fields.ElementAtOrDefault(StartTimeField), CultureInfo.InvariantCulture, out var ticks)
             ? ticks

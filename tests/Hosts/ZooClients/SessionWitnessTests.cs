@@ -86,6 +86,19 @@ public sealed class SessionWitnessTests : IAsyncLifetime
             await AssertClosed(file);
     }
 
+    /// <summary>QEMU shows a thread the time at which its emulation began, or 0.</summary>
+    [Fact]
+    public async Task A_start_time_that_an_emulator_has_made_up_is_no_proof()
+    {
+        var owner = Sleeper();
+        Watch();
+        var (late, zero) = (await Hold(owner with { StartTime = owner.StartTime + 1 }), await Hold(owner with { StartTime = 0 }));
+        await AssertUntouched(late, zero);
+        Signals.Send(owner.Pid, Signals.Kill);
+        await AssertClosed(late);
+        await AssertClosed(zero);
+    }
+
     [Fact]
     public async Task A_file_from_another_machine_or_namespace_is_no_proof()
     {
@@ -253,7 +266,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
             Tools.Dotnet, QuorateProcess.CommandFile(), "witness", _folder.Path, "--auth", "digest:user:secret");
         var words = (await witness.StandardOutput.ReadLineAsync(cancel))!.Split(' ');
         var scope = Linux.Self().Scope with { PidNamespace = words[1] };
-        var unseen = await Hold(new(scope, int.Parse(words[0], CultureInfo.InvariantCulture), StartTime: long.MaxValue));
+        var unseen = await Hold(new(scope, int.Parse(words[0], CultureInfo.InvariantCulture), StartTime: 1));
         var dead = await Hold(new(scope, int.MaxValue, StartTime: 1));
         Assert.StartsWith("Watching", await witness.StandardOutput.ReadLineAsync(cancel), StringComparison.Ordinal);
         Assert.EndsWith($"{dead.Session} is closed.", await witness.StandardOutput.ReadLineAsync(cancel), StringComparison.Ordinal);
