@@ -105,12 +105,13 @@ internal sealed class JobGuard : IDisposable
             var wait = (int)Math.Clamp((next - JobLink.Now).TotalMilliseconds + 1, 0, WaitMillisecondsMax);
             for (; _inbox.TryTake(out var message, wait); wait = 0)
                 Receive(message);
+            _tree?.Reap();   // first, so that a signal to the group is noted before the end that it has caused
             NoteSignalsToGroup(_tree is null ? 0 : ulong.MaxValue);
             foreach (var (signal, toGroup, toGuard) in _copies.TakeDue(JobLink.Now))
                 // What has reached both the group and the guard went to all processes, as from systemd.
                 _supervisor.Signalled(signal, toGroup && (toGuard || IsProgramInGroup) ? null
                     : toGroup && _start.IsApart ? JobAction.PassToGroup : JobAction.Pass);
-            Reap();
+            FollowTree();
             foreach (var (action, signal) in _supervisor.Decide(JobLink.Now))
                 Apply(action, signal);
         }
@@ -162,7 +163,10 @@ internal sealed class JobGuard : IDisposable
     {
         foreach (var signal in _control.TakeSignals())
             if ((set & UnixProcess.SetOf(signal)) != 0)
+            {
                 _copies.ReachedGroup(signal, JobLink.Now);
+                _tree?.Reached(_group, signal);
+            }
     }
 
     private void Apply(JobAction action, int signal)
@@ -174,10 +178,12 @@ internal sealed class JobGuard : IDisposable
                 break;
             case JobAction.Pass or JobAction.PassToGroup when _tree is { ExitCode: null }:
                 _tree.Signal(signal, toGroup: action == JobAction.PassToGroup);
+                if (action == JobAction.PassToGroup)
+                    _tree.Reached(UnixProcess.GroupOf(0), signal);
                 break;
             case JobAction.Terminate or JobAction.Kill or JobAction.Warn:
                 if (action == JobAction.Kill)
-                    _control.LeaveSession();   // as in Reap: the companion ends with the cgroup
+                    _control.LeaveSession();   // as in FollowTree: the companion ends with the cgroup
                 _tree?.Apply(action);
                 break;
             case JobAction.List or JobAction.MarkNotReady or JobAction.Withdraw:
@@ -228,9 +234,8 @@ internal sealed class JobGuard : IDisposable
         }
     }
 
-    private void Reap()
+    private void FollowTree()
     {
-        _tree?.Reap();
         if (_tree is { ExitCode: null } && _control.Follow() is { } signal && _start.IsApart)
             _tree.Signal(signal, toGroup: true);
         if (_tree?.ExitCode is null)

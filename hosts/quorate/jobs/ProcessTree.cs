@@ -9,6 +9,7 @@ internal sealed class ProcessTree
 {
     private readonly List<int> _siblings = ChildrenOf(Environment.ProcessId);
     private readonly Cgroup _cgroup;
+    private int? _terminated;   // the process group that has got SIGTERM
 
     /// <summary>Starts a tree.</summary>
     /// <param name="cgroup">The cgroup of the job.</param>
@@ -41,6 +42,9 @@ internal sealed class ProcessTree
         return child == 0;
     }
 
+    /// <summary>Notes a signal to a group. What the child leaves there gets no second SIGTERM, which often aborts a cleanup.</summary>
+    public void Reached(int group, int signal) => _terminated = signal == UnixProcess.Terminate ? group : _terminated;
+
     /// <summary>Carries out <see cref="JobAction.Terminate"/>, <see cref="JobAction.Kill"/> or <see cref="JobAction.Warn"/>.</summary>
     public void Apply(JobAction action)
     {
@@ -58,7 +62,8 @@ internal sealed class ProcessTree
             members.FindAll(static member => !UnixProcess.Signal(member, UnixProcess.Kill)).ForEach(_cgroup.Add);
         else
             foreach (var signal in (int[])[UnixProcess.Terminate, UnixProcess.Continue])
-                members.ForEach(member => UnixProcess.Signal(member, signal));
+                members.FindAll(member => signal == UnixProcess.Continue || ExitCode is null || UnixProcess.GroupOf(member) != _terminated)
+                    .ForEach(member => UnixProcess.Signal(member, signal));
     }
 
     /// <summary>Sends a signal to the child, and if asked also to the processes that share the group of this process.</summary>

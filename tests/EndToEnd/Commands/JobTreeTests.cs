@@ -165,6 +165,19 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         touch end; wait $holder; code=$?; echo $(<got) $code
         """));
 
+    /// <summary>SIGUSR1 shows that the guard is past the start, and SIGCONT that it has sent what it sends to the rest.</summary>
+    [Theory]
+    [InlineData("$LOCK")]
+    [InlineData("$QUORATE register s http://127.0.0.1:1 --kill-after 60 --")]
+    public async Task The_child_of_a_script_that_dies_of_a_SIGTERM_to_the_group_gets_no_second_one(string command) =>
+        Assert.Equal("TERM", await shell.Run($$"""
+            program child 'trap "echo TERM >>got" TERM; trap "end=1" CONT; echo >up; until [ "$end" ]; do sleep 0.02; done'
+            program script 'trap "until [ -s got ]; do sleep 0.02; done; exit" TERM; trap "echo >go" USR1
+                sh child & while :; do wait; done'
+            set -m; {{command}} sh script 2>/dev/null & set +m; read <up
+            kill -USR1 $!; read <go; kill -TERM -- -$!; wait $!; cat got
+            """, options: "--kill-after 60"));
+
     /// <summary>quorate survives SIGPIPE. Without the companion, each later signal to the group would arrive twice.</summary>
     [Fact]
     public async Task The_companion_outlives_a_signal_to_the_group_that_is_not_passed_on() => Assert.Equal("runs", await shell.Run("""
