@@ -162,7 +162,10 @@ internal sealed class JobGuard : IDisposable
     private void NoteSignalsToGroup(ulong set)
     {
         foreach (var signal in _control.TakeSignals())
-            if ((set & UnixProcess.SetOf(signal)) != 0)
+            // The holder does not report what the caller ignores, as after & in a script. The program may have a handler all the same.
+            if (_start.IsApart && (UnixProcess.SignalsOf("self", "SigIgn") & UnixProcess.SetOf(signal)) != 0)
+                Apply(JobAction.PassToGroup, signal);
+            else if ((set & UnixProcess.SetOf(signal)) != 0)
             {
                 _copies.ReachedGroup(signal, JobLink.Now);
                 _tree?.Reached(_group, signal);

@@ -113,6 +113,14 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
         Assert.Contains("listed 0", output, StringComparison.Ordinal);
     }
 
+    /// <summary>A script starts its background commands so, and Node.js takes SIGINT all the same.</summary>
+    [Fact]
+    public async Task A_signal_to_the_group_reaches_the_program_also_if_the_caller_ignores_it() => Assert.Equal("7", await shell.Run($$"""
+        set -m; env --ignore-signal=INT $QUORATE register {{_service}} http://127.0.0.1:{{_port}} -- \
+            env --default-signal=INT sh -c 'trap "exit 7" INT; echo >up; while :; do sleep 0.05; done' 2>/dev/null & set +m; read <up
+        kill -INT -- -$!; wait $!; echo $?
+        """));
+
     /// <summary>The program is a script that waits for its child, so Ctrl-C has to reach both.</summary>
     [Fact(Timeout = 300_000)]
     public async Task In_a_terminal_the_program_reads_obeys_Ctrl_Z_and_gets_Ctrl_C_after_its_removal()
