@@ -61,13 +61,12 @@ internal sealed class WatchedSession : IDisposable
     /// <summary>Looks for the owner, and returns whether it has ended for certain.</summary>
     public bool IsProvenDead()
     {
-        var (pid, started) = (File.Owner.Pid, File.Owner.StartTime);
+        var pid = File.Owner.Pid;
         // In this order, an equal start time shows that the pidfd is that of the owner.
         if (Process is null)
             (Process, _startTime) = (Linux.OpenProcess(pid), Linux.StartTimeOf(pid));
         var isGone = Process is null ? Linux.IsFree(pid) : Linux.AnyIsReadable([Process], TimeSpan.Zero);
-        // Whoever reuses a pid starts later than the owner. Under an emulator, the owner may have read a time that is too late, or 0.
-        return ProofOfDeath.Exists(File.Owner, new(_scope, isGone, started > 0 && _startTime >= started ? _startTime : null));
+        return ProofOfDeath.Exists(File.Owner, new(_scope, isGone, _startTime));
     }
 
     /// <summary>Closes the session of a dead owner after its lock delay, and deletes the file. Returns the result in words.</summary>

@@ -32,6 +32,7 @@ internal static class ProofOfDeath
     public static bool Exists(ProcessIdentity owner, PidLookup found) =>
         CanSee(found.Scope, owner.Scope) && (found.IsGone || IsPidReused(owner, found));
 
+    /// <summary>Whoever reuses a pid starts later than the owner. Under an emulator, the owner may read too late a time, or 0.</summary>
     private static bool IsPidReused(ProcessIdentity owner, PidLookup found) =>
-        found.StartTime is not null && found.StartTime != owner.StartTime && found.Scope.TimeNamespace == owner.Scope.TimeNamespace;
+        owner.StartTime > 0 && found.StartTime > owner.StartTime && found.Scope.TimeNamespace == owner.Scope.TimeNamespace;
 }

@@ -21,8 +21,17 @@ public sealed class ProofOfDeathTests
             return !ProofOfDeath.Exists(new(owner, 42, StartTime), new(witness, IsGone: !isHome && isFree, isHidden ? null : shown));
         }, iter: 2000);
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(StartTime + 1)]
+    public void A_start_time_that_an_emulator_has_made_up_is_no_proof(long written)
+    {
+        var home = new ProcessScope("boot", "pids", "time");
+        Assert.False(ProofOfDeath.Exists(new(home, 42, written), new(home, IsGone: false, StartTime)));
+    }
+
     [Fact]
-    public void A_pid_that_is_gone_or_has_another_start_time_is_proof_unless_the_scope_is_unknown()
+    public void A_pid_that_is_gone_or_has_a_later_start_time_is_proof_unless_the_scope_is_unknown()
     {
         ProcessScope home = new("boot", "pids", "time"), unknown = new("", "", "");
         Assert.True(ProofOfDeath.Exists(new(home, 42, StartTime), new(home with { TimeNamespace = "other" }, IsGone: true, null)));
