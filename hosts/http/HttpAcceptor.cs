@@ -11,7 +11,8 @@ namespace Quorate.Hosts.Http;
 /// <remarks>Kestrel's own listener accepts a whole burst first. The runtime ends the process if it then needs a new thread.</remarks>
 internal sealed class HttpAcceptor(Socket socket, int? reservedDescriptors) : IConnectionListenerFactory, IConnectionListener
 {
-    private readonly SocketConnectionContextFactory _connections = new(new(), NullLogger.Instance);
+    /// <summary>By default Kestrel reads a megabyte ahead for each caller that sends requests and does not read the pages.</summary>
+    private readonly SocketConnectionContextFactory _connections = new(new() { MaxReadBufferSize = 32 << 10 }, NullLogger.Instance);
 
     public EndPoint EndPoint { get; } = socket.LocalEndPoint!;
 

@@ -55,7 +55,6 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
         var options = new KestrelServerOptions { AddServerHeader = false };
         options.Limits.KeepAliveTimeout = idleTimeout;
         options.Limits.MaxRequestBodySize = 0;
-        options.Limits.MaxRequestBufferSize = 64 << 10;
         options.Listen(Endpoint, listen => listen.Use(next => connection => Serve(connection, next, limits)));
         _kestrel = new(Options.Create(options), new HttpAcceptor(socket, limits.ReservedDescriptors), NullLoggerFactory.Instance);
     }
