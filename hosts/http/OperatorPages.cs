@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using Microsoft.AspNetCore.Http;
 using Quorate.Hosts.Tcp;
@@ -7,6 +8,7 @@ using Quorate.Kernel.Fronts;
 namespace Quorate.Hosts.Http;
 
 /// <summary>The pages for operators, by path.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle, so there is nothing to free.")]
 internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
 {
     /// <summary>The reason names files, and every caller gets the health.</summary>
@@ -16,6 +18,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
     private readonly MetricsPage _metrics = new(options, server);
     private readonly AdminCommands _commands = new(options);
     private readonly ZnodePages _znodes = new(options);
+    private readonly SemaphoreSlim _turn = new(1);
 
     /// <summary>Returns the page for a request.</summary>
     /// <param name="request">The request.</param>
@@ -36,8 +39,8 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             return Page.Text(
                 StatusCodes.Status403Forbidden,
                 $"{request.Host.Host} is not a known name of this server. Use its IP address, or add the name to quorate.httpHostNames.");
-        var caller = CallerOf(request);
-        if (hasCommands && (BrowserPage.Find(path) ?? await FindData(path, caller)) is { } page)
+        var (caller, gone) = (CallerOf(request), request.HttpContext.RequestAborted);
+        if (hasCommands && (BrowserPage.Find(path) ?? await FindData(path, caller, gone)) is { } page)
             return page;
         if (hasCommands && path.StartsWith(_commandPath, StringComparison.Ordinal))
         {
@@ -47,7 +50,9 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             if (rest[0] == '/')
             {
                 var (name, hostLines) = (rest[1..], MntrLines.Text);
-                return await Ask(state => _commands.Run(name, hostLines, state, caller), _ => _commands.NotServing(name));
+                Page Run(Server state) => _commands.Run(name, hostLines, state, caller);
+                Page Without(bool _) => _commands.NotServing(name);
+                return await (name is "ruok" or "monitor" or "mntr" ? Ask<Page>(Run, Without) : AskInTurn(Run, Without, gone));
             }
         }
         return Page.Text(
@@ -68,7 +73,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             .Contains(host, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Returns the data for the page in the browser; null if the path is another.</summary>
-    private async Task<Page?> FindData(string path, HttpCaller caller)
+    private async Task<Page?> FindData(string path, HttpCaller caller, CancellationToken gone)
     {
         const string Znode = "/api/znode/";
         if (path.StartsWith("/api/", StringComparison.Ordinal) && caller.Refusal(path == "/api/sessions" ? "cons" : null) is { } refusal)
@@ -90,11 +95,11 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
                     return Ended();
                 }
             case "/api/ephemerals":
-                return await Ask(state => Recovered(state, _znodes.Ephemerals), Without);
+                return await AskInTurn(state => Recovered(state, _znodes.Ephemerals), Without, gone);
             case "/api/sessions":
-                return await Ask(state => Recovered(state, ZnodePages.Sessions), Without);
+                return await AskInTurn(state => Recovered(state, ZnodePages.Sessions), Without, gone);
             case var _ when path.StartsWith(Znode, StringComparison.Ordinal):
-                return await Ask(state => Recovered(state, server => _znodes.Znode(server, path[(Znode.Length - 1)..])), Without);
+                return await AskInTurn(state => Recovered(state, it => _znodes.Znode(it, path[(Znode.Length - 1)..])), Without, gone);
             default:
                 return null;
         }
@@ -124,6 +129,23 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         string[] problems = [.. Diagnosis.Problems(rest with { DataDir = "the data of this server" }, joinObstacle: null, awaited: [])];
         var hidden = status.Problems.Count - problems.Length;
         return rest with { Problems = hidden > 0 ? [.. problems, $"Further problems: {hidden}. {Advice}"] : problems };
+    }
+
+    /// <summary>Makes a page that can be large, unless its caller goes first. Health and status wait for one such page at most.</summary>
+    private async Task<Page> AskInTurn(Func<Server, Page> read, Func<bool, Page> without, CancellationToken gone)
+    {
+        var turn = _turn.WaitAsync(gone);
+        await turn.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (turn.IsCanceled)
+            return Unavailable("The caller has gone.");
+        try
+        {
+            return await Ask(read, without);
+        }
+        finally
+        {
+            _turn.Release();
+        }
     }
 
     /// <summary>Reads the state of the server on the thread of the kernel.</summary>

@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.AspNetCore.Http;
 using Quorate.Hosts.Http;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
 
@@ -29,5 +31,41 @@ public sealed class HttpCallerLimitTests
             input.AdvanceTo(waiting.GetPosition(1));
         }
         await sending;
+    }
+
+    [Theory]
+    [InlineData("/api/ephemerals"), InlineData("/api/sessions"), InlineData("/api/znode/"), InlineData("/commands/stats")]
+    public async Task One_large_page_waits_for_the_kernel_and_none_for_a_caller_that_has_gone(string path)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        using var free = new ManualResetEventSlim();
+        using var gone = new CancellationTokenSource();
+        await using var server = await RunningServer.Start(folder.Path, cancel);
+        var options = new ServerOptions
+        {
+            DataDir = folder.Path,
+            Clients = new("127.0.0.1", 0, "clientPort"),
+            Settings = new() { FourLetterWordsAllowed = ["*"] },
+            Http = new(),
+        };
+        var pages = new OperatorPages(options, server.Server);
+        var busy = server.Server.Queries!.Ask(_ => free.Wait(TimeSpan.FromMinutes(1), cancel));
+        var (first, left, last) = (StatusOf(path, cancel), StatusOf(path, gone.Token), StatusOf(path, cancel));
+        await gone.CancelAsync();
+        Assert.Equal(StatusCodes.Status503ServiceUnavailable, await left);
+        free.Set();
+        Assert.True(await busy);
+        Assert.Equal(StatusCodes.Status200OK, await first);
+        Assert.Equal(StatusCodes.Status200OK, await last);
+
+        async Task<int> StatusOf(string page, CancellationToken aborted)
+        {
+            var context = new DefaultHttpContext { RequestAborted = aborted };
+            context.Connection.LocalIpAddress = IPAddress.Loopback;
+            context.Request.Host = new HostString("localhost");
+            context.Request.Path = new PathString(page);
+            return (await pages.Find(context.Request, hasCommands: true)).Status;
+        }
     }
 }
