@@ -53,7 +53,7 @@ internal sealed class Reloadable<T>(string source, string?[] files, bool isWatch
     where T : class
 {
     private byte[] _digest = DigestOf(files);   // before the value, so that a change in between is noticed
-    private volatile T _current = read();
+    private volatile T _current = OrRefuse(source, read);
 
     /// <summary>The current value.</summary>
     public T Current => _current;
@@ -67,8 +67,8 @@ internal sealed class Reloadable<T>(string source, string?[] files, bool isWatch
         _digest = digest;
         try
         {
-            var next = read();
-            _current = check?.Invoke(_current, next) is { } fault ? throw new StartRefusedException(fault) : next;
+            var next = OrRefuse(Source, read);
+            _current = OrRefuse(Source, () => check?.Invoke(_current, next) is { } fault ? throw new StartRefusedException(fault) : next);
             Problem = null;
             return true;
         }
@@ -80,6 +80,19 @@ internal sealed class Reloadable<T>(string source, string?[] files, bool isWatch
         {
             Problem = e.Message;
             throw;
+        }
+    }
+
+    /// <summary>Libraries throw many types for odd files. None may end the watch over all files, or the process at a SIGHUP.</summary>
+    private static T OrRefuse(string name, Func<T> get)
+    {
+        try
+        {
+            return get();
+        }
+        catch (Exception e) when (e is not StartRefusedException)
+        {
+            throw new StartRefusedException($"{name}: the content cannot be used ({e.Message.TrimEnd('.')}). Replace the file.", e);
         }
     }
 

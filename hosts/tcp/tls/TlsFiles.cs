@@ -21,7 +21,7 @@ internal static partial class TlsFiles
         var own = all.FirstOrDefault(static certificate => certificate.HasPrivateKey)
             ?? throw new StartRefusedException($"{key}.location={path}: the file has no private key, only certificates.");
         all.Remove(own);
-        return (own, all);
+        return FaultOfKeyType(own) is { } fault ? throw new StartRefusedException($"{key}.location={path}: {fault}.") : (own, all);
     }
 
     /// <summary>Reads the certificates of the trusted authorities.</summary>
@@ -81,10 +81,13 @@ internal static partial class TlsFiles
             {
                 // It may belong to the next one.
             }
-        throw new FormatException(all[0].GetKeyAlgorithm() is not ("1.2.840.113549.1.1.1" or "1.2.840.10045.2.1")
-            ? $"the certificate has a key of the type {all[0].PublicKey.Oid.FriendlyName ?? all[0].GetKeyAlgorithm()}. Use RSA or ECDSA"
-            : $"{(password is null ? "" : $"{key}.password is wrong, or ")}the private key belongs to none of the certificates");
+        throw new FormatException(FaultOfKeyType(all[0])
+            ?? $"{(password is null ? "" : $"{key}.password is wrong, or ")}the private key belongs to none of the certificates");
     }
+
+    private static string? FaultOfKeyType(X509Certificate2 own) =>
+        own.GetKeyAlgorithm() is "1.2.840.113549.1.1.1" or "1.2.840.10045.2.1" ? null
+        : $"the certificate has a key of the type {own.PublicKey.Oid.FriendlyName ?? own.GetKeyAlgorithm()}. Use RSA or ECDSA";
 
     private static X509Certificate2Collection Jks(byte[] bytes, string? password, string key, bool wantsKey)
     {
@@ -118,7 +121,8 @@ internal static partial class TlsFiles
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw new FormatException($"the file is not PEM or PKCS#12 or JKS, or {key}.password is wrong ({e.Message})", e);
+            throw new FormatException(
+                $"the file is not PEM or PKCS#12 or JKS, {key}.password is wrong, or the key is not RSA or ECDSA ({e.Message})", e);
         }
     }
 

@@ -200,6 +200,27 @@ public sealed class ReloadTests : IDisposable
         Assert.True(await port.Serves(TlsPort.As(port.Authority.Issue("CN=client"))));
     }
 
+    /// <summary>.NET has no TLS with the first key, and cannot read the names of the second certificate.</summary>
+    [Theory]
+    [InlineData("dsa:parameters", "Use RSA or ECDSA")]
+    [InlineData("ec -pkeyopt ec_paramgen_curve:P-256 -addext 2.5.29.17=DER:3003870101", "the content cannot be used")]
+    public async Task An_odd_certificate_is_reported_and_the_other_files_are_still_read(string key, string words)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs a shell");
+        Tools.NeedOpenSsl();
+        var certificates = TlsCertificates.Read(new() { KeyStore = _folder.Write("key", Certificates.SelfSignedPem(days: 365)) }, "ssl.");
+        var users = DigestFile.Read(_folder.Write("users", $"bob:{Convert.ToBase64String(new byte[20])}"), "SHA1");
+        using var files = new FileReloader([certificates, users], _log);
+        var make = $"cd {_folder.Path} && openssl dsaparam -out parameters 1024 "
+            + $"&& openssl req -x509 -nodes -subj /CN=localhost -newkey {key} -keyout - > key";
+        var (code, output) = await Script.Run(new("sh", ["-c", make]), Cancel);
+        Assert.True(code == 0, output);
+        _folder.Write("users", "");
+        files.Reload();
+        Assert.Contains(words, Assert.Single(files.Warnings()), StringComparison.Ordinal);
+        Assert.Empty(users.Current);
+    }
+
     [Theory(Timeout = 120_000)]
     [InlineData("mkfifo"), InlineData("ln -s /dev/zero")]
     public async Task A_pipe_or_a_device_in_the_place_of_a_watched_file_is_reported(string make)
