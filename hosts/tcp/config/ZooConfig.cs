@@ -34,7 +34,7 @@ public sealed class ZooConfig
         ["QUORATE_SERVER", "QUORATE_AUTH", "QUORATE_LOG_FORMAT", "QUORATE_LOG_LEVEL", "QUORATE_FENCING_TOKEN", "QUORATE_LEASE"];
 
     private const string DynamicFileKey = "dynamicConfigFile";
-    private const string SuperUserKey = "superUser", ProviderKey = "authProvider";
+    private const string SuperUserKey = "superUser", ProviderKey = "authProvider", OwnProviders = "org.apache.zookeeper.server.auth.";
     private const string OtlpKey = "quorate.otlpEndpoint";
 
     /// <summary>The variable with which programs are usually told where to send their metrics.</summary>
@@ -164,13 +164,21 @@ public sealed class ZooConfig
                 "java.security.auth.login.config=FILE",
             ("ZOO_TLS_CLIENT_ENABLE", true) => "secureClientPort=PORT",
             ("ZOO_TLS_QUORUM_ENABLE", true) => "sslQuorum=true",
+            ("ZOO_ENABLE_QUORUM_AUTH", true) => "quorum.auth.enableSasl=true",
+            ("ZOOKEEPER_GROUPS", _) => Numbered("group", text),
+            ("ZOOKEEPER_WEIGHTS", _) => Numbered("weight", text),
             _ => text is not "" && KeyLike(name) is { } like
-                && (ProtectiveKeys.Names.Contains(like) || ProtectiveKeys.Tightens(like, new(like, text, name))) ? $"{like}={text}" : "",
+                && (ProtectiveKeys.Names.Contains(like) || ProtectiveKeys.Tightens(like, new(like, text, name))
+                    || (like.StartsWith(ProviderKey, StringComparison.Ordinal) && !text.StartsWith(OwnProviders, StringComparison.Ordinal)))
+                ? $"{like}={text}" : "",
         };
         foreach (var word in settings.Split(' ', '\n'))
             if (JvmOptions.Bare(word).Split('=', 2) is [var key, var value] && !_values.Exists(other => other.Key == key))
                 CheckUnread(new(key, value, $"environment variable {name}"), $"{Why}. Set the key in a zoo.cfg or a QUORATE_ variable");
         _builder.Note(LogLevel.Information, $"environment variable {name} is ignored: {Why}.");
+
+        static string Numbered(string stem, string list) => string.Join(' ', list
+            .Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select((it, i) => $"{stem}.{i + 1}={it}"));
     }
 
     /// <summary>Checks a setting from a source that only ZooKeeper reads.</summary>
@@ -197,6 +205,7 @@ public sealed class ZooConfig
         var bare = Bare(name);
         var number = bare[bare.AsSpan().TrimEnd("0123456789").Length..];
         return ConfigKeys.Honoured.Select(static it => it.Name).Concat(ProtectiveKeys.Names).Concat(NumberedKeys.Select(it => it + number))
+            .Append($"{ProviderKey}.{name.Split('_', '.')[^1].ToLowerInvariant()}")
             .FirstOrDefault(key => Bare(key) == bare || Bare(JvmOptions.Prefix + key) == bare || Bare(key) == Bare(OwnPrefix) + bare);
     }
 
@@ -243,7 +252,7 @@ public sealed class ZooConfig
             throw value.Refused("Java classes cannot run here, and this one may replace a built-in scheme by a stricter one. Remove the "
                 + "line if digest, x509, ip and sasl are enough");
 
-        bool Is(string scheme) => value.Value == $"org.apache.zookeeper.server.auth.{scheme}AuthenticationProvider";
+        bool Is(string scheme) => value.Value == $"{OwnProviders}{scheme}AuthenticationProvider";
     }
 
     /// <summary>Returns a name without punctuation, in upper case.</summary>

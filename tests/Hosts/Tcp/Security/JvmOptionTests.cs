@@ -77,6 +77,7 @@ public sealed class JvmOptionTests : IDisposable
     [InlineData("ZOOKEEPER_SSL_QUORUM", "true", "sslQuorum=true")]
     [InlineData("ZOOKEEPER_SSL_TRUSTSTORE_LOCATION", "/t", "ssl.trustStore.location")]
     [InlineData("ZOOKEEPER_AUTH_PROVIDER_SASL", "org.apache.zookeeper.server.auth.SASLAuthenticationProvider", "login.config")]
+    [InlineData("ZOOKEEPER_AUTH_PROVIDER_1", "com.example.Ldap", "authProvider.1=com.example.Ldap")]
     public void A_variable_of_ZooKeepers_images_that_protects_or_names_members_is_refused(string name, string value, string words)
     {
         var refusal = Assert.Throws<StartRefusedException>(() => Read("", new() { [name] = value })).Message;
@@ -85,7 +86,24 @@ public sealed class JvmOptionTests : IDisposable
     }
 
     [Theory]
+    [InlineData("ZOOKEEPER_WEIGHTS", "1;0;0", "1;1;1", "the quorum would change")]
+    [InlineData("ZOOKEEPER_GROUPS", "1:2;3", "1:2:3", "the quorum would change")]
+    [InlineData("ZOO_ENABLE_QUORUM_AUTH", "yes", "no", "quorate.peerSecretFile")]
+    [InlineData("QUORATE_AUTH_PROVIDER_1", "com.example.Ldap", "org.apache.zookeeper.server.auth.IPAuthenticationProvider", "Java classes")]
+    public void A_variable_is_refused_as_the_key_that_it_stands_for(string name, string refused, string harmless, string words)
+    {
+        _folder.Write("myid", "1");
+        var lines = $"dataDir={PropertiesFile.Quote(_folder.Path)}\n"
+            + "server.1=127.0.0.1:2881:3881\nserver.2=127.0.0.1:2882:3882\nserver.3=127.0.0.1:2883:3883";
+        var refusal = Assert.Throws<StartRefusedException>(() => Read(lines, new() { [name] = refused })).Message;
+        Assert.Contains(name, refusal, StringComparison.Ordinal);
+        Assert.Contains(words, refusal, StringComparison.Ordinal);
+        Assert.NotNull(Read(lines, new() { [name] = harmless }));
+    }
+
+    [Theory]
     [InlineData("ZOO_MY_ID", "1", "")]
+    [InlineData("ZOOKEEPER_AUTH_PROVIDER_X509", "org.apache.zookeeper.server.auth.X509AuthenticationProvider", "")]
     [InlineData("ZOOKEEPER_CLIENT_PORT", "tcp://10.0.0.1:2181", "")]
     [InlineData("ZOOKEEPER_SERVERS", "a:2181,b:2181", "")]
     [InlineData("ZOOKEEPER_SSL_QUORUM", "true", "sslQuorum=true")]
