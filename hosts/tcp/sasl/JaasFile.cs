@@ -96,6 +96,8 @@ internal sealed partial class JaasFile(string text)
         'r' => "\r",
         'f' => "\f",
         'b' => "\b",
+        'a' => "\a",
+        'v' => "\v",
         _ => escape.Value[1..],
     };
 

@@ -30,6 +30,10 @@ public sealed class SaslAccountsTests : IDisposable
         Assert.Null(accounts.Kerberos);
     }
 
+    [Fact]
+    public void Escapes_in_a_password_mean_what_they_mean_in_Java() => Assert.Equal(
+        "\a\b\f\n\r\t\vq", Read("""Server { Digest required user_bob="\a\b\f\n\r\t\v\q"; };""").Passwords["bob"]);
+
     [Theory]
     [InlineData("", "there is no section Server (sasl.serverconfig)")]
     [InlineData("Client { x.DigestLoginModule required user_a=\"secret\"; };", "there is no section Server (sasl.serverconfig)")]
