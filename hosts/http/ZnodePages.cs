@@ -22,8 +22,8 @@ internal sealed class ZnodePages(ServerOptions options)
     private const int DataBytesMax = 64 << 10;
     private const int SummaryBytesMax = 1024;
 
-    /// <summary>The bytes of the names or paths in a list. A single name can have a megabyte.</summary>
-    private const int NameBytesMax = 1 << 20;
+    /// <summary>The bytes of the names, paths and data in a list. A name can have a megabyte, and JSON can take six times that.</summary>
+    private const int ListBytesMax = 1 << 20;
 
     /// <summary>Returns a znode: its data, Stat, access control list and children.</summary>
     public Page Znode(Server server, string path)
@@ -49,7 +49,7 @@ internal sealed class ZnodePages(ServerOptions options)
             json.WriteEndArray();
             json.WriteNumber("childCount", tree.ChildCountOf(slot));
             json.WriteStartArray("children");
-            var (left, bytes) = (ChildrenMax, NameBytesMax);
+            var (left, bytes) = (ChildrenMax, ListBytesMax);
             for (var child = tree.FirstChild(slot); child != Tree.None && left > 0; child = tree.NextSibling(child), left--)
             {
                 if ((bytes -= tree.NameOf(child).Length) < 0)
@@ -74,11 +74,11 @@ internal sealed class ZnodePages(ServerOptions options)
     {
         var tree = server.Machine.Tree;
         var access = new CallerAccess(tree, [], options.Settings.SkipAcl);
-        var (left, bytes) = (EphemeralsMax, NameBytesMax);
+        var (left, bytes) = (EphemeralsMax, ListBytesMax);
         json.WriteStartArray("znodes");
         foreach (var session in tree.EphemeralOwners())
             for (var slot = tree.FirstEphemeral(session); slot != Tree.None && left > 0; slot = tree.NextEphemeral(slot), left--)
-                if ((bytes -= tree.PathOf(slot).Length) < 0)
+                if ((bytes -= tree.PathOf(slot).Length + Math.Min(tree.DataOf(slot, out _).Length, SummaryBytesMax)) < 0)
                     left = 1;
                 else if (access.MaySee(tree.PathOf(slot)))
                     WriteEphemeral(json, tree, slot);

@@ -33,6 +33,24 @@ public sealed class HttpCallerLimitTests
         await sending;
     }
 
+    [Fact]
+    public async Task The_data_of_ephemerals_count_for_the_size_of_their_page()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        await using var server = await RunningServer.Start(
+            folder.Path, cancel, static options => options with { Http = new() { Admin = new("127.0.0.1", 0, "admin.serverPort") } });
+        await using var client = await ZooClient.ConnectAsync($"127.0.0.1:{server.Port}", cancel);
+        var data = new byte[1024];   // 6 bytes each in JSON
+        for (var round = 0; round < 15; round++)
+            await Task.WhenAll(Enumerable.Range(100 * round, 100)
+                .Select(i => client.CreateAsync($"/{i}", data, ZnodeKind.Ephemeral, cancellationToken: cancel).AsTask()));
+        using var http = new HttpClient();
+        var page = await http.GetStringAsync(new Uri($"http://{server.Http[0].Endpoint}/api/ephemerals"), cancel);
+        Assert.InRange(page.Length, 6_000_000, 7_000_000);
+        Assert.EndsWith("\"isComplete\":false}", page, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("/api/ephemerals"), InlineData("/api/sessions"), InlineData("/api/znode/"), InlineData("/commands/stats")]
     public async Task One_large_page_waits_for_the_kernel_and_none_for_a_caller_that_has_gone(string path)
