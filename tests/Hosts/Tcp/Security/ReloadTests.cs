@@ -236,7 +236,7 @@ public sealed class ReloadTests : IDisposable
         ];
         await Script.Run(new("sh", ["-c", $"for file in {_folder.Path}/*; do rm $file; {make} $file; done"]), cancel);
         using var files = new FileReloader(values, _log);
-        await Task.Run(files.Reload, cancel).WaitAsync(cancel);
+        await Task.Run(() => files.Reload(), cancel).WaitAsync(cancel);
         Assert.Equal(values.Length, files.Warnings().Count(static it => it.Contains("is a pipe or a device", StringComparison.Ordinal)));
     }
 
