@@ -145,7 +145,9 @@ internal sealed class Expiry
     {
         ref var timer = ref _timers[row];
         timer.Closing = true;
-        timer.Touched = now.Instant + new TimeSpan(-timer.TimeoutMilliseconds * TimeSpan.TicksPerMillisecond);
+        // No touch that waits in a late host could save it, so it is due before all of them.
+        var clock = Instant.Earlier(_horizon.Advance(now.Instant), _delivered);
+        timer.Touched = clock + new TimeSpan(-timer.TimeoutMilliseconds * TimeSpan.TicksPerMillisecond);
         _deadlines.Set(row, timer.Due);
     }
 

@@ -69,6 +69,17 @@ public class ExpiryTests
     }
 
     [Fact]
+    public void An_operator_expires_a_session_at_once_also_after_a_pause()
+    {
+        var world = new World();
+        var row = world.Open(7, 4000);
+        world.Sleep(awaited: 100, late: 500);
+        world.Expiry.Expire(row, world.Now);
+        Assert.True(world.Expiry.NextDeadline <= world.Now.Instant);
+        Assert.Equal([7], world.Expired());
+    }
+
+    [Fact]
     public void A_silent_session_expires_after_its_timeout_and_not_before()
     {
         var world = new World();
