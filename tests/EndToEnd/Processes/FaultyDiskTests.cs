@@ -42,6 +42,9 @@ public sealed class FaultyDiskTests
         // The file system is idle, so that the next write fails for its data and not for the file system's journal, which would make it
         // read-only.
         await Task.Delay(AtRest, cancel);
+        // The backup below reads this copy, since Linux may refuse to read a block whose write has failed.
+        using var copy = new TempFolder();
+        Assert.Equal(0, (await Script.Run(new("cp", ["-a", server.Data, copy["data"]]), cancel)).Exit);
         disk.FailWrites();
         await Assert.ThrowsAnyAsync<IOException>(() => client.Create("/unflushed", new byte[bytes], 0, cancel));
         Assert.Equal(Failed, await server.Ended(cancel));
@@ -49,8 +52,8 @@ public sealed class FaultyDiskTests
         Assert.Contains("Check the device and the system log, then start the server again.", server.Output, StringComparison.Ordinal);
 
         var backup = Path.Combine(server.Data, "backup");
-        var (code, _, errors) = await QuorateProcess.Run(cancel, "snapshot", server.Data, "--to", backup);
-        Assert.Equal(Failed, code);
+        var (code, _, errors) = await QuorateProcess.Run(cancel, "snapshot", copy["data"], "--to", backup);
+        Assert.True(code == Failed, errors);
         Assert.Contains("Input/output error", errors, StringComparison.Ordinal);
         Assert.False(File.Exists(backup), "a backup that could not be flushed has got its name");
 
