@@ -49,6 +49,9 @@ internal static class Script
 
         void Keep(object sender, DataReceivedEventArgs line)
         {
+            // Null is the end of one stream, and can come between two lines of the other.
+            if (line.Data is null)
+                return;
             lock (output)
                 output.AppendLine(line.Data);
         }
