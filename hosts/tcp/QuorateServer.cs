@@ -243,6 +243,6 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         application.StopApplication();
     }
 
-    /// <summary>Returns a number that nobody can predict, as the seed for session passwords must be.</summary>
+    /// <summary>Returns a cryptographically random number. The seed for session passwords must be unpredictable.</summary>
     internal static ulong RandomNumber() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 }

@@ -43,7 +43,7 @@ internal sealed class SignalCopies
             _waiting.Enqueue((signal, now));
     }
 
-    /// <summary>Returns the signals that have waited long enough, in order, and whom they have reached.</summary>
+    /// <summary>Returns the signals that are due, in order. Each says whether it has reached the group and the guard.</summary>
     public IEnumerable<(int Signal, bool ToGroup, bool ToGuard)> TakeDue(TimeSpan now)
     {
         while (NextAt <= now)
