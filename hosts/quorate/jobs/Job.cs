@@ -120,7 +120,7 @@ internal sealed class Job : IAsyncDisposable
         Listing?.Invoke(JobAction.Withdraw);
         do
         {
-            supervisor.Decide(JobLink.Now).ForEach(step => _tree.Apply(step.Action));
+            supervisor.Decide(JobLink.Now).ForEach(step => _tree.Apply(step.Action, supervisor.NextAt));
             await Task.Delay(CheckInterval);
         }
         while (_tree.Reap() && !_tree.AreOnlySiblingsLeft);

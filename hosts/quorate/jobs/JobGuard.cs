@@ -99,10 +99,11 @@ internal sealed class JobGuard : IDisposable
     /// <summary>Returns when the holder and the tree have ended.</summary>
     private void Run()
     {
-        while (!_supervisor.IsFinished)
+        for (var decidedAt = JobLink.Now; !_supervisor.IsFinished;)
         {
             var next = _copies.NextAt < _supervisor.NextAt ? _copies.NextAt : _supervisor.NextAt;
             var wait = (int)Math.Clamp((next - JobLink.Now).TotalMilliseconds + 1, 0, WaitMillisecondsMax);
+            var dueAt = decidedAt + TimeSpan.FromMilliseconds(wait);
             for (; _inbox.TryTake(out var message, wait); wait = 0)
                 Receive(message);
             _tree?.Reap();   // first, so that a signal to the group is noted before the end that it has caused
@@ -112,7 +113,8 @@ internal sealed class JobGuard : IDisposable
                 _supervisor.Signalled(signal, toGroup && (toGuard || IsProgramInGroup) ? null
                     : toGroup && _start.IsApart ? JobAction.PassToGroup : JobAction.Pass);
             FollowTree();
-            foreach (var (action, signal) in _supervisor.Decide(JobLink.Now))
+            _supervisor.Delayed((decidedAt = JobLink.Now) - dueAt);
+            foreach (var (action, signal) in _supervisor.Decide(decidedAt))
                 Apply(action, signal);
         }
     }
@@ -187,7 +189,7 @@ internal sealed class JobGuard : IDisposable
             case JobAction.Terminate or JobAction.Kill or JobAction.Warn:
                 if (action == JobAction.Kill)
                     _control.LeaveSession();   // as in FollowTree: the companion ends with the cgroup
-                _tree?.Apply(action);
+                _tree?.Apply(action, _supervisor.NextAt);
                 break;
             case JobAction.List or JobAction.MarkNotReady or JobAction.Withdraw:
                 _holder.Send("listing", action);
@@ -223,6 +225,7 @@ internal sealed class JobGuard : IDisposable
             if (_start.IsApart)
                 UnixProcess.EnterNewSession();
             _tree = new(_cgroup, () => UnixProcess.Start(_start.Command, [.. inherited, .. added], _start.Blocked, []));
+            UnixProcess.RaisePriority();   // after the start, since the program would inherit it
             _control.LeaveGroup();
             // The program may have missed a signal during its start. Unless it has a handler by now, a second one does no harm.
             NoteSignalsToGroup(IsProgramInGroup ? UnixProcess.SignalsOf($"{_tree.Root}", "SigCgt") : 0);

@@ -46,38 +46,63 @@ internal sealed class ProcessTree
     public void Reached(int group, int signal) => _terminated = signal == UnixProcess.Terminate ? group : _terminated;
 
     /// <summary>Carries out <see cref="JobAction.Terminate"/>, <see cref="JobAction.Kill"/> or <see cref="JobAction.Warn"/>.</summary>
-    public void Apply(JobAction action)
+    /// <param name="action">The action.</param>
+    /// <param name="nextAt">When the next decision is due. The search for the receivers of SIGTERM must not hold up SIGKILL.</param>
+    public void Apply(JobAction action, TimeSpan nextAt)
     {
         if (action == JobAction.Kill)
-            _cgroup.Kill();
-        var members = Members();
-        if (action == JobAction.Warn)
-            // In the background, because a full pipe must not hold up the wait for the tree.
-            _ = Task.Run(() => JobOptions.Print(
-                $"THE PROGRAM STILL RUNS: SIGKILL has not ended its processes ({string.Join(", ", members)}). They belong to " +
-                "another user, or wait for a device. quorate does not close the session before they end. If the session expires, another " +
-                "copy can run beside them. End them as root."));
-        else if (action == JobAction.Kill)
-            // The next kill of the cgroup ends those that this process may not signal.
-            members.FindAll(static member => !UnixProcess.Signal(member, UnixProcess.Kill)).ForEach(_cgroup.Add);
+            Kill();
+        else if (action == JobAction.Terminate)
+            Terminate([.. Members(until: nextAt)]);
         else
-            foreach (var signal in (int[])[UnixProcess.Terminate, UnixProcess.Continue])
-                members.FindAll(member => signal == UnixProcess.Continue || ExitCode is null || UnixProcess.GroupOf(member) != _terminated)
-                    .ForEach(member => UnixProcess.Signal(member, signal));
+            Warn(string.Join(", ", Members()));
     }
 
     /// <summary>Sends a signal to the child, and if asked also to the processes that share the group of this process.</summary>
     public void Signal(int signal, bool toGroup) => (toGroup ? Members() : [Root])
-        .FindAll(member => member == Root || UnixProcess.GroupOf(member) == UnixProcess.GroupOf(0))
+        .Where(member => member == Root || UnixProcess.GroupOf(member) == UnixProcess.GroupOf(0)).ToList()
         .ForEach(member => UnixProcess.Signal(member, signal));
 
-    /// <summary>Returns the processes, parents first, so that no parent acts on the end of its child.</summary>
-    private List<int> Members()
+    private void Terminate(List<int> members)
     {
-        List<int> members = [.. ChildrenOf(Environment.ProcessId).Except(_siblings)];
-        for (var i = 0; i < members.Count; i++)
-            members.AddRange(ChildrenOf(members[i]));
-        return members;
+        members.FindAll(member => ExitCode is null || UnixProcess.GroupOf(member) != _terminated)
+            .ForEach(static member => UnixProcess.Signal(member, UnixProcess.Terminate));
+        members.ForEach(static member => UnixProcess.Signal(member, UnixProcess.Continue));
+    }
+
+    /// <summary>Kills each process as soon as it is found, because a busy tree takes the processor from the search.</summary>
+    private void Kill()
+    {
+        _cgroup.Kill();
+        HashSet<int> found = [];
+        // A process that ends leaves its children to this one, where only the next search finds them.
+        for (var hasKilled = true; hasKilled;)
+        {
+            hasKilled = false;
+            foreach (var member in Members().Where(found.Add))
+                if (UnixProcess.Signal(member, UnixProcess.Kill))
+                    hasKilled = true;
+                else
+                    _cgroup.Add(member);   // the next kill of the cgroup ends those that this process may not signal
+        }
+    }
+
+    /// <summary>Prints in the background, because a full pipe must not hold up the wait for the tree.</summary>
+    private static void Warn(string members) => _ = Task.Run(() => JobOptions.Print(
+        $"THE PROGRAM STILL RUNS: SIGKILL has not ended its processes ({members}). They belong to another user, or wait for a device. " +
+        "quorate does not close the session before they end. If the session expires, another copy can run beside them. End them as root."));
+
+    /// <summary>Returns the processes as they are found: parents first, so that no parent acts on the end of its child.</summary>
+    private IEnumerable<int> Members(TimeSpan? until = null)
+    {
+        Queue<int> parents = new([Environment.ProcessId]);
+        do
+            foreach (var member in ChildrenOf(parents.Dequeue()).Except(_siblings))
+            {
+                parents.Enqueue(member);
+                yield return member;
+            }
+        while (parents.Count > 0 && (until is null || JobLink.Now < until));
     }
 
     private static List<int> ChildrenOf(int process)

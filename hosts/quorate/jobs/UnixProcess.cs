@@ -120,6 +120,9 @@ internal static unsafe partial class UnixProcess
             throw new Win32Exception(Marshal.GetLastPInvokeError());
     }
 
+    /// <summary>Gives the calling thread the lowest nice value, if this process may.</summary>
+    public static void RaisePriority() => _ = SetPriority(0, 0, -20);
+
     /// <summary>Reaps a child; -1 for any. Returns its id, 0 if none has ended yet, or -1 if there is none.</summary>
     /// <param name="process">The child.</param>
     /// <param name="wait">Whether to wait for its end.</param>
@@ -238,6 +241,9 @@ internal static unsafe partial class UnixProcess
 
     [LibraryImport("libc", EntryPoint = "prctl", SetLastError = true)]
     private static partial int ControlProcess(int option, nint second, nint third, nint fourth, nint fifth);
+
+    [LibraryImport("libc", EntryPoint = "setpriority")]
+    private static partial int SetPriority(int kind, int id, int nice);
 
     [LibraryImport("libc", EntryPoint = "waitpid")]
     private static partial int WaitFor(int process, out int status, int options);

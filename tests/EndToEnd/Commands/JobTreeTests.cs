@@ -59,6 +59,18 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     }
 
     [Fact]
+    public async Task The_guard_takes_precedence_over_a_program_that_keeps_the_priority_of_its_caller()
+    {
+        var output = await shell.Run("""
+            [ "$(nice -n -40 nice 2>/dev/null)" = -20 ] || { echo none; exit; }
+            program priorities 'until [ $(cut -d" " -f19 /proc/$PPID/stat) = -20 ]; do sleep 0.05; done; nice'
+            [ $($LOCK ./priorities) = $(nice) ] && echo kept
+            """);
+        Assert.SkipWhen(output == "none", "requires the right to raise a priority");
+        Assert.Equal("kept", output);
+    }
+
+    [Fact]
     public async Task The_place_of_a_killed_contender_is_given_up() => Assert.Equal("1", await shell.Run("""
         $LOCK sh -c 'echo >up; read x <go' & read <up
         $LOCK true & waiter=$!; disown

@@ -61,6 +61,38 @@ public sealed class SupervisorTests
             Assert.Equal([(JobAction.Start, 0)], supervisor.Decide(Milliseconds(timeout) / 9));
         });
 
+    [Fact]
+    public void A_host_that_waits_for_each_turn_keeps_turns_to_kill_the_tree() =>
+        Gen.Select(Gen.Int[20, 250], Gen.Int[20_000, 30_000]).Sample((delay, leaseEnd) =>
+        {
+            var (terminated, killed) = EndOfLease(Milliseconds(leaseEnd), _ => Milliseconds(delay));
+            Assert.InRange(killed, terminated, Milliseconds(leaseEnd - 8 * delay) - Supervisor.KillMargin);
+            Assert.True(terminated >= Milliseconds(leaseEnd - 2500) - Supervisor.KillMargin);
+        });
+
+    [Fact]
+    public void A_single_delay_does_not_shorten_the_grace() => Gen.Int[0, 5000].Sample(delay =>
+    {
+        var (terminated, killed) = EndOfLease(TimeSpan.FromSeconds(12), turn => Milliseconds(turn == 3 ? delay : 0));
+        Assert.InRange(killed - terminated, Milliseconds(2400), Milliseconds(2600));
+    });
+
+    /// <summary>Returns when a host sends SIGTERM and SIGKILL, if it plans to decide every 50 ms and has 2.5 s of grace.</summary>
+    private static (TimeSpan Terminated, TimeSpan Killed) EndOfLease(TimeSpan leaseEnd, Func<int, TimeSpan> delayOfTurn)
+    {
+        var supervisor = new Supervisor();
+        supervisor.LeaseEnds(leaseEnd);
+        supervisor.Begin(JobTimes.UnderLease(TimeSpan.FromSeconds(10), killAfter: null));
+        Dictionary<JobAction, TimeSpan> first = [];
+        for (var (turn, now) = (0, TimeSpan.Zero); !first.ContainsKey(JobAction.Kill); turn++)
+        {
+            now += Milliseconds(50) + delayOfTurn(turn);
+            supervisor.Delayed(delayOfTurn(turn));
+            supervisor.Decide(now).ForEach(step => first.TryAdd(step.Action, now));
+        }
+        return (first[JobAction.Terminate], first[JobAction.Kill]);
+    }
+
     private static TimeSpan Milliseconds(int count) => TimeSpan.FromMilliseconds(count);
 
     /// <summary>A host that is never late, and what an observer of its program knows.</summary>
