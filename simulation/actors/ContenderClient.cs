@@ -26,7 +26,7 @@ internal sealed class ContenderClient : IActor
     private readonly ClientDriver _driver;
     private readonly RecipeEffects _effects = new();
     private readonly Arena _record = new();
-    private readonly Dictionary<ulong, (Contender Contest, ulong Ticket, OpCode Op)> _outstanding = [];
+    private readonly Dictionary<ulong, (Contender Contest, ulong Ticket)> _outstanding = [];
     private readonly GuardedWriter? _guardedWriter;
     private readonly Func<TrueTime, Instant?> _clock;
     private readonly Func<Instant, TrueTime> _worldTimeOf;
@@ -293,7 +293,7 @@ internal sealed class ContenderClient : IActor
         switch (effect.Kind)
         {
             case RecipeEffectKind.Request:
-                _outstanding.Add(++_lastTicket, (contender, effect.Ticket, effect.Op));
+                _outstanding.Add(++_lastTicket, (contender, effect.Ticket));
                 Ask(_lastTicket, effect.Op, record);
                 break;
             case RecipeEffectKind.Acquired:

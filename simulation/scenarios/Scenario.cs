@@ -91,9 +91,6 @@ internal sealed record Scenario
     /// <summary>The links between zones that differ from <see cref="Network"/>.</summary>
     public IReadOnlyList<ZoneLink> Links { get; init; } = [];
 
-    /// <summary>The mean latency of the slowest link, in one direction.</summary>
-    public TimeSpan Latency => Links.Select(static link => link.Plan).Append(Network).Max(static plan => plan.Floor + plan.Tail);
-
     public DiskPlan Disk { get; init; } = new();
 
     public IReadOnlyList<ClientPlan> Clients { get; init; } = [];
@@ -191,7 +188,7 @@ internal sealed record Scenario
                     return $"{target} does not exist: {FaultText.Print(fault)}";
             if (fault.AffectsFrames && !Network.Datagrams)
                 return $"frames can be lost or reordered only with datagrams=yes: {FaultText.Print(fault)}";
-            if (fault.HasTwoSides && fault.AffectsFrames
+            if (fault.AffectsFrames
                 && fault.Targets.Concat(fault.Receivers)
                     .Any(static target => target.Kind is FaultTargetKind.Client or FaultTargetKind.Clients))
                 return $"frames can be selected by kind only between members: {FaultText.Print(fault)}";

@@ -142,8 +142,6 @@ internal sealed class LockHistory : IEventTarget
             Log(act.Who, act.ToString());
     }
 
-    private int ClientOf(HeldLock held) => NodeOf(held.Owner) - _world.Members.Length + 1;
-
     private void Log(string who, string text)
     {
         _world.Checkers.Write(text);

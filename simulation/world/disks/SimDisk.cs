@@ -269,7 +269,7 @@ internal sealed class SimDisk(
         found = default;
         switch (request.Kind)
         {
-            case EffectKind.DiskRead or EffectKind.DiskList when FailingReads > 0 && _chance.Happens(FailingReads):
+            case EffectKind.DiskRead or EffectKind.DiskList when _chance.Happens(FailingReads):
                 counts.Fired(FaultClass.FailedRead);
                 return DiskOutcome.Failed;
             case EffectKind.DiskRead:
