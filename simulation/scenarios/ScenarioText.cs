@@ -86,7 +86,7 @@ internal static class ScenarioText
     /// <exception cref="FormatException">The text is not a valid scenario. The message names the line and the error.</exception>
     public static Scenario Parse(string text)
     {
-        var draft = new Draft();
+        var scenario = Plain;
         var number = 0;
         foreach (var line in text.Split('\n'))
         {
@@ -96,145 +96,117 @@ internal static class ScenarioText
                 continue;
             try
             {
-                draft.Take(words);
+                scenario = WithLine(scenario, words);
             }
             catch (Exception e) when (e is FormatException or OverflowException)
             {
                 throw new FormatException(string.Create(CultureInfo.InvariantCulture, $"line {number}: {e.Message}"), e);
             }
         }
-        return draft.Finish();
+        return scenario.Check() is { } problem ? throw new FormatException(problem) : scenario;
     }
 
     private static string Values<T>(Knob<T>[] knobs, T record, T plain) =>
         string.Concat(knobs.Where(knob => knob.Get(record) != knob.Get(plain)).Select(knob => $" {knob.Name}={knob.Get(record)}"));
 
-    /// <summary>The values of the lines parsed so far.</summary>
-    private sealed class Draft
+    private static Scenario WithLine(Scenario scenario, string[] words)
     {
-        private readonly List<ClientPlan> _clients = [];
-        private readonly List<Fault> _faults = [];
-        private readonly List<Expectation> _expectations = [];
-        private Scenario _scenario = Plain;
-
-        public void Take(string[] words)
+        var rest = words.AsSpan(1);
+        return words[0] switch
         {
-            var rest = words.AsSpan(1);
-            _scenario = words[0] switch
+            "seed" => scenario with { Seed = ulong.Parse(Only(rest), CultureInfo.InvariantCulture) },
+            "members" => scenario with { Members = Count(rest, 1) },
+            "observers" => scenario with { Observers = Count(rest, 0) },
+            "spares" => scenario with { Spares = Count(rest, 0) },
+            "priorities" => scenario with { Priorities = [.. Only(rest).Split(',').Select(ScenarioValueText.ParseInt)] },
+            "drift" => scenario with { Drift = ScenarioValueText.ParsePerMillion(Only(rest)) },
+            "reckoned" => scenario with { AssumedDrift = ScenarioValueText.ParsePerMillion(Only(rest)) },
+            "numbers" => scenario with { FirstSequenceNumber = ScenarioValueText.ParseInt(Only(rest)) },
+            "settings" => scenario with { Settings = Set(Knobs.Settings, scenario.Settings, rest) },
+            "limits" => scenario with { Limits = Set(Knobs.Limits, scenario.Limits, rest) },
+            "next-settings" => scenario with { NextSettings = Set(Knobs.Settings, scenario.Settings, rest) },
+            "next-limits" => scenario with { NextLimits = Set(Knobs.Limits, scenario.Limits, rest) },
+            "process" => Set(Knobs.Process, scenario, rest),
+            "network" => scenario with { Network = Set(Knobs.Network, scenario.Network, rest) },
+            "zones" => scenario with { Zones = [.. Only(rest).Split(',').Select(ScenarioValueText.ParseInt)] },
+            "link" => scenario with { Links = [.. scenario.Links, Link(scenario.Network, rest)] },
+            "disk" => scenario with { Disk = Set(Knobs.Disk, scenario.Disk, rest) },
+            "line" => scenario with { Lines = [.. scenario.Lines, ServerLine(rest)] },
+            "client" => scenario with { Clients = [.. scenario.Clients, Client(scenario.Clients.Count + 1, rest)] },
+            "send" => WithRequest(scenario, rest),
+            "warm-up" => scenario with { WarmUp = ScenarioValueText.ParseSpan(Only(rest)) },
+            "storm" => scenario with { Storm = ScenarioValueText.ParseSpan(Only(rest)) },
+            "calm" => WithCalm(scenario, rest),
+            "at" => scenario with { Faults = [.. scenario.Faults, FaultText.Parse(words)] },
+            "expect" => scenario with { Expectations = [.. scenario.Expectations, Expect(rest)] },
+            _ => throw new FormatException($"unknown keyword '{words[0]}'"),
+        };
+    }
+
+    private static ClientPlan Client(int number, ReadOnlySpan<string> words)
+    {
+        if (words.IsEmpty || ScenarioValueText.ParseInt(words[0]) != number)
+            throw new FormatException(
+                string.Create(CultureInfo.InvariantCulture, $"clients must be in order: this must be client {number}"));
+        return Set(Knobs.Client, new() { Number = number }, words[1..]);
+    }
+
+    private static Scenario WithRequest(Scenario scenario, ReadOnlySpan<string> words)
+    {
+        if (scenario.Clients is not [.., { Workload: Actors.ScriptedClient.Name } client])
+            throw new FormatException("a request must follow a client with workload=script");
+        var extended = client with { Script = [.. client.Script, ScriptedRequest.Parse(words)] };
+        return scenario with { Clients = [.. scenario.Clients.SkipLast(1), extended] };
+    }
+
+    private static (ServerId, EnsembleMember) ServerLine(ReadOnlySpan<string> words) =>
+        words is [var reader, var line] && line.Split('=', ';') is [var id, var peer, var client]
+            ? (Id(reader), new(Id(id), peer, client))
+            : throw new FormatException("a line needs the member that reads it, an id and addresses: line 1 2=b:2888:3888;b:2181");
+
+    private static ServerId Id(string text) => new(checked((byte)ScenarioValueText.ParseInt(text)));
+
+    private static ZoneLink Link(NetworkPlan network, ReadOnlySpan<string> words) => words is [var a, var b, .. var values]
+        ? new(ScenarioValueText.ParseInt(a), ScenarioValueText.ParseInt(b), Set(Knobs.Link, network, values))
+        : throw new FormatException("a link needs two zones, as in: link 1 2 floor=30ms");
+
+    private static Scenario WithCalm(Scenario scenario, ReadOnlySpan<string> words)
+    {
+        scenario = scenario with { Calm = ScenarioValueText.ParseSpan(words.IsEmpty ? "" : words[0]) };
+        foreach (var word in words[1..])
+            scenario = word.Split('=', 2) switch
             {
-                "seed" => _scenario with { Seed = ulong.Parse(Only(rest), CultureInfo.InvariantCulture) },
-                "members" => _scenario with { Members = Count(rest, 1) },
-                "observers" => _scenario with { Observers = Count(rest, 0) },
-                "spares" => _scenario with { Spares = Count(rest, 0) },
-                "priorities" => _scenario with { Priorities = [.. Only(rest).Split(',').Select(ScenarioValueText.ParseInt)] },
-                "drift" => _scenario with { Drift = ScenarioValueText.ParsePerMillion(Only(rest)) },
-                "reckoned" => _scenario with { AssumedDrift = ScenarioValueText.ParsePerMillion(Only(rest)) },
-                "numbers" => _scenario with { FirstSequenceNumber = ScenarioValueText.ParseInt(Only(rest)) },
-                "settings" => _scenario with { Settings = Set(Knobs.Settings, _scenario.Settings, rest) },
-                "limits" => _scenario with { Limits = Set(Knobs.Limits, _scenario.Limits, rest) },
-                "next-settings" => _scenario with { NextSettings = Set(Knobs.Settings, _scenario.Settings, rest) },
-                "next-limits" => _scenario with { NextLimits = Set(Knobs.Limits, _scenario.Limits, rest) },
-                "process" => Set(Knobs.Process, _scenario, rest),
-                "network" => _scenario with { Network = Set(Knobs.Network, _scenario.Network, rest) },
-                "zones" => _scenario with { Zones = [.. Only(rest).Split(',').Select(ScenarioValueText.ParseInt)] },
-                "link" => _scenario with { Links = [.. _scenario.Links, Link(rest)] },
-                "disk" => _scenario with { Disk = Set(Knobs.Disk, _scenario.Disk, rest) },
-                "line" => _scenario with { Lines = [.. _scenario.Lines, ServerLine(rest)] },
-                "client" => Client(rest),
-                "send" => Send(rest),
-                "warm-up" => _scenario with { WarmUp = ScenarioValueText.ParseSpan(Only(rest)) },
-                "storm" => _scenario with { Storm = ScenarioValueText.ParseSpan(Only(rest)) },
-                "calm" => Calm(rest),
-                "at" => Fault(words),
-                "expect" => Expect(rest),
-                _ => throw new FormatException($"unknown keyword '{words[0]}'"),
+                ["core", var ids] => scenario with { Core = [.. ids.Split(',').Select(Id)] },
+                ["others", var fate] => scenario with { Others = ScenarioValueText.ParseName<OthersState>(fate, "state of others") },
+                _ => throw new FormatException($"'{word}' is neither core= nor others="),
             };
-        }
+        return scenario;
+    }
 
-        public Scenario Finish()
+    private static Expectation Expect(ReadOnlySpan<string> words) => words is [var what, var count]
+        ? Expectation.Parse(what, count)
+        : throw new FormatException("an expectation needs an event and a count: expect elections 2, expect expirations none");
+
+    private static int Count(ReadOnlySpan<string> words, int least) =>
+        ScenarioValueText.ParseInt(Only(words)) is var count && count >= least && count <= Scenario.MembersMax
+        ? count
+        : throw new FormatException(string.Create(CultureInfo.InvariantCulture,
+            $"only {least} to {Scenario.MembersMax} are allowed"));
+
+    private static string Only(ReadOnlySpan<string> words) =>
+        words.Length == 1 ? words[0] : throw new FormatException("a single value is needed");
+
+    private static T Set<T>(Knob<T>[] knobs, T record, ReadOnlySpan<string> words)
+    {
+        foreach (var word in words)
         {
-            var scenario = _scenario with { Clients = _clients, Faults = _faults, Expectations = _expectations };
-            if (scenario.Check() is { } problem)
-                throw new FormatException(problem);
-            return scenario;
+            if (word.Split('=', 2) is not [var name, var value])
+                throw new FormatException($"'{word}' does not have the form name=value");
+            var knob = Array.Find(knobs, knob => knob.Name == name)
+                ?? throw new FormatException(
+                    $"unknown name '{name}'. Known names: {string.Join(", ", knobs.Select(static knob => knob.Name))}");
+            record = knob.Set(record, value);
         }
-
-        private Scenario Client(ReadOnlySpan<string> words)
-        {
-            if (words.IsEmpty || ScenarioValueText.ParseInt(words[0]) != _clients.Count + 1)
-                throw new FormatException(
-                    string.Create(CultureInfo.InvariantCulture, $"clients must be in order: this must be client {_clients.Count + 1}"));
-            _clients.Add(Set(Knobs.Client, new() { Number = _clients.Count + 1 }, words[1..]));
-            return _scenario;
-        }
-
-        private Scenario Send(ReadOnlySpan<string> words)
-        {
-            if (_clients is not [.., { Workload: Actors.ScriptedClient.Name } client])
-                throw new FormatException("a request must follow a client with workload=script");
-            _clients[^1] = client with { Script = [.. client.Script, ScriptedRequest.Parse(words)] };
-            return _scenario;
-        }
-
-        private static (ServerId, EnsembleMember) ServerLine(ReadOnlySpan<string> words) =>
-            words is [var reader, var line] && line.Split('=', ';') is [var id, var peer, var client]
-                ? (Id(reader), new(Id(id), peer, client))
-                : throw new FormatException("a line needs the member that reads it, an id and addresses: line 1 2=b:2888:3888;b:2181");
-
-        private static ServerId Id(string text) => new(checked((byte)ScenarioValueText.ParseInt(text)));
-
-        private ZoneLink Link(ReadOnlySpan<string> words) => words is [var a, var b, .. var values]
-            ? new(ScenarioValueText.ParseInt(a), ScenarioValueText.ParseInt(b), Set(Knobs.Link, _scenario.Network, values))
-            : throw new FormatException("a link needs two zones, as in: link 1 2 floor=30ms");
-
-        private Scenario Calm(ReadOnlySpan<string> words)
-        {
-            var scenario = _scenario with { Calm = ScenarioValueText.ParseSpan(words.IsEmpty ? "" : words[0]) };
-            foreach (var word in words[1..])
-                scenario = word.Split('=', 2) switch
-                {
-                    ["core", var ids] => scenario with { Core = [.. ids.Split(',').Select(Id)] },
-                    ["others", var fate] => scenario with { Others = ScenarioValueText.ParseName<OthersState>(fate, "state of others") },
-                    _ => throw new FormatException($"'{word}' is neither core= nor others="),
-                };
-            return scenario;
-        }
-
-        private Scenario Fault(string[] words)
-        {
-            _faults.Add(FaultText.Parse(words));
-            return _scenario;
-        }
-
-        private Scenario Expect(ReadOnlySpan<string> words)
-        {
-            _expectations.Add(words.Length == 2
-                ? Expectation.Parse(words[0], words[1])
-                : throw new FormatException("an expectation needs an event and a count: expect elections 2, expect expirations none"));
-            return _scenario;
-        }
-
-        private static int Count(ReadOnlySpan<string> words, int least) =>
-            ScenarioValueText.ParseInt(Only(words)) is var count && count >= least && count <= Scenario.MembersMax
-            ? count
-            : throw new FormatException(string.Create(CultureInfo.InvariantCulture,
-                $"only {least} to {Scenario.MembersMax} are allowed"));
-
-        private static string Only(ReadOnlySpan<string> words) =>
-            words.Length == 1 ? words[0] : throw new FormatException("a single value is needed");
-
-        private static T Set<T>(Knob<T>[] knobs, T record, ReadOnlySpan<string> words)
-        {
-            foreach (var word in words)
-            {
-                if (word.Split('=', 2) is not [var name, var value])
-                    throw new FormatException($"'{word}' does not have the form name=value");
-                var knob = Array.Find(knobs, knob => knob.Name == name)
-                    ?? throw new FormatException(
-                        $"unknown name '{name}'. Known names: {string.Join(", ", knobs.Select(static knob => knob.Name))}");
-                record = knob.Set(record, value);
-            }
-            return record;
-        }
+        return record;
     }
 }
