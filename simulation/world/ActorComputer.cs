@@ -12,8 +12,6 @@ namespace Quorate.Simulation;
 /// </summary>
 internal sealed class ActorComputer : ClientComputer, IActorPorts
 {
-    private enum Kind { Connected, Received, Closed, Finish }
-
     /// <summary>The checkers order the connections of a session by number. Those of a witness come after those of the owner.</summary>
     private const int OwnersConnectionsMax = 1_000_000;
 
@@ -97,12 +95,6 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
             SessionFiles.Add(new(WitnessActor.IdentityOf(this), session, password.ToArray()));
     }
 
-    public override void Connected(ClientLink link) => PostOf(link, Kind.Connected, default);
-
-    public override void Received(ClientLink link, PooledBytes bytes) => PostOf(link, Kind.Received, bytes);
-
-    public override void Closed(ClientLink link) => PostOf(link, Kind.Closed, default);
-
     protected override void Load() => _actor = _program(this);
 
     protected override void Unload()
@@ -134,8 +126,6 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
             _actor.Tick();
         return new(World.Scenario.InputTime.Ticks * (inputs + 1));
     }
-
-    private void PostOf(ClientLink link, Kind kind, PooledBytes bytes) => Post(new((int)kind, link.Id.Value, default, bytes));
 
     private void Take(in Message message)
     {

@@ -8,6 +8,9 @@ namespace Quorate.Simulation;
 /// </summary>
 internal abstract class ClientComputer(World world, string name, int node, DriftingClock clock) : Computer(world, name, node, clock)
 {
+    /// <summary>The kinds of messages in the inbox.</summary>
+    protected enum Kind { Connected, Received, Closed, Finish }
+
     private int _downFaults;
 
     public abstract bool IsFinished { get; }
@@ -22,13 +25,13 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
     public List<ClientLink> Links { get; } = [];
 
     /// <summary>Handles a connection that has been established.</summary>
-    public abstract void Connected(ClientLink link);
+    public void Connected(ClientLink link) => PostOf(link, Kind.Connected, default);
 
     /// <summary>Handles received bytes of a connection.</summary>
-    public abstract void Received(ClientLink link, PooledBytes bytes);
+    public void Received(ClientLink link, PooledBytes bytes) => PostOf(link, Kind.Received, bytes);
 
     /// <summary>Handles a connection that failed or was closed.</summary>
-    public abstract void Closed(ClientLink link);
+    public void Closed(ClientLink link) => PostOf(link, Kind.Closed, default);
 
     /// <summary>Tells the client that the storm has ended.</summary>
     public abstract void Finish();
@@ -71,4 +74,6 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
             Links[i].Ended(this);
         Unload();
     }
+
+    private void PostOf(ClientLink link, Kind kind, PooledBytes bytes) => Post(new((int)kind, link.Id.Value, default, bytes));
 }

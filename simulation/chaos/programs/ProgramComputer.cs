@@ -1,7 +1,6 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Histories;
-using Quorate.Simulation.Net;
 using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Programs;
@@ -14,8 +13,6 @@ internal sealed class ProgramComputer(
     World world, string name, int node, int number, DriftingClock clock, WorldThread stage, IReadOnlyList<Func<Task>> programs)
     : ClientComputer(world, name, node, clock)
 {
-    private enum Kind { Connected, Received, Closed }
-
     /// <summary>The kinds of program steps and resource actions in the digest of a run.</summary>
     private const int TurnMark = 200, ActMark = 201;
 
@@ -112,12 +109,6 @@ internal sealed class ProgramComputer(
     }
 
     public override void Finish() { }
-
-    public override void Connected(ClientLink link) => PostOf(link, Kind.Connected, default);
-
-    public override void Received(ClientLink link, PooledBytes bytes) => PostOf(link, Kind.Received, bytes);
-
-    public override void Closed(ClientLink link) => PostOf(link, Kind.Closed, default);
 
     protected override void Load() => Running = new(this, WorldThread);
 
@@ -222,8 +213,6 @@ internal sealed class ProgramComputer(
         .Where(static frame =>
             frame.StartsWith("at ", StringComparison.Ordinal) && !frame.StartsWith("at System.", StringComparison.Ordinal))
         .Take(FramesMax).Select(static frame => "; " + frame));
-
-    private void PostOf(ClientLink link, Kind kind, PooledBytes bytes) => Post(new((int)kind, link.Id.Value, default, bytes));
 
     private void Take(in Message message)
     {
