@@ -10,7 +10,7 @@ internal sealed class StreamBuffer
     public int Length => _end - _start;
 
     /// <summary>The bytes in the buffer. The span is valid until more bytes are added.</summary>
-    public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(_start, Length);
+    public Span<byte> Bytes => _bytes.AsSpan(_start, Length);
 
     public void Add(ReadOnlySpan<byte> bytes)
     {

@@ -41,8 +41,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     ];
     private readonly bool[] _hasSent = new bool[2];
     private FrameSplitter _splitter = new(member.Limits.FrameBytes);
-    private byte[] _unread = [];
-    private int _unreadLength;
+    private readonly StreamBuffer _unread = new();
     private bool _isPaused, _isHungUp, _isFrameServed;
     private long _pendingToClient;
     private bool _stalls;
@@ -92,13 +91,13 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>Since when requests, read or not, have had no reply but pongs. Never if none waits or the client does not read.</summary>
     public TrueTime WaitsSince => HasRequests && !_stalls ? ServedAt : TrueTime.Never;
 
-    private bool HasRequests => _unanswered > 0 || (_isPaused && _unreadLength > 0);
+    private bool HasRequests => _unanswered > 0 || (_isPaused && _unread.Length > 0);
 
     /// <summary>Whether the member has answered the ConnectRequest as a read-only server.</summary>
     public bool IsReadOnly { get; private set; }
 
     /// <summary>The number of bytes that the member's host has received but not delivered.</summary>
-    public int Unread => _unreadLength;
+    public int Unread => _unread.Length;
 
     /// <summary>A zxid up to which the client must have got all events, since the server has closed the connection in order.</summary>
     public Zxid CompleteThrough { get; private set; }
@@ -327,16 +326,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private void Take(PooledBytes bytes)
     {
         ServedAt = HasRequests || !_isPaused ? ServedAt : world.Now;
-        if (_unread.Length - _unreadLength < bytes.Length)
-        {
-            var larger = world.Pool.Rent(_unreadLength + bytes.Length);
-            _unread.AsSpan(0, _unreadLength).CopyTo(larger);
-            if (_unread.Length > 0)
-                world.Pool.Return(_unread);
-            _unread = larger;
-        }
-        bytes.Span.CopyTo(_unread.AsSpan(_unreadLength));
-        _unreadLength += bytes.Length;
+        _unread.Add(bytes.Span);
         world.Pool.Return(bytes);
         Deliver();
     }
@@ -346,7 +336,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         var done = 0;
         while (!_isPaused && _open[1])
         {
-            var kind = _splitter.Next(_unread.AsSpan(done, _unreadLength - done), out var start, out var length, out var consumed);
+            var kind = _splitter.Next(_unread.Bytes[done..], out var start, out var length, out var consumed);
             if (kind == FrameKind.NeedMore)
                 break;
             if (kind == FrameKind.Bad)
@@ -357,9 +347,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             }
             var isHandshake = AskedAt == TrueTime.Never;
             if (isHandshake)
-                world.Cutovers.TranslatePassword(_unread.AsSpan(done + start, length));
+                world.Cutovers.TranslatePassword(_unread.Bytes.Slice(done + start, length));
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
-            var frame = _unread.AsSpan(done + start, length);
+            var frame = _unread.Bytes.Slice(done + start, length);
             // The protocol ends a connection after a closeSession or an unknown type, however long the requests before it take.
             if (!_hasSentLastRequest && !isHandshake && frame.Length >= 2 * sizeof(int)
                 && (OpCode)BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]) is var op
@@ -371,11 +361,10 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             world.Liveness.CountDemand(length);
             member.Post(new(
                 (int)(kind == FrameKind.FourLetterWord ? InputKind.ClientFourLetterWord : InputKind.ClientFrame), Id.Value, default,
-                world.Pool.Copy(_unread.AsSpan(done, consumed))));
+                world.Pool.Copy(_unread.Bytes.Slice(done, consumed))));
             done += consumed;
         }
-        _unread.AsSpan(done, _unreadLength - done).CopyTo(_unread);
-        _unreadLength -= done;
+        _unread.Skip(done);
     }
 
     private void CountReplies(ReadOnlySpan<byte> frames)
@@ -407,11 +396,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private void Drop(int side)
     {
         _open[side] = false;
-        if (side == 1 && _unread.Length > 0)
-        {
-            world.Pool.Return(_unread);
-            (_unread, _unreadLength) = ([], 0);
-        }
+        if (side == 1)
+            _unread.Clear();
         if (!_open[0] && !_open[1])
             network.Forget(this);
     }
