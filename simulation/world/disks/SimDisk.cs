@@ -24,11 +24,7 @@ internal sealed class SimDisk(
 {
     private const int FileEntryBytes = 17;
 
-    private readonly record struct Request(EffectKind Kind, DiskTicket Ticket, DiskPlace Place, PooledBytes Bytes)
-    {
-        /// <summary>Whether the request has finished. No ticket is zero.</summary>
-        public bool IsHole => Ticket == default;
-    }
+    private readonly record struct Request(EffectKind Kind, DiskTicket Ticket, DiskPlace Place, PooledBytes Bytes);
 
     private readonly Dictionary<DiskFile, SimFile> _byName = [];
     private (DiskFile Name, byte[] Bytes)[] _copy = [];
@@ -36,13 +32,11 @@ internal sealed class SimDisk(
     private int _deleted;
     private bool _isInOrder = true;
     private readonly SimFile.SharedPools _memory = new();
-    private Request[] _open = new Request[16];    // a ring indexed by request number; finished requests leave holes
-    private ulong _firstOpen, _endOfOpen;
-    private int _openCount;
+    private readonly Dictionary<ulong, Request> _open = [];   // by the number of the request
+    private ulong _requests;
     private RandomStream _timing = timing;
     private RandomStream _chance = chance;
     private readonly List<(FaultCue Cue, DiskFileKind Kind, Func<bool> Then)> _awaited = [];
-    private uint _processNumber;
     private bool _hasFailed;
 
     /// <summary>The factor by which all requests are slower.</summary>
@@ -70,7 +64,7 @@ internal sealed class SimDisk(
     public DiskDamage Damage { get; } = damage;
 
     /// <summary>Whether a crash now could lose data.</summary>
-    public bool HasUnflushed => _openCount > 0 || _files.Exists(static file => file.Unflushed > 0);
+    public bool HasUnflushed => _open.Count > 0 || _files.Exists(static file => file.Unflushed > 0);
 
     /// <summary>Whether the disk works at full speed and without errors.</summary>
     public bool IsHealthy => Slowness == 1 && !IsFull && FailingWrites == 0 && FailingFlushes == 0 && FailingReads == 0;
@@ -79,7 +73,7 @@ internal sealed class SimDisk(
     public TimeSpan LongestRequest { get; private set; }
 
     /// <summary>The number of requests in progress.</summary>
-    public int Waiting => _openCount;
+    public int Waiting => _open.Count;
 
     /// <summary>The files, ordered by kind and number as in a directory listing.</summary>
     public IReadOnlyList<SimFile> Files
@@ -110,19 +104,15 @@ internal sealed class SimDisk(
             file.BusyUntil = at = TrueTime.Later(at, file.BusyUntil);
         }
         LongestRequest = new(Math.Max(LongestRequest.Ticks, IsHealthy ? (at - events.Now).Ticks : 0));
-        if (_endOfOpen - _firstOpen == (ulong)_open.Length)
-            GrowOpenRequests();
-        OpenAt(_endOfOpen) = new(request.Kind, request.Ticket, request.Place, pool.Copy(bytes));
-        _openCount++;
-        events.Add(at, this, (int)_processNumber, _endOfOpen++);
+        _open.Add(_requests, new(request.Kind, request.Ticket, request.Place, pool.Copy(bytes)));
+        events.Add(at, this, 0, _requests++);
     }
 
     /// <inheritdoc/>
     public void HandleEvent(int what, ulong subject, PooledBytes bytes)
     {
-        if (what != (int)_processNumber)
-            return;
-        var request = End(subject);
+        if (!_open.Remove(subject, out var request))
+            return;   // its process has ended
         if (request.Kind == EffectKind.DiskFlush && TriggerCue(FaultCue.Before, request.Place.File.Kind))
         {
             pool.Return(request.Bytes);
@@ -140,20 +130,15 @@ internal sealed class SimDisk(
     /// <summary>Handles the end of a killed process. The operating system has accepted some of its requests and completes them.</summary>
     public void Kill()
     {
-        var taken = _chance.Below(_openCount + 1);
-        for (; _firstOpen < _endOfOpen; _firstOpen++)
+        var taken = _chance.Below(_open.Count + 1);
+        foreach (var (_, request) in _open.OrderBy(static open => open.Key))
         {
-            var request = OpenAt(_firstOpen);
-            if (request.IsHole)
-                continue;
             if (taken-- > 0 && request.Kind is EffectKind.DiskWrite or EffectKind.DiskDrop or EffectKind.DiskSetAside
                 && !(IsFull && Grows(request.Place)))
                 Change(request);
             pool.Return(request.Bytes);
         }
-        Array.Clear(_open);
-        _openCount = 0;
-        _processNumber++;
+        _open.Clear();
         HasFailedRead = false;
     }
 
@@ -226,26 +211,6 @@ internal sealed class SimDisk(
     }
 
     public bool Has(DiskFile name) => Find(name) is { Length: > 0 };
-
-    private ref Request OpenAt(ulong ordinal) => ref _open[ordinal & (ulong)(_open.Length - 1)];
-
-    private void GrowOpenRequests()
-    {
-        var former = _open;
-        _open = new Request[2 * former.Length];
-        for (var ordinal = _firstOpen; ordinal < _endOfOpen; ordinal++)
-            OpenAt(ordinal) = former[ordinal & (ulong)(former.Length - 1)];
-    }
-
-    private Request End(ulong ordinal)
-    {
-        var request = OpenAt(ordinal);
-        OpenAt(ordinal) = default;
-        _openCount--;
-        while (_firstOpen < _endOfOpen && OpenAt(_firstOpen).IsHole)
-            _firstOpen++;
-        return request;
-    }
 
     private TimeSpan Duration(in Effect request)
     {
