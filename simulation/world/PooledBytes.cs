@@ -14,33 +14,18 @@ internal readonly record struct PooledBytes(byte[]? Array, int Offset, int Lengt
 /// <param name="smallestShift">The binary logarithm of the shortest length.</param>
 internal class PooledArrays<T>(int smallestShift)
 {
-    private readonly T[][][] _buckets = NewBuckets(smallestShift);
-    private readonly int[] _free = new int[32 - smallestShift];
+    private readonly Stack<T[]>[] _buckets = [.. Enumerable.Range(0, 32 - smallestShift).Select(static _ => new Stack<T[]>())];
 
     /// <summary>Rents an array of at least the given length.</summary>
     public T[] Rent(int length)
     {
         var bucket = BucketOf(length);
-        return _free[bucket] > 0 ? _buckets[bucket][--_free[bucket]] : new T[1 << (bucket + smallestShift)];
+        return _buckets[bucket].TryPop(out var array) ? array : new T[1 << (bucket + smallestShift)];
     }
 
-    public void Return(T[] array)
-    {
-        var bucket = BucketOf(array.Length);
-        ref var arrays = ref _buckets[bucket];
-        if (_free[bucket] == arrays.Length)
-            Array.Resize(ref arrays, Math.Max(8, arrays.Length * 2));
-        arrays[_free[bucket]++] = array;
-    }
+    public void Return(T[] array) => _buckets[BucketOf(array.Length)].Push(array);
 
     private int BucketOf(int length) => Math.Max(0, 32 - BitOperations.LeadingZeroCount((uint)Math.Max(0, length - 1)) - smallestShift);
-
-    private static T[][][] NewBuckets(int smallestShift)
-    {
-        var buckets = new T[32 - smallestShift][][];
-        Array.Fill(buckets, []);
-        return buckets;
-    }
 }
 
 /// <summary>A pool of byte arrays.</summary>

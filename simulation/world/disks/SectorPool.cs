@@ -10,24 +10,18 @@ internal sealed class SectorPool
 
     private const int SlabShift = 6, SlabSectors = 1 << SlabShift;
 
-    private byte[][] _slabs = [];
-    private int _slabCount;
+    private readonly List<byte[]> _slabs = [];
+    private readonly Stack<int> _free = new();
     private int _next = 1;
-    private int[] _free = new int[SlabSectors];
-    private int _freeCount;
 
     public Span<byte> this[int number] => _slabs[number >> SlabShift].AsSpan((number & (SlabSectors - 1)) * Bytes, Bytes);
 
     public int Rent()
     {
-        if (_freeCount > 0)
-            return _free[--_freeCount];
-        if (_next >> SlabShift == _slabCount)
-        {
-            if (_slabCount == _slabs.Length)
-                Array.Resize(ref _slabs, Math.Max(8, _slabCount * 2));
-            _slabs[_slabCount++] = new byte[SlabSectors * Bytes];
-        }
+        if (_free.TryPop(out var number))
+            return number;
+        if (_next >> SlabShift == _slabs.Count)
+            _slabs.Add(new byte[SlabSectors * Bytes]);
         return _next++;
     }
 
@@ -39,10 +33,5 @@ internal sealed class SectorPool
         return copy;
     }
 
-    public void Return(int number)
-    {
-        if (_freeCount == _free.Length)
-            Array.Resize(ref _free, _freeCount * 2);
-        _free[_freeCount++] = number;
-    }
+    public void Return(int number) => _free.Push(number);
 }
