@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Quorate.Kernel;
 
 namespace Quorate.Simulation.Times;
@@ -16,39 +15,19 @@ internal interface IEventTarget
 /// </summary>
 internal sealed class EventQueue
 {
-    private const int SlotBits = 24, Children = 4;
+    private readonly record struct Entry(IEventTarget Target, int What, ulong Subject, PooledBytes Bytes);
 
-    /// <summary>
-    /// The time, and the sequence number and slot in a single number. Sequence numbers are unique, so this orders as they do.
-    /// </summary>
-    private readonly record struct HeapEntry(long At, ulong Order)
-    {
-        public int Slot => (int)(Order & ((1 << SlotBits) - 1));
-
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        public bool IsBefore(in HeapEntry other) => At != other.At ? At < other.At : Order < other.Order;
-    }
-
-    private struct Slot
-    {
-        public IEventTarget Target;
-        public int What;
-        public ulong Subject;
-        public PooledBytes Bytes;
-    }
-
-    private HeapEntry[] _heap = new HeapEntry[1024];
-    private Slot[] _slots = new Slot[1024];
-    private int[] _free = new int[1024];
-    private int _freeCount;
-    private int _slotsUsed;
+    // The heap holds only the numbers of slots, so that it moves few bytes and no references.
+    private readonly PriorityQueue<int, (long At, ulong Sequence)> _heap = new();
+    private readonly List<Entry> _slots = [];
+    private readonly Stack<int> _free = new();
     private ulong _sequence;
 
     /// <summary>The current true time.</summary>
     public TrueTime Now { get; private set; }
 
     /// <summary>The number of events in the queue.</summary>
-    public int Count { get; private set; }
+    public int Count => _heap.Count;
 
     /// <summary>The number of events processed so far.</summary>
     public long ProcessedCount { get; private set; }
@@ -58,74 +37,28 @@ internal sealed class EventQueue
         if (at == TrueTime.Never)
             return;
         Invariant.Holds(at >= Now);
-        var slot = _freeCount > 0 ? _free[--_freeCount] : NewSlot();
-        _slots[slot] = new() { Target = target, What = what, Subject = subject, Bytes = bytes };
-        if (Count == _heap.Length)
-            Array.Resize(ref _heap, Count * 2);
-        Up(Count++, new(at.Ticks, ++_sequence << SlotBits | (uint)slot));
+        var slot = _free.TryPop(out var free) ? free : _slots.Count;
+        if (slot == _slots.Count)
+            _slots.Add(default);
+        _slots[slot] = new(target, what, subject, bytes);
+        _heap.Enqueue(slot, (at.Ticks, ++_sequence));
     }
 
     /// <summary>Processes the next event up to <paramref name="end"/>. If there is none, moves time to the end and returns false.</summary>
     public bool Next(TrueTime end)
     {
-        if (Count == 0 || _heap[0].At > end.Ticks)
+        if (!_heap.TryPeek(out var slot, out var order) || order.At > end.Ticks)
         {
             Now = end;
             return false;
         }
-        var first = _heap[0];
-        var last = _heap[--Count];
-        if (Count > 0)
-            Down(last);
-        var slot = _slots[first.Slot];
-        _slots[first.Slot] = default;
-        if (_freeCount == _free.Length)
-            Array.Resize(ref _free, _freeCount * 2);
-        _free[_freeCount++] = first.Slot;
-        Now = new(first.At);
+        _heap.Dequeue();
+        var first = _slots[slot];
+        _slots[slot] = default;
+        _free.Push(slot);
+        Now = new(order.At);
         ProcessedCount++;
-        slot.Target.HandleEvent(slot.What, slot.Subject, slot.Bytes);
+        first.Target.HandleEvent(first.What, first.Subject, first.Bytes);
         return true;
-    }
-
-    private int NewSlot()
-    {
-        if (_slotsUsed == _slots.Length)
-            Array.Resize(ref _slots, _slotsUsed * 2);
-        Invariant.Holds(_slotsUsed < 1 << SlotBits);
-        return _slotsUsed++;
-    }
-
-    private void Up(int position, HeapEntry place)
-    {
-        var heap = _heap;
-        while (position > 0)
-        {
-            var parent = (position - 1) / Children;
-            if (!place.IsBefore(heap[parent]))
-                break;
-            heap[position] = heap[parent];
-            position = parent;
-        }
-        heap[position] = place;
-    }
-
-    private void Down(HeapEntry place)
-    {
-        var heap = _heap.AsSpan(0, Count);
-        var position = 0;
-        while (Children * position + 1 is var first && first < heap.Length)
-        {
-            var least = first;
-            var end = Math.Min(first + Children, heap.Length);
-            for (var child = first + 1; child < end; child++)
-                if (heap[child].IsBefore(heap[least]))
-                    least = child;
-            if (!heap[least].IsBefore(place))
-                break;
-            heap[position] = heap[least];
-            position = least;
-        }
-        heap[position] = place;
     }
 }
