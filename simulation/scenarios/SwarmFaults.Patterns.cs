@@ -25,9 +25,7 @@ internal sealed partial class SwarmFaults
     private void Crash(TimeSpan at, ref RandomStream chance)
     {
         // A power cut affects one computer or all. After a power cut of all, one of them may need longer to restart.
-        var targets = chance.Below(6) == 0
-            ? [.. scenario.Ids.Select(FaultTarget.Member)]
-            : (List<FaultTarget>)[AnyMemberOrLeader(ref chance)];
+        var targets = chance.Below(6) == 0 ? AllMembers : [AnyMemberOrLeader(ref chance)];
         var lasts = Lasting(ref chance);
         Add(new()
         {
@@ -92,7 +90,7 @@ internal sealed partial class SwarmFaults
     {
         var one = AnyMemberOrLeader(ref chance);
         var inward = chance.Below(2) == 0 && one.Kind == FaultTargetKind.Member;
-        var others = scenario.Ids.Select(FaultTarget.Member).Where(other => other != one).ToList();
+        var others = AllMembers.FindAll(other => other != one);
         Add(new()
         {
             At = at,
@@ -117,7 +115,7 @@ internal sealed partial class SwarmFaults
     {
         var (one, other) = (AnyMember(ref chance), AnyMember(ref chance));
         if (one != other)
-            Add(new() { At = at, Duration = lasts, Kind = FaultKind.Clog, Targets = [one], Receivers = [other] });
+            Add(For(lasts, at, FaultKind.Clog, one) with { Receivers = [other] });
     }
 
     /// <summary>Clogs links one after the other and frees them in another order.</summary>
@@ -180,17 +178,17 @@ internal sealed partial class SwarmFaults
         var away = TimeSpan.FromMilliseconds(200 + chance.Below(1500));
         var moment = TimeSpan.FromMilliseconds(1 + chance.Below(100));
         CutOff(at, away, target);
-        foreach (var id in scenario.Ids)
-            if (FaultTarget.Member(id) is var other && other != victim && other != target)
+        foreach (var other in AllMembers)
+            if (other != victim && other != target)
                 Add(For(ForAWhile(ref chance), at + away - moment, FaultKind.Kill, other));
         if (chance.Below(2) == 0)
         {
-            Add(new() { At = at + away - moment, Duration = moment, Kind = FaultKind.Wipe, Targets = [victim] });
+            Add(For(moment, at + away - moment, FaultKind.Wipe, victim));
             return;
         }
         for (var sectors = Swarm.Pick(ref chance, 1, 8, 64); sectors > 0; sectors--)
-            Add(new() { At = at + away - moment, Kind = FaultKind.Rot, Targets = [victim] });
-        Add(new() { At = at + away - moment, Duration = moment, Kind = FaultKind.Kill, Targets = [victim] });
+            Add(At(at + away - moment, FaultKind.Rot, victim));
+        Add(For(moment, at + away - moment, FaultKind.Kill, victim));
     }
 
     /// <summary>Rounds a time down to milliseconds.</summary>

@@ -64,7 +64,7 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
                 Add(For(late, start, FaultKind.Clog, FaultTarget.Leader) with { Receivers = [AnyMember(ref chance)] });
                 continue;
             }
-            Add(new() { At = start, Kind = FaultKind.Transfer, Targets = [FaultTarget.Leader] });
+            Transfer(start, ref chance);
             var after = TimeSpan.FromMilliseconds(chance.Below(Swarm.Pick(ref chance, 2, 10, 60)));
             Add(For(late, start + after, FaultKind.Clog, FaultTarget.Others) with { Receivers = [FaultTarget.Leader] });
         }
