@@ -245,7 +245,7 @@ public sealed partial class ZooClient
             Deliver((absolute, false), what);
         if ((effect.Watches & ClientWatchKinds.Recursive) == 0)
             return;
-        for (var path = absolute; ; path = path[..Math.Max(1, path.LastIndexOf('/'))])
+        for (var path = absolute; ; path = ZnodePath.Parent(path))
         {
             Deliver((path, true), what);
             if (path.Length == 1)

@@ -73,7 +73,7 @@ internal sealed class MemoryDisk
                 if (!_files.TryGetValue(key, out var written))
                     _files.Add(key, written = new());
                 written.Write((int)request.Place.Offset, bytes);
-                return (DiskOutcome.Done, []);
+                break;
             case EffectKind.DiskRead:
                 return _files.TryGetValue(key, out var file)
                     ? (DiskOutcome.Done, Read(file, request.Place.Offset, request.Place.Length))
@@ -81,18 +81,17 @@ internal sealed class MemoryDisk
             case EffectKind.DiskFlush:
                 if (_files.TryGetValue(key, out var flushed))
                     flushed.Flush();
-                return (DiskOutcome.Done, []);
+                break;
             case EffectKind.DiskDrop:
                 _files.Remove(key);
-                return (DiskOutcome.Done, []);
+                break;
             case EffectKind.DiskSetAside:
                 _files[(request.Place.File.ToSetAside().Kind, key.Number)] = _files[key].Copy();
-                return (DiskOutcome.Done, []);
+                break;
             case EffectKind.DiskList:
                 return (DiskOutcome.Done, List());
-            default:
-                return (DiskOutcome.Done, []);
         }
+        return (DiskOutcome.Done, []);
     }
 
     private static byte[] Read(Content file, long offset, int length)
