@@ -4,8 +4,8 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of Raft's commit rule: a leader counts replicas only for entries of its own term, and earlier entries are committed with
-/// them (thesis §3.6.2). An older entry on a majority can still be replaced by a leader with a newer entry that only one member has (figure
-/// 3.7 there).
+/// them (thesis §3.6.2). An older entry on a majority can still be replaced by a leader with a newer entry that only one member has
+/// (figure 3.7 there).
 /// </summary>
 /// <remarks>
 /// An actual loss would need three leaders that fail at the right moments. So the rule itself is checked, and not only its consequences.
