@@ -1,11 +1,9 @@
 using System.Globalization;
 using System.Text;
-using Quorate.Kernel;
 using Quorate.Kernel.Clients;
 using Quorate.Kernel.Discovery;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Checking;
-using Quorate.Simulation.Times;
 using Request = Quorate.Simulation.Histories.Request;
 
 namespace Quorate.Simulation.Actors;

@@ -1,4 +1,3 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Clients;
 using Request = Quorate.Simulation.Histories.Request;
 

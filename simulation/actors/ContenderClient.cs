@@ -1,10 +1,8 @@
 using System.Text;
-using Quorate.Kernel;
 using Quorate.Kernel.Clients;
 using Quorate.Kernel.Recipes;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Resources;
-using Quorate.Simulation.Times;
 using Request = Quorate.Simulation.Histories.Request;
 
 namespace Quorate.Simulation.Actors;

@@ -1,5 +1,4 @@
 using System.Text;
-using Quorate.Kernel;
 using Quorate.Kernel.Recipes;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Resources;

@@ -1,4 +1,3 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Clients;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Histories;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Quorate.Kernel;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Simulation.Actors;

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Quorate.Kernel;
 using Quorate.Kernel.Ground;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Histories;

@@ -1,4 +1,3 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Clients;
 using Quorate.Kernel.Ground;
 using Fate = Quorate.Kernel.Clients.RequestOutcome;

@@ -1,5 +1,3 @@
-using Quorate.Kernel;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>Received bytes that a slow program has not read yet. It reads them in small portions.</summary>

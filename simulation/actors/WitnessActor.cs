@@ -1,4 +1,3 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Clients;
 
 namespace Quorate.Simulation.Actors;

@@ -1,6 +1,4 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Clients;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Actors;
 

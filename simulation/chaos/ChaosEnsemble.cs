@@ -1,5 +1,3 @@
-using Quorate.Kernel;
-
 namespace Quorate.Simulation;
 
 /// <summary>The ensemble of a simulated world. Its members run the real kernel, under the faults of the world.</summary>

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Quorate.Simulation.Resources;
 using Quorate.Simulation.Timelines;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation;
 

@@ -1,8 +1,6 @@
-using Quorate.Kernel;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Programs;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation;
 

@@ -1,5 +1,3 @@
-using Quorate.Simulation.Times;
-
 namespace Quorate.Simulation;
 
 /// <summary>A requirement on a simulated world, checked by <see cref="ChaosWorld.Require"/>.</summary>

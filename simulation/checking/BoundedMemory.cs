@@ -1,5 +1,3 @@
-using Quorate.Simulation.Times;
-
 namespace Quorate.Simulation.Checking;
 
 /// <summary>The checker of memory limits. Inboxes, unsent data between members and undelivered data of hosts must stay bounded.</summary>

@@ -1,4 +1,3 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Discovery;
 
 namespace Quorate.Simulation.Checking;

@@ -1,6 +1,3 @@
-using Quorate.Kernel;
-using Quorate.Simulation.Times;
-
 namespace Quorate.Simulation.Checking;
 
 /// <summary>A violation: the checker that reported it, its description and the true time.</summary>

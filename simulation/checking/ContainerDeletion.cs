@@ -1,4 +1,3 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Machines;
 
 namespace Quorate.Simulation.Checking;

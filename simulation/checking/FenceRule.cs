@@ -1,5 +1,4 @@
 using Quorate.Simulation.Histories;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Checking;
 

@@ -1,7 +1,6 @@
 using Quorate.Kernel.Machines;
 using Quorate.Kernel.Trees;
 using Quorate.Simulation.Histories;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Checking;
 

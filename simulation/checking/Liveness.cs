@@ -1,7 +1,5 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Simulation.Net;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Checking;
 

@@ -1,5 +1,4 @@
 using Quorate.Simulation.Resources;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Checking;
 

@@ -1,5 +1,4 @@
 using System.Numerics;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation;
 

@@ -1,8 +1,6 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Members;
 using Quorate.Kernel.Storage;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Checking;
 

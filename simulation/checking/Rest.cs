@@ -1,5 +1,4 @@
 using System.Globalization;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Checking;
 

@@ -1,5 +1,3 @@
-using Quorate.Kernel;
-
 namespace Quorate.Simulation.Checking;
 
 /// <summary>The checker of restores and imports: the new zxids, and so the fencing tokens, are greater than all before them.</summary>

@@ -1,8 +1,6 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Machines;
 using Quorate.Simulation.Histories;
 using Quorate.Simulation.Net;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Checking;
 

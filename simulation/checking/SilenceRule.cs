@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Quorate.Kernel;
 using Quorate.Kernel.Machines;
 using Quorate.Simulation.Histories;
 

@@ -1,4 +1,3 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Ground;
 
 namespace Quorate.Simulation;

@@ -1,7 +1,5 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Storage;
 using Quorate.Simulation.Disks;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Checking;
 

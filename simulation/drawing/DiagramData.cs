@@ -1,7 +1,5 @@
-using Quorate.Kernel;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Resources;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Drawing;
 

@@ -1,5 +1,3 @@
-using Quorate.Simulation.Times;
-
 namespace Quorate.Simulation.Drawing;
 
 /// <summary>A message from one computer to another. Only its <see cref="Route"/> changes it.</summary>

@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
-using Quorate.Kernel;
 using Quorate.Simulation.Histories;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Drawing;
 

@@ -1,6 +1,5 @@
 using System.Numerics;
 using Quorate.Kernel.Consensus;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation;
 

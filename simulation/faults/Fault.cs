@@ -1,5 +1,4 @@
 using System.Globalization;
-using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Simulation.Disks;
 

@@ -1,4 +1,3 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Storage;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Disks;

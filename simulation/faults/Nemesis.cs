@@ -1,6 +1,4 @@
-using Quorate.Kernel;
 using Quorate.Simulation.Disks;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation;
 

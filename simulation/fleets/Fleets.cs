@@ -1,7 +1,5 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Machines;
 using Quorate.Simulation.Actors;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Checking;
 

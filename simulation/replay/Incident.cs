@@ -1,5 +1,3 @@
-using Quorate.Kernel;
-
 namespace Quorate.Simulation.Incidents;
 
 /// <summary>What happened in an ensemble, as the recordings of its members tell it.</summary>

@@ -1,4 +1,3 @@
-using Quorate.Kernel;
 using Quorate.Simulation.Drawing;
 
 namespace Quorate.Simulation.Incidents;

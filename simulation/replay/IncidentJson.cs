@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Quorate.Kernel;
 using Quorate.Simulation.Drawing;
 
 namespace Quorate.Simulation.Incidents;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.IO.Compression;
-using Quorate.Kernel;
 
 namespace Quorate.Simulation.Incidents;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Quorate.Kernel;
 using Quorate.Simulation.Disks;
 using Quorate.Simulation.Net;
 

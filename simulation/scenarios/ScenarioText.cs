@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Quorate.Kernel;
 using Quorate.Simulation.Net;
 
 namespace Quorate.Simulation;

@@ -1,4 +1,3 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Simulation.Disks;
 

@@ -1,9 +1,7 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Ground;
 using Quorate.Simulation.Actors;
 using Quorate.Simulation.Histories;
 using Quorate.Simulation.Net;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation;
 

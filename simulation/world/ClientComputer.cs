@@ -1,5 +1,4 @@
 using Quorate.Simulation.Net;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation;
 

@@ -1,6 +1,3 @@
-using Quorate.Kernel;
-using Quorate.Simulation.Times;
-
 namespace Quorate.Simulation;
 
 /// <summary>A message in the inbox of a computer.</summary>

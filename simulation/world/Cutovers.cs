@@ -1,10 +1,8 @@
 using System.Buffers.Binary;
 using System.Text;
-using Quorate.Kernel;
 using Quorate.Kernel.Importing;
 using Quorate.Kernel.Machines;
 using Quorate.Simulation.Checking;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation;
 

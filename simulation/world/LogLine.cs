@@ -1,6 +1,3 @@
-using Quorate.Kernel;
-using Quorate.Simulation.Times;
-
 namespace Quorate.Simulation;
 
 /// <summary>A line in the log of a run.</summary>

@@ -1,12 +1,10 @@
 using System.Text;
-using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Storage;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Disks;
 using Quorate.Simulation.Net;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation;
 

@@ -1,5 +1,3 @@
-using Quorate.Kernel;
-
 namespace Quorate.Simulation;
 
 /// <summary>The processor of a member: it turns the work that a batch counts into time (docs/world.md#time-is-spent).</summary>

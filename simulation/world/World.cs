@@ -1,10 +1,8 @@
-using Quorate.Kernel;
 using Quorate.Simulation.Actors;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Histories;
 using Quorate.Simulation.Net;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation;
 

@@ -1,5 +1,3 @@
-using Quorate.Simulation.Times;
-
 namespace Quorate.Simulation;
 
 /// <summary>An action on a resource, accepted or refused.</summary>

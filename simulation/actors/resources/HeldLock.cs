@@ -1,5 +1,3 @@
-using Quorate.Simulation.Times;
-
 namespace Quorate.Simulation.Resources;
 
 /// <summary>How a lock can be shared.</summary>

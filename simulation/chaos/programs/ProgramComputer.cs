@@ -1,7 +1,5 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Histories;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Programs;
 

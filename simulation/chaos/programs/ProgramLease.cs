@@ -1,5 +1,3 @@
-using Quorate.Simulation.Times;
-
 namespace Quorate.Simulation.Programs;
 
 /// <summary>A lock or leadership that a program has acquired, in true time.</summary>

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Programs;
 

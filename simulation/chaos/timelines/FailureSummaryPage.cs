@@ -1,5 +1,4 @@
 using Quorate.Simulation.Drawing;
-using Quorate.Simulation.Times;
 using static System.Net.WebUtility;
 
 namespace Quorate.Simulation.Timelines;

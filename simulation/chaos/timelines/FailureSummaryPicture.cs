@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Quorate.Simulation.Programs;
-using Quorate.Simulation.Times;
 using static System.Net.WebUtility;
 
 namespace Quorate.Simulation.Timelines;

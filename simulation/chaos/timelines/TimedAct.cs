@@ -1,5 +1,3 @@
-using Quorate.Simulation.Times;
-
 namespace Quorate.Simulation.Timelines;
 
 /// <summary>An action from the decision of its program to its arrival at the resource.</summary>

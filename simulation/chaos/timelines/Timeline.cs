@@ -1,7 +1,6 @@
 using System.Globalization;
 using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Programs;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Timelines;
 

@@ -1,6 +1,4 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Wire;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Histories;
 

@@ -1,6 +1,4 @@
-using Quorate.Kernel;
 using Quorate.Simulation.Histories;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Checking;
 

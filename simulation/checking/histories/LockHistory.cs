@@ -1,7 +1,6 @@
 using Quorate.Simulation.Actors;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Resources;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation;
 

@@ -1,6 +1,3 @@
-using Quorate.Kernel;
-using Quorate.Simulation.Times;
-
 namespace Quorate.Simulation.Histories;
 
 /// <summary>A watch event that a client received. Each notification counts once.</summary>

@@ -1,6 +1,3 @@
-using Quorate.Kernel;
-using Quorate.Simulation.Times;
-
 namespace Quorate.Simulation.Histories;
 
 /// <summary>The outcome of an operation, as far as its client knows.</summary>

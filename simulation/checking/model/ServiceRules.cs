@@ -1,4 +1,3 @@
-using Quorate.Kernel;
 using Quorate.Simulation.Actors;
 
 namespace Quorate.Simulation.Checking;

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Quorate.Kernel;
 using Quorate.Kernel.Machines;
 using Quorate.Simulation.Histories;
 

@@ -1,5 +1,3 @@
-using Quorate.Simulation.Times;
-
 namespace Quorate.Simulation.Live;
 
 /// <summary>A world whose storm you run piece by piece. In between you can look at it, and begin and end faults.</summary>

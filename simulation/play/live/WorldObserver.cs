@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Wire;
@@ -7,7 +6,6 @@ using Quorate.Simulation.Actors;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Histories;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Live;
 

@@ -1,6 +1,4 @@
 using System.Buffers.Binary;
-using Quorate.Kernel;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Disks;
 

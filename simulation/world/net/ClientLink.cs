@@ -1,8 +1,6 @@
 using System.Buffers.Binary;
-using Quorate.Kernel;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Drawing;
-using Quorate.Simulation.Times;
 
 namespace Quorate.Simulation.Net;
 
