@@ -28,6 +28,11 @@ internal static class JournalLocation
     {
         try
         {
+            // Each folder would lack the files that the server looks for in it, so the server would begin with an empty tree.
+            if (!HasSuperblock(dataDir) && HasSuperblock(dataLogDir))
+                throw new StartRefusedException(
+                    $"dataLogDir={dataLogDir} holds a superblock, and dataDir={dataDir} does not. If the two keys are swapped, exchange "
+                    + "their values. Otherwise choose another dataLogDir.");
             if (FindMismatch(dataDir, dataLogDir) is { } problem)
                 throw new StartRefusedException($"{problem} {Remedy(dataDir, dataLogDir)}");
             Remember(dataDir, dataLogDir);
@@ -82,9 +87,10 @@ internal static class JournalLocation
 
     /// <summary>Returns the recorded id and folder of the journal; null if dataDir has no state or no record.</summary>
     private static (string Id, string Folder)? Known(string dataDir) =>
-        File.Exists(Path.Combine(dataDir, DiskFiles.NameOf(new(DiskFileKind.Superblock, 0))))
-            && Lines(Path.Combine(dataDir, LocationFile)) is [var id, var folder]
+        HasSuperblock(dataDir) && Lines(Path.Combine(dataDir, LocationFile)) is [var id, var folder]
             ? (id, folder == Here ? dataDir : folder) : null;
+
+    private static bool HasSuperblock(string folder) => File.Exists(Path.Combine(folder, "superblock"));
 
     private static string[] Ids(string dataLogDir) => Lines(Path.Combine(dataLogDir, IdFile));
 
