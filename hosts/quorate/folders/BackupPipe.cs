@@ -27,7 +27,8 @@ internal sealed class BackupPipe : IDisposable
         if (descriptor is null && FileStatus.Of(to) is { IsStream: false })
             throw new StartRefusedException($"{to} is a disk. Give the name of a file or a pipe: --to FILE.");
         if (to != Standard && FileStatus.Of(to, followsLink: false)?.IsForeign() == true)
-            throw new StartRefusedException($"{to} belongs to another user, who would get the data. If you want that: --to - > {to}");
+            throw new StartRefusedException(
+                $"{to} belongs to another user, who would get the data. If you want that: --to - > {DataFolder.Quoted(to)}");
         if (descriptor != "1")
             return new(SafePaths.Open(to, new() { Access = FileAccess.Write, Share = FileShare.ReadWrite, BufferSize = 0 }));
         if (!Console.IsOutputRedirected)

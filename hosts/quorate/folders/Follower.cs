@@ -104,7 +104,8 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
             Console.WriteLine("Warning: No ZooKeeper process was found for this folder. If this member has taken over before, it must not "
                 + "do so again: it has forgotten writes that it acknowledged. Then move everything but myid out of the folder, start "
                 + $"quorate serve, and run on another member: quorate members replace {_options.Settings.Id}");
-        Console.WriteLine($"Following ZooKeeper at zxid {_tail.Last}. To take over: quorate import --take-over {_options.ConfigFile}");
+        Console.WriteLine($"Following ZooKeeper at zxid {_tail.Last}. To take over: "
+            + $"quorate import --take-over {DataFolder.Quoted(_options.ConfigFile!)}");
         // The client port is the lock: while this process has it, no ZooKeeper starts here.
         string? reported = null;
         while ((File.Exists(_takeover.Command) ? server.TryBind() : "") is { } taken)

@@ -142,7 +142,7 @@ internal static class Import
         Console.WriteLine($"Imported {Path.GetFullPath(from)} into {to}.");
         PrintSummary(summary);
         ReportRows.WriteOwner(to);
-        ReportRows.Write("serve it", config is null ? $"quorate serve --dataDir {to}" : $"quorate serve {config}");
+        ReportRows.Write("serve it", $"quorate serve {(config is null ? "--dataDir " : "")}{DataFolder.Quoted(config ?? to)}");
     }
 
     public static void PrintSummary(ImportSummary summary)

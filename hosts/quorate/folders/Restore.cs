@@ -43,7 +43,7 @@ internal static class Restore
     {
         if (Directory.Exists(file) || MemberFolder.IsConfig(file))
             throw new StartRefusedException(
-                $"{file} is no backup file. Name one. To make one of a member: quorate snapshot {file} --to FILE");
+                $"{file} is no backup file. Name one. To make one of a member: quorate snapshot {DataFolder.Quoted(file)} --to FILE");
         var backup = BackupFile.Read(file);
         if (backup.Summary is not { } summary)
             throw new StartRefusedException($"{file}, {backup.Refusal}");
@@ -69,7 +69,7 @@ internal static class Restore
         Console.WriteLine($"Restored {(file == BackupPipe.Standard ? "standard input" : Path.GetFullPath(file))} into {to}.");
         BackupReport.Write(summary);
         ReportRows.WriteOwner(to);
-        ReportRows.Write("serve it", $"quorate serve --dataDir {to}");
+        ReportRows.Write("serve it", $"quorate serve --dataDir {DataFolder.Quoted(to)}");
         ReportRows.Write("", "with server lines, start this member on this folder and all others on empty ones");
         Console.WriteLine("This folder starts a new ensemble, which refuses members of the former one. "
             + "Before you start it, stop those members and move everything but myid out of their data folders.");

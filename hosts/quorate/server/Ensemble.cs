@@ -123,7 +123,7 @@ internal static class Ensemble
                 $"  member {member.Id}  clients 127.0.0.1:{member.ClientPort()}  process {member.ProcessId}  {member.Folder}");
         Console.WriteLine(
             $"  connect   zkCli.sh -server {string.Join(',', members.Select(static member => $"127.0.0.1:{member.ClientPort()}"))}");
-        Console.WriteLine($"  look      quorate status {members[0].Folder}");
+        Console.WriteLine($"  look      quorate status {DataFolder.Quoted(members[0].Folder)}");
         Console.WriteLine("  stop      Ctrl-C");
     }
 
@@ -149,6 +149,6 @@ internal static class Ensemble
             return;
         Console.WriteLine($"Member {member.Id} {member.ExitText}. Its log, {member.Log}, ends with: {last}");
         if (!stop.IsCancellationRequested)
-            Console.WriteLine($"  start it again: quorate serve {member.Config}");
+            Console.WriteLine($"  start it again: quorate serve {DataFolder.Quoted(member.Config)}");
     }
 }

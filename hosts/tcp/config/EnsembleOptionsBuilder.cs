@@ -166,7 +166,7 @@ internal sealed class EnsembleOptionsBuilder
     private ServerLine OwnLine(string dataDir, Action<LogLevel, string> note)
     {
         var path = Path.Combine(dataDir, MyId);
-        var which = $"the id of this server, the N of its own server.N line, as in: echo N > {path}";
+        var which = $"the id of this server, the N of its own server.N line, as in: echo N > {DataFolder.Quoted(path)}";
         SafePaths.RefusePlanted(path);
         string text;
         try

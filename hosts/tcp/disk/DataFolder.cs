@@ -168,8 +168,11 @@ internal sealed class DataFolder : IDisposable
         return LogPath == Path ? Quoted(Path) : $"{Quoted(Path)} --dataLogDir {Quoted(LogPath)}";
     }
 
-    /// <summary>Returns a path as an argument of a command.</summary>
-    internal static string Quoted(string path) => path.Contains(' ', StringComparison.Ordinal) ? $"\"{path}\"" : path;
+    /// <summary>Returns a path as one word for a shell, which expands nothing in it.</summary>
+    internal static string Quoted(string path) =>
+        OperatingSystem.IsWindows() ? path.Contains(' ', StringComparison.Ordinal) ? $"\"{path}\"" : path
+        : path.All(static it => char.IsLetterOrDigit(it) || it is '/' or '.' or '_' or '-' or '+') ? path
+        : $"'{path.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     private void RefuseNonEmpty(string verb)
     {

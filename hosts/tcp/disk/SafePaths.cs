@@ -79,7 +79,7 @@ internal static class SafePaths
             if (FileStatus.Of(next, followsLink: false) is { IsLink: true } link && new FileInfo(next).LinkTarget is { } target)
             {
                 var end = FileStatus.Of(next) is null ? null : Resolve(target, refusal, target[0] == '/' ? "/" : folder);
-                var why = $"{next} is a link of another user to {target}. If you trust it, run: chown -h 0 {next}";
+                var why = $"{next} is a link of another user to {target}. If you trust it, run: chown -h 0 {DataFolder.Quoted(next)}";
                 // In a user namespace, the links of the system seem to belong to nobody.
                 if (folder is not ("/dev" or "/proc") && link.IsForeign(end))
                     throw refusal?.Invoke(why) ?? DiskErrors.WrongPlace(why);
