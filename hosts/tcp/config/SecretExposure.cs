@@ -14,15 +14,18 @@ internal static class SecretExposure
                 + $"file{Instead(value.Key)}.");
         if (value.IsSecret && value.Origin.LastIndexOf(':') is > 0 and var end && value.Origin[..end] is var config
             && PrivateFiles.IsPublic(config))
-            return new(
-                LogLevel.Warning,
-                $"{value.Origin}: {value.Key} is a secret, and every user of this machine can read the file. Run: chmod o= {config}");
+            return new(LogLevel.Warning,
+                $"{value.Origin}: {value.Key} is a secret, and every user of this machine can read the file. {Remedy(config)}");
         if (value.NamesSecretFile && value.Value.Length > 0 && PrivateFiles.IsPublic(value.Value))
-            return new(
-                LogLevel.Warning,
-                $"{value.Origin}: {value.Key}={value.Value}: every user of this machine can read this file. Run: chmod o= {value.Value}");
+            return new(LogLevel.Warning,
+                $"{value.Origin}: {value.Key}={value.Value}: every user of this machine can read this file. {Remedy(value.Value)}");
         return null;
     }
+
+    // A server that does not own the file may be reading it as one of the others.
+    private static string Remedy(string path) => FileStatus.Of(path) is { } file && file.Owner != FileStatus.User()
+        ? $"As root, run: chgrp {FileStatus.UserGroup()} {DataFolder.Quoted(path)} && chmod g+r,o= {DataFolder.Quoted(path)}"
+        : $"Run: chmod o= {DataFolder.Quoted(path)}";
 
     private static string Instead(string key) => key switch
     {

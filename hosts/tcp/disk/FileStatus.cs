@@ -40,6 +40,10 @@ internal readonly partial struct FileStatus
     [LibraryImport("libc", EntryPoint = "geteuid")]
     public static partial uint User();
 
+    /// <summary>The group of this process. Not supported on Windows.</summary>
+    [LibraryImport("libc", EntryPoint = "getegid")]
+    public static partial uint UserGroup();
+
     /// <summary>Returns the status of a path; null if it does not exist, or the system does not tell it.</summary>
     public static FileStatus? Of(string path, bool followsLink = true)
     {

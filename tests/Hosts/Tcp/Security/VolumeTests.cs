@@ -98,6 +98,19 @@ public sealed class VolumeTests : IDisposable
         Assert.Contains("run as root: chown -R", output, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("quorate.peerSecretFile=", "the secret"), InlineData("quorate.peerSecret=longer than ", "zoo.cfg")]
+    public async Task The_advice_for_a_public_secret_of_another_user_leaves_it_readable_for_the_server(string line, string file)
+    {
+        File.WriteAllText(_folder["the secret"], "a secret of sufficient length");
+        File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=data", "clientPort=2181", line + _folder["the secret"]]);
+        await Shell($"chown 1234:1234 '{file}'; chmod 604 '{file}'");
+        var notes = new ZooConfig().AddFile(_folder["zoo.cfg"]).Build().Notes;
+        await Shell(Assert.Single(notes, static note => note.Text.Contains("chmod", StringComparison.Ordinal)).Text.Split("un: ")[1]);
+        await Shell($"setpriv --bounding-set -all --inh-caps -all cat '{file}'");
+        Assert.False(PrivateFiles.IsPublic(_folder[file]));
+    }
+
     [Fact]
     public async Task Root_hands_nothing_over_through_planted_links_and_folders()
     {
