@@ -54,9 +54,12 @@ internal static class CommandLines
         return code;
     }
 
-    /// <summary>Returns the message of an exception without the name of a parameter, which means nothing to an operator.</summary>
-    public static string Reason(this Exception e) =>
-        e.Message.Replace($" (Parameter '{(e as ArgumentException)?.ParamName}')", "", StringComparison.Ordinal);
+    /// <summary>Returns the message of an exception without names of the .NET API, which mean nothing to an operator.</summary>
+    public static string Reason(this Exception e) => e.Message
+        .Replace($" (Parameter '{(e as ArgumentException)?.ParamName}')", "", StringComparison.Ordinal)
+        .Replace(" (AddAuthAsync)", "", StringComparison.Ordinal)
+        .Replace("(AddAuthAsync adds", "(QUORATE_AUTH, or addauth in the shell, adds", StringComparison.Ordinal)
+        .Replace("(ZooClientOptions.ConnectTimeout)", "(--wait)", StringComparison.Ordinal);
 
     private static bool NamesFiles(SymbolResult result) => ((result as OptionResult)?.Option.HelpName
         ?? (result as ArgumentResult)?.Argument.Name) is "FILE" or "DIR" or "DATADIR" or "CONFIG" or "SOURCE" or "RECORDING"

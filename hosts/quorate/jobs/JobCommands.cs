@@ -99,7 +99,7 @@ internal static class JobCommands
                 {
                     if (Remaining(timeout, waited) == TimeSpan.Zero)
                         throw;
-                    JobOptions.Print($"{e.Message} Retrying.");
+                    JobOptions.Print($"{e.Reason()} Retrying.");
                     await Task.Delay(RetryInterval, cancel);
                 }
         }

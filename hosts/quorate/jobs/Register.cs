@@ -69,7 +69,7 @@ internal static class Register
                 job.Guard(client);
                 return options.Session.Authenticate(client, parsed, cancel);
             });
-        connection.AttemptFailed += static problem => JobOptions.Print($"{problem.Message} Retrying.");
+        connection.AttemptFailed += static problem => JobOptions.Print($"{problem.Reason()} Retrying.");
         var registry = new ServiceRegistry(connection);
         registry.Check(instance);
         connection.Open();

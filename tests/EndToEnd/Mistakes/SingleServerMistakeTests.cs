@@ -1,8 +1,10 @@
 using Quorate.Hosts.Tcp;
+using Quorate.Tests.Hosts;
 
 namespace Quorate.Tests.Mistakes;
 
 /// <summary>Mistakes that need no ensemble.</summary>
+[Slow]
 public sealed class SingleServerMistakeTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -33,5 +35,18 @@ public sealed class SingleServerMistakeTests : IDisposable
         var advice = Assert.Throws<StartRefusedException>(() => config.Build()).Message.Split("as in: ")[1].TrimEnd('.');
         Assert.Equal(0, (await Script.Run(new("sh", ["-c", advice]) { WorkingDirectory = _folder.Path }, Cancel)).Exit);
         Assert.Equal("N\n", await File.ReadAllTextAsync(Path.Combine(data, "myid"), Cancel));
+    }
+
+    [Fact]
+    public async Task The_errors_of_commands_name_their_options_and_not_the_API()
+    {
+        await using var server = await RunningServer.Start(_folder["data"], Cancel);
+        var address = $"127.0.0.1:{server.Port}";
+        Assert.Contains("a credential: it", await Errors("ls", "-s", address, "--wait", "120", "--auth", "a:b"), StringComparison.Ordinal);
+        await Errors("create", "/a", "-s", address, "--wait", "120", "--acl", "ip:192.0.2.1:r");
+        Assert.Contains("QUORATE_AUTH", await Errors("get", "/a", "-s", address, "--wait", "120"), StringComparison.Ordinal);
+        Assert.Contains(" s (--wait).", await Errors("ls", "-s", "127.0.0.1:1", "--wait", "1"), StringComparison.Ordinal);
+
+        static async Task<string> Errors(params string[] arguments) => (await QuorateProcess.Run(Cancel, arguments)).Errors;
     }
 }
