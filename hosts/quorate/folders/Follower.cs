@@ -33,10 +33,6 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
             {
                 Console.WriteLine($"{e.Message}. Importing again.");
             }
-            catch (OperationCanceledException)
-            {
-                return 0;
-            }
     }
 
     /// <summary>Gives the operator's command to the follower of a member.</summary>

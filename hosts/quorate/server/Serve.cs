@@ -88,7 +88,14 @@ internal static class Serve
                 signal.Cancel = true;
                 server.ReloadFiles();
             });
-        await host.StartAsync(cancellation);
+        try
+        {
+            await host.StartAsync(cancellation);
+        }
+        catch (OperationCanceledException)
+        {
+            return 0;   // asked to stop
+        }
         StartupMessage.Write(options, server.Endpoints, server.PeerEndpoint);
         await host.WaitForShutdownAsync(cancellation);
         return server.Failure is null ? 0 : Failed;

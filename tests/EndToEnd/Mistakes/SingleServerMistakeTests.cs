@@ -49,4 +49,17 @@ public sealed class SingleServerMistakeTests : IDisposable
 
         static async Task<string> Errors(params string[] arguments) => (await QuorateProcess.Run(Cancel, arguments)).Errors;
     }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_server_is_stopped_while_it_starts()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs signals");
+        var config = _folder.Write(
+            "zoo.cfg", $"dataDir={_folder["data"]}\nclientPort={ServerProcess.FreePort()}\nclientPortAddress=127.0.0.1\ninitLimit=5\n");
+        using var server = new CommandProcess("serve", config);
+        while (server.Output.Length == 0)   // the note about initLimit is the first step of the start
+            await Task.Delay(1, TestContext.Current.CancellationToken);
+        server.Signal(Signals.Terminate);
+        Assert.Equal(0, await server.Exit(TestContext.Current.CancellationToken));
+    }
 }
