@@ -250,7 +250,8 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
             return;   // the leader is about to append the birth id
         Obstruct(from, ref _isUnwanted, NoteLevel.Warning, _agreement!.OwnStatus.HoldsImage
             ? $"Member {from} already belongs to an ensemble of {membership}, but this member holds a state for a new ensemble. "
-                + $"To replace the old one, stop member {from}, move everything but myid out of its data folder, and start it again."
+                + "To keep that ensemble and its data, stop this member, move everything but myid out of its data folder, and start it. "
+                + $"To replace the ensemble, and lose its data, do that with member {from}."
             : membership.Find(_settings.Id) is null
             ? $"Member {from} belongs to an ensemble of {membership}, which does not include this member. "
                 + $"Add this member on the machine of member {from}: quorate members add"

@@ -163,6 +163,17 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_backup_is_restored_for_one_member_that_has_lost_its_disk()
+    {
+        var (cancel, backup) = (TestContext.Current.CancellationToken, _operator[3].Files["backup"]);
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "snapshot", "--to", backup)).Code);
+        await _operator[3].Empty();
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "restore", backup, "--to", _operator[3].Data, "--no-wait")).Code);
+        await _operator[3].Start();
+        await _operator.Recovers(at: 3, "empty", "replace");
+    }
+
+    [Fact]
     public async Task A_member_with_the_id_0_is_removed() =>
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "remove", "0"))
             .Contains("Server 0 is not a member", StringComparison.Ordinal));

@@ -46,6 +46,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
             Of(words).IsLost ? () => StartEmpty(Of(words)) : null),
         ("empty", "If they have a leader and the right data, stop this server, move everything but myid", static (at, _) =>
             at.IsLost ? () => StartEmpty(at) : null),
+        ("empty", "To keep that ensemble and its data, stop this member, move everything", static (at, _) => () => StartEmpty(at)),
         ("same secret", "Give all members the same secret", (_, _) => Align(Machine.SecretKey, Machine.Secret)),
         ("same sslQuorum", "sslQuorum must be the same on all members", (_, _) => Align("sslQuorum", null)),
         ("same lines", "Use the same server lines on all members", (_, _) =>
