@@ -58,7 +58,7 @@ public sealed class ZooConfig
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartRefusedException($"The configuration {path} cannot be read: {e.Message}", e);
+            throw new StartRefusedException($"The configuration {path} cannot be read: {e.Message} Name a file this user may read.", e);
         }
         _builder.File = path;
         return this;

@@ -62,4 +62,8 @@ public sealed class SingleServerMistakeTests : IDisposable
         server.Signal(Signals.Terminate);
         Assert.Equal(0, await server.Exit(TestContext.Current.CancellationToken));
     }
+
+    [Fact]
+    public void A_folder_is_named_as_the_configuration() => Assert.Contains(
+        "Name a file", Assert.Throws<StartRefusedException>(() => new ZooConfig().AddFile(_folder.Path)).Message, StringComparison.Ordinal);
 }
