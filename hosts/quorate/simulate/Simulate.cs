@@ -147,12 +147,13 @@ internal static class Simulate
                     + $"If you trust the file, allow more: {repeating} --minutes {Math.Ceiling(minutesMax.Value * 20)}");
         var outcome = run.GetAwaiter().GetResult();
         var (scenario, took) = (outcome.Scenario, clock.Elapsed);
+        var clients = scenario.Processes.Count();
         if (options.Log)
             foreach (var line in outcome.Log)
                 Console.WriteLine(line);
         Console.Out.WriteLines($"""
             seed         {scenario.Seed}
-            members      {scenario.Members} and {scenario.Observers} observers, {scenario.Processes.Count()} clients, {scenario.Faults.Count} faults
+            members      {scenario.Members} and {scenario.Observers} observers, {clients} clients, {scenario.Faults.Count} faults
             simulated    {outcome.Simulated.TotalSeconds:0.0} s in {took.TotalMilliseconds:0} ms, {outcome.Events:N0} events
             storm load   {outcome.StormLoad}
             faults fired {Faults(outcome.Faults)}
