@@ -18,7 +18,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     /// <summary>The bytes of lines that are collected for one write. With the last line they fit into one page of a pipe.</summary>
     private const int WriteBytes = 3072;
 
-    private const int StandardError = 2, Writable = 4;
+    private const int StandardError = 2, Writable = 4, NoReader = 8;
 
     /// <summary>How long the exit waits for the last lines. They say why the server ended, so a busy machine must not lose them.</summary>
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(5);
@@ -94,17 +94,18 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     /// <summary>Writes lines. If that fails, they all count as dropped, since the stream does not say how much it has taken.</summary>
     private void Write(ReadOnlySpan<byte> lines, long count, AuditPosition? audited = null)
     {
+        // The lines count from the write on. If that had to wait for room, a kill would lose them.
+        Span<int> polled = [StandardError, Writable];
+        while (OperatingSystem.IsLinux() && Poll(polled, 1, timeout: -1) < 0)
+            Thread.Yield();   // a signal has ended the wait
         try
         {
+            if (((polled[1] >> 16) & NoReader) != 0)   // the upper half has the events that occurred
+                throw new IOException("The pipe has no reader.");   // the stream of the console would hide that
             if (_isTorn)
                 _output.Write("\n"u8);
             if (audited is not null)
-            {
-                // The lines count from here on. If the write had to wait for room, a kill would lose them.
-                while (OperatingSystem.IsLinux() && Poll([StandardError, Writable], 1, timeout: -1) < 0)
-                    Thread.Yield();   // a signal has ended the wait
                 _audit!.Writing(audited.Value);
-            }
             _output.Write(lines);
             _isTorn = false;
             if (audited is not null)

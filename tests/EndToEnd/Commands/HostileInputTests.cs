@@ -340,6 +340,30 @@ public sealed class HostileInputTests : IDisposable
         });
     }
 
+    /// <summary>The log is a named pipe, whose reader has ended before the server starts.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task A_new_reader_of_its_pipe_learns_how_many_lines_are_missing()
+    {
+        var (cancel, pipe) = (TestContext.Current.CancellationToken, _folder["pipe"]);
+        await Audit($"mkfifo {pipe}; exec 3<> {pipe} 2> {pipe} 3>&-; exec", async (client, _) =>
+        {
+            await WriteOften(client);
+            using var reader = Shell($"exec 3< {pipe}; echo open; exec cat <&3");
+
+            // The first line shows that the pipe has its reader.
+            List<string> lines = [(await reader.StandardOutput.ReadLineAsync(cancel))!];
+            foreach (var path in (string[])["/next", "/last"])
+            {
+                await client.Create(path, [], 0, cancel);
+                while (!lines[^1].Contains($"znode={path} ", StringComparison.Ordinal))
+                    lines.Add((await reader.StandardOutput.ReadLineAsync(cancel))!);
+            }
+            reader.Kill();
+            var (written, dropped) = Count(lines);
+            Assert.Equal(3 + Operations, written + dropped);
+        });
+    }
+
     /// <summary>Starts a server with an audit log, creates /n, and gives the test a client and the standard error of the server.</summary>
     /// <param name="prefix">What the shell reads before the command.</param>
     /// <param name="test">The test.</param>
