@@ -1,4 +1,5 @@
-using System.IO.MemoryMappedFiles;
+using System.Runtime.InteropServices;
+using System.Threading.Channels;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -10,14 +11,18 @@ internal readonly record struct AuditPosition(long Zxid, long Index, long Number
 
 /// <summary>Remembers across restarts how far the audit log has got. A restart applies the journal again, and continues there.</summary>
 /// <remarks>
-/// The file is mapped, so a store needs no system call and survives kill -9. A line counts before it is written, so none is repeated.
+/// A line counts before a queue writes it, so none is repeated. A store waits while the disk stalls, so the kernel thread makes none.
+/// The file is not mapped: a thread that waits for a page would keep the garbage collector, and so all threads, waiting.
 /// </remarks>
 internal sealed class AuditCursor : IDisposable
 {
     private const string Name = "quorate.journal-audited";
     private const int BegunAt = 0, MadeAt = 24, WrittenAt = 32, Bytes = 40;
 
-    private MemoryMappedViewAccessor? _file;
+    private readonly Channel<AuditPosition> _made =
+        Channel.CreateBounded<AuditPosition>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
+    private FileStream? _file;
+    private Task? _storing;
     private (long Zxid, long Index) _applied;
 
     /// <summary>Whether the log calls <see cref="Writing"/> and <see cref="Written"/> itself, because it has a queue.</summary>
@@ -30,24 +35,23 @@ internal sealed class AuditCursor : IDisposable
     /// <exception cref="StartRefusedException">The file cannot be used.</exception>
     public long Open(string folder)
     {
-        var path = Path.Combine(folder, Name);
+        var (path, bytes) = (Path.Combine(folder, Name), new byte[Bytes]);
         try
         {
             if (new FileInfo(path) is not { Exists: true, Length: Bytes })
                 FileSync.WriteText(path, new('\0', Bytes));
-            using var mapped = MemoryMappedFile.CreateFromFile(PrivateFiles.Open(path, FileMode.Open, FileShare.Read), mapName: null,
-                Bytes, MemoryMappedFileAccess.ReadWrite, HandleInheritability.None, leaveOpen: false);
-            _file = mapped.CreateViewAccessor();
+            _file = PrivateFiles.Open(path, FileMode.Open, FileShare.Read);
+            _file.ReadExactly(bytes);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new StartRefusedException($"audit.enable=true needs {path}: {e.Message} Check the device, and the owner of the file.", e);
         }
-        _file.Read(BegunAt, out AuditPosition begun);
-        Last = begun with { Number = _file.ReadInt64(MadeAt) };
-        var unwritten = Last.Number - _file.ReadInt64(WrittenAt);
+        var begun = MemoryMarshal.Read<AuditPosition>(bytes.AsSpan(BegunAt));
+        Last = begun with { Number = Math.Max(begun.Number, BitConverter.ToInt64(bytes, MadeAt)) };
         Written(Last);
-        return unwritten;
+        _storing = Task.Run(StoreMade);
+        return Last.Number - BitConverter.ToInt64(bytes, WrittenAt);
     }
 
     /// <summary>Counts a line, unless the write was applied before and has its line. Returns whether it is new.</summary>
@@ -59,21 +63,45 @@ internal sealed class AuditCursor : IDisposable
         if (zxid != 0 && request.Endpoint.IsEmpty && next.CompareTo((Last.Zxid, Last.Index)) <= 0)
             return false;
         Last = new(next.Zxid, next.Index, Last.Number + 1);
-        _file!.Write(MadeAt, Last.Number);
-        if (!IsQueued)
-        {
-            Writing(Last);
-            Written(Last);
-        }
+        _made.Writer.TryWrite(Last);
         return true;
     }
 
     /// <summary>Records that the log is about to write the lines up to one.</summary>
-    public void Writing(AuditPosition line) => _file!.Write(BegunAt, ref line);
+    public void Writing(AuditPosition line) => Store(BegunAt, line);
 
     /// <summary>Records that the log has written the lines up to one.</summary>
-    public void Written(AuditPosition line) => _file!.Write(WrittenAt, line.Number);
+    public void Written(AuditPosition line) => Store(WrittenAt, line.Number);
 
     /// <summary>Closes the file, unless a queue may still write lines. Then the end of the process closes it.</summary>
-    public void Dispose() => (IsQueued ? null : _file)?.Dispose();
+    public void Dispose()
+    {
+        _made.Writer.TryComplete();
+        _storing?.Wait();
+        (IsQueued ? null : _file)?.Dispose();
+    }
+
+    private async Task StoreMade()
+    {
+        await foreach (var line in _made.Reader.ReadAllAsync())
+        {
+            Store(MadeAt, line.Number);
+            if (IsQueued)
+                continue;
+            Writing(line);
+            Written(line);
+        }
+    }
+
+    private void Store<T>(int offset, T value) where T : struct
+    {
+        try
+        {
+            RandomAccess.Write(_file!.SafeFileHandle, MemoryMarshal.AsBytes(new ReadOnlySpan<T>(in value)), offset);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The log continues on a full or broken disk. After a restart it repeats lines, which is better than to lose them.
+        }
+    }
 }

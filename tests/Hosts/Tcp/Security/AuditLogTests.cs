@@ -94,6 +94,17 @@ public sealed class AuditLogTests : IDisposable
             Audited);
     }
 
+    /// <summary>A store into a mapped file waits while the disk stalls, as during fsfreeze, and with it the whole process.</summary>
+    [Fact]
+    public async Task The_position_of_the_log_is_in_no_mapped_file()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs /proc");
+        await using var server = await Start();
+        using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+        await client.Create("/a", [], 0, Cancel);
+        Assert.DoesNotContain(_folder["data"], await File.ReadAllTextAsync("/proc/self/maps", Cancel), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Without_the_setting_no_request_is_logged()
     {
