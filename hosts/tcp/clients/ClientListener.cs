@@ -17,6 +17,9 @@ internal sealed class ClientListener(
     private const int SendBufferBytes = 256 << 10;
     private const int ReceiveBufferBytes = 128 << 10;
 
+    /// <summary>How long a failed handshake counts for maxClientCnxns. Otherwise one address could take all CPU time with them.</summary>
+    private static readonly TimeSpan FailurePenalty = TimeSpan.FromSeconds(2);
+
     /// <summary>Whether a port with TLS also accepts clients without it.</summary>
     public bool AcceptsPlain { get; init; }
 
@@ -57,6 +60,7 @@ internal sealed class ClientListener(
     /// <summary>Starts the receive loop. It does not wait for the end, since each waiting method takes memory for each client.</summary>
     private async Task Serve(Socket socket, IPEndPoint remote)
     {
+        var penalty = TimeSpan.Zero;
         try
         {
             socket.NoDelay = true;
@@ -68,6 +72,7 @@ internal sealed class ClientListener(
                 _ = new ClientSocket(transport, remote, verifiedIdentities, services) { Ended = Release }.Run();
                 return;
             }
+            penalty = FailurePenalty;
         }
         catch (Exception e) when (Transport.IsEnd(e))
         {
@@ -82,7 +87,7 @@ internal sealed class ClientListener(
         void Release()
         {
             socket.Dispose();
-            limiter.Leave(remote.Address);
+            _ = limiter.Leave(remote.Address, penalty);
             HostMeters.Connections.Add(-1);
         }
     }

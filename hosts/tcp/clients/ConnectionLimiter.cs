@@ -27,14 +27,14 @@ internal sealed class ConnectionLimiter(int perAddressMax, int max)
         }
     }
 
-    /// <summary>Removes a connection from the count.</summary>
-    public void Leave(IPAddress address)
+    /// <summary>Removes a connection from the total at once, and from the count of its address after a delay.</summary>
+    public async Task Leave(IPAddress address, TimeSpan delay = default)
     {
         lock (_gate)
-        {
             _count--;
+        await Task.Delay(delay);
+        lock (_gate)
             if (--_byAddress[address] == 0)
                 _byAddress.Remove(address);
-        }
     }
 }

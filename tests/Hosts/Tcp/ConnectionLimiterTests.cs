@@ -17,7 +17,7 @@ public class ConnectionLimiterTests
         Assert.Null(limiter.Enter(One));
         Assert.Contains("maxClientCnxns", limiter.Enter(One), StringComparison.Ordinal);
         Assert.Null(limiter.Enter(Two));
-        limiter.Leave(One);
+        _ = limiter.Leave(One);
         Assert.Null(limiter.Enter(One));
         Assert.Equal(3, limiter.Count);
     }
@@ -32,7 +32,7 @@ public class ConnectionLimiterTests
                 {
                     if (leaves && open.Remove(address))
                     {
-                        limiter.Leave(address);
+                        _ = limiter.Leave(address);
                         continue;
                     }
                     var fits = open.Count < all && (perAddress == 0 || open.Count(address.Equals) < perAddress);
@@ -50,7 +50,7 @@ public class ConnectionLimiterTests
         Assert.Null(limiter.Enter(One));
         Assert.Null(limiter.Enter(One));
         Assert.Contains("maxCnxns", limiter.Enter(Two), StringComparison.Ordinal);
-        limiter.Leave(One);
+        _ = limiter.Leave(One);
         Assert.Null(limiter.Enter(Two));
     }
 }

@@ -61,6 +61,43 @@ public sealed class TlsFloodTests : IDisposable
         Assert.InRange(await RejectedConnections.Ask(server.Port, Cancel) ?? 0, 1, Handshakes + 1);
     }
 
+    /// <summary>The caller never has two connections at once, but each costs the server a signature.</summary>
+    [Fact]
+    public async Task An_address_that_abandons_one_handshake_after_another_is_refused()
+    {
+        using var own = _certificates.Issue("CN=server");
+        await using var server = await RunningServer.Start(_folder["data"], Cancel, options => options with
+        {
+            Limits = options.Limits with { ConnectionsPerAddress = 5 },
+            SecureClients = new("127.0.0.1", 0, "secureClientPort"),
+            Tls = new() { KeyStore = _folder.Write("server.pem", Certificates.Pem(own)), Clients = ClientCertificates.None },
+        }, _log);
+        var (hello, attempts) = (await Hello(), 0);
+        while (await IsAnswered())
+            Assert.InRange(++attempts, 1, 200);
+        while (!await IsAnswered())
+            await Task.Delay(100, Cancel);
+
+        async Task<bool> IsAnswered()
+        {
+            using var client = new TcpClient();
+            using var answer = new MemoryStream();
+            try
+            {
+                await client.ConnectAsync(IPAddress.Loopback, server.SecurePort, Cancel);
+                var stream = client.GetStream();
+                await stream.WriteAsync(hello, Cancel);
+                client.Client.Shutdown(SocketShutdown.Send);
+                await stream.CopyToAsync(answer, Cancel);
+            }
+            catch (Exception e) when (e is IOException or SocketException or InvalidOperationException)
+            {
+                // The server has reset the connection.
+            }
+            return answer.Length > 0;
+        }
+    }
+
     /// <summary>No time frees the only slot, so the result does not depend on the speed of the machine.</summary>
     [Fact]
     public async Task A_silent_connection_takes_no_slot_and_a_client_waits_for_one()
