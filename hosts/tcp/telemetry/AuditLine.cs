@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 
@@ -14,9 +13,6 @@ internal static class AuditLine
 
     /// <summary>Returns the address and the port of the client, or a dash.</summary>
     public static string ClientOf(in AuditedRequest request) => request.Endpoint.IsEmpty ? "-" : Encoding.UTF8.GetString(request.Endpoint);
-
-    /// <summary>Returns a session or a zxid as servers log it.</summary>
-    public static string Hex(long id) => "0x" + id.ToString("x", CultureInfo.InvariantCulture);
 
     /// <summary>Returns the name of the operation, such as setData.</summary>
     public static string OperationOf(in AuditedRequest request) => JsonNamingPolicy.CamelCase.ConvertName(request.Operation.ToString());

@@ -24,7 +24,7 @@ internal sealed class LoggerTrace(ILogger log, ILogger clientLog, LeaderHistory 
     {
         if (!audit!.TryAdvance(request))
             return;
-        HostLog.Audit(log, AuditLine.Hex(request.Session.Value), AuditLine.Hex(request.Zxid.Value), AuditLine.UserOf(request),
+        HostLog.Audit(log, request.Session.ToString(), request.Zxid.ToString(), AuditLine.UserOf(request),
             AuditLine.ClientOf(request), AuditLine.OperationOf(request), AuditLine.PathOf(request), AuditLine.ResultOf(request));
     }
 

@@ -59,7 +59,7 @@ internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, int hand
                 HostLog.ClientRefused(log, remote, fault);
                 socket.Dispose();
             });
-            return (new TlsTransport(socket, stream), IdentitiesOf(stream.RemoteCertificate));
+            return (new TlsTransport(socket, stream), IdentitiesOf(handshake.Certificate));
         }
         catch (Exception e) when (e is AuthenticationException or AsnContentException || Transport.IsEnd(e))
         {
@@ -97,13 +97,12 @@ internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, int hand
         return problem is AuthenticationException ? "it does not use TLS on a port with TLS" : null;
     }
 
-    private static ReadOnlyMemory<byte> IdentitiesOf(X509Certificate? certificate)
+    private static ReadOnlyMemory<byte> IdentitiesOf(X509Certificate2? certificate)
     {
         if (certificate is null)
             return ReadOnlyMemory<byte>.Empty;
-        using var full = X509CertificateLoader.LoadCertificate(certificate.GetRawCertData());
         var arena = new Arena(256);
-        ClientOrigin.WriteIdentity(arena, "x509"u8, Encoding.UTF8.GetBytes(SubjectName.Text(full.SubjectName)));
+        ClientOrigin.WriteIdentity(arena, "x509"u8, Encoding.UTF8.GetBytes(SubjectName.Text(certificate.SubjectName)));
         return arena.Written.ToArray();
     }
 }
