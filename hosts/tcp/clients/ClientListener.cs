@@ -40,11 +40,7 @@ internal sealed class ClientListener(
 
     private void Admit(Socket socket)
     {
-        if (socket.RemoteEndPoint is not IPEndPoint remote)
-        {
-            socket.Dispose();
-            return;
-        }
+        var remote = (IPEndPoint)socket.RemoteEndPoint!;
         remote = new(remote.Address.IsIPv4MappedToIPv6 ? remote.Address.MapToIPv4() : remote.Address, remote.Port);
         if ((FileDescriptors.Refuse(socket, services.ReservedDescriptors) ?? limiter.Enter(remote.Address)) is { } reason)
         {
