@@ -173,8 +173,29 @@ internal sealed class TlsCertificates
         return Describe((isMember ? has : has & hadWithNew) & ~had)
             ?? (isMember && (hadWithNew & Verify(former._chain) & ~had).HasFlag(X509ChainStatusFlags.UntrustedRoot)
                 ? $"and {TrustKey} change the authority at once, which cuts this member off from those with the former files"
-                : null);
+                : null)
+            ?? (isMember || had.HasFlag(X509ChainStatusFlags.NotTimeValid) ? null : AuthorityFaultAfter(former));
     }
+
+    /// <summary>Describes why a client that trusts only the top of the former chain would refuse this one; otherwise null.</summary>
+    private string? AuthorityFaultAfter(TlsCertificates former)
+    {
+        X509Certificate2[] sent = [_chain[0], .. Own.IntermediateCertificates];
+        var top = former.Own.IntermediateCertificates is [.., var last] ? last : former._chain[0];
+        // A self-signed certificate has no authority that its renewal could keep.
+        if (former._chain[0].Subject == former._chain[0].Issuer || Array.Exists(sent, it => HaveSameIssuer(it, top)))
+            return null;
+        if (former.Own.IntermediateCertificates.Any(it => it.Subject == sent[^1].Issuer))
+            return $"is in a file without the intermediate certificate {sent[^1].Issuer}";
+        return new[] { former, this }.All(it => (it.Verify(former._chain) | it.Verify(_chain)).HasFlag(X509ChainStatusFlags.UntrustedRoot))
+            ? $"has another authority than the former one, which is from {top.Issuer}, and {TrustKey} does not trust both" : null;
+    }
+
+    private static bool HaveSameIssuer(X509Certificate2 one, X509Certificate2 other) => one.Issuer == other.Issuer
+        && (IssuerKeyOf(one) is not { } key || IssuerKeyOf(other) is not { } otherKey || key.Span.SequenceEqual(otherKey.Span));
+
+    private static ReadOnlyMemory<byte>? IssuerKeyOf(X509Certificate2 certificate) =>
+        certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault()?.KeyIdentifier;
 
     private bool IsFor(string host) => Names(_chain[0], host.Replace('*', 'x'));   // any label stands for a wildcard
 

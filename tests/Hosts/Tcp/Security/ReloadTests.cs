@@ -166,6 +166,60 @@ public sealed class ReloadTests : IDisposable
             : Certificates.Pem(_authority.Issue("CN=server", hosts.Split(' ')[0], [.. hosts.Split(' ').Skip(1)]));
     }
 
+    /// <summary>The trust store has the authority of the clients. The server's certificate is from another one, below a root.</summary>
+    [Theory]
+    [InlineData("same", null), InlineData("sibling", null), InlineData("both trusted", null)]
+    [InlineData("other", "has another authority"), InlineData("clients", "has another authority")]
+    [InlineData("both files", "has another authority"), InlineData("former intermediate", "has another authority")]
+    [InlineData("self-signed", "has another authority"), InlineData("no intermediate", "without the intermediate certificate CN=issuing")]
+    public void A_certificate_for_clients_must_keep_the_authority_of_the_former_one(string next, string? fault)
+    {
+        using Certificates root = new("CN=root"), issuing = new("CN=issuing", root), sibling = new("CN=sibling", root);
+        using var other = new Certificates("CN=other");
+        var options = new TlsOptions
+        {
+            KeyStore = _folder.Write("key", Leaf(issuing) + Pem(issuing)),
+            TrustStore = _folder.Write("trust", Pem(_authority)),
+        };
+        var certificates = TlsCertificates.Read(options, "ssl.");
+        using var files = new FileReloader([certificates], _log);
+        _folder.Write("trust", next switch { "both trusted" => Pem(root) + Pem(other), "both files" => Pem(other), _ => Pem(_authority) });
+        _folder.Write("key", next switch
+        {
+            "same" => Leaf(issuing) + Pem(issuing) + Pem(root),
+            "sibling" => Leaf(sibling) + Pem(sibling),
+            "clients" => Leaf(_authority),
+            "former intermediate" => Leaf(other) + Pem(issuing),
+            "self-signed" => Certificates.SelfSignedPem(days: 365),
+            "no intermediate" => Leaf(issuing),
+            _ => Leaf(other),
+        });
+        files.Reload();
+        if (fault is null)
+            Assert.Null(certificates.Problem);
+        else
+            Assert.Contains(fault, certificates.Problem, StringComparison.Ordinal);
+
+        static string Leaf(Certificates authority) => Certificates.Pem(authority.Issue("CN=server"));
+
+        static string Pem(Certificates authority) => authority.Authority.ExportCertificatePem() + "\n";
+    }
+
+    [Fact]
+    public void An_authority_with_the_name_of_the_former_one_and_another_key_is_another_one()
+    {
+        using var namesake = new Certificates();
+        _authority.Extensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier(RandomNumberGenerator.GetBytes(20)));
+        namesake.Extensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier(RandomNumberGenerator.GetBytes(20)));
+        var file = _folder.Write("key", Certificates.Pem(_authority.Issue("CN=server")));
+        var certificates = TlsCertificates.Read(new() { KeyStore = file }, "ssl.");
+        _folder.Write("key", Certificates.Pem(_authority.Issue("CN=server")));
+        Assert.True(certificates.Reload());
+        _folder.Write("key", Certificates.Pem(namesake.Issue("CN=server")));
+        var refusal = Assert.Throws<StartRefusedException>(() => certificates.Reload());
+        Assert.Contains("has another authority", refusal.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_trust_store_whose_last_authority_expires_is_reported()
     {
