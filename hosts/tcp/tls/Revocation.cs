@@ -34,12 +34,22 @@ internal static class Revocation
     })
     { Timeout = TimeSpan.FromSeconds(30), MaxResponseContentBufferSize = 32 << 20 };
 
+    /// <summary>Checks the first <paramref name="issued"/> certificates of a chain, and describes a fault as of the first one.</summary>
+    public static async Task<string?> FindFault(
+        X509Certificate2[] chain, int issued, TimeSpan ageMax, bool isDoubtEnough, CancellationToken cancel)
+    {
+        for (var i = 0; i < issued; i++)
+            if (await Check(chain[i], chain[i + 1], ageMax, cancel) is var (fault, isRevoked) && (isRevoked || isDoubtEnough))
+                return i == 0 ? fault : $"is from {chain[i].Subject}, which {fault}";
+        return null;
+    }
+
     /// <summary>Describes why a certificate is refused, as the end of a sentence; null if it is good.</summary>
     /// <param name="certificate">A certificate that is trusted otherwise. Strangers must not choose what the server downloads.</param>
     /// <param name="issuer">The certificate of its authority.</param>
     /// <param name="ageMax">The age from which the authority is asked again.</param>
     /// <param name="cancel">Ends the wait; the downloads continue.</param>
-    public static async Task<(string Fault, bool IsRevoked)?> Check(
+    private static async Task<(string Fault, bool IsRevoked)?> Check(
         X509Certificate2 certificate, X509Certificate2 issuer, TimeSpan ageMax, CancellationToken cancel)
     {
         if (Answers.Count > AnswersMax)

@@ -16,7 +16,7 @@ internal sealed class TlsCertificates
     private const string ServerUsage = "1.3.6.1.5.5.7.3.1", ClientUsage = "1.3.6.1.5.5.7.3.2";
     private const string Guide = "hosts/docs/operating/security.md, Replace certificates and secrets";
 
-    private static readonly TimeSpan WarnBefore = TimeSpan.FromDays(30);
+    private static readonly TimeSpan WarnBefore = TimeSpan.FromDays(30), RevocationPatience = TimeSpan.FromSeconds(2);
 
     private readonly X509Certificate2[] _chain;
     private readonly X509Certificate2 _firstToExpire;
@@ -79,7 +79,9 @@ internal sealed class TlsCertificates
         $"{prefix}keyStore.location={options.KeyStore}",
         [options.KeyStore, options.KeyStorePasswordFile, options.TrustStore, options.TrustStorePasswordFile],
         options.WatchesFiles, () => new(options, prefix),
-        (former, next) => next.FaultAfter(former, memberHosts is not null, memberHosts?.Invoke() ?? former.HostsFor(next)) is { } fault
+        (former, next) => (next.FaultAfter(former, memberHosts is not null, memberHosts?.Invoke() ?? former.HostsFor(next))
+            ?? (memberHosts is not null && options.CheckRevocation && next.FindRevoked() is { } revoked && former.FindRevoked() is null
+                ? revoked : null)) is { } fault
             ? $"The certificate {next._chain[0].Subject} {fault}. Correct the files: {Guide}. A restart would use them as they are."
             : null);
 
@@ -189,6 +191,15 @@ internal sealed class TlsCertificates
             return $"is in a file without the intermediate certificate {sent[^1].Issuer}";
         return new[] { former, this }.All(it => (it.Verify(former._chain) | it.Verify(_chain)).HasFlag(X509ChainStatusFlags.UntrustedRoot))
             ? $"has another authority than the former one, which is from {top.Issuer}, and {TrustKey} does not trust both" : null;
+    }
+
+    /// <summary>Describes why members that check revocations would refuse this certificate; null if they would not.</summary>
+    private string? FindRevoked()
+    {
+        using var chain = Build(_chain, []);
+        using var late = new CancellationTokenSource(RevocationPatience);   // the download continues, and the next look has its answer
+        return Revocation.FindFault([.. chain.ChainElements.Select(static it => it.Certificate)], TrustAnchors.Verify(chain).Length - 1,
+            RevocationPatience, isDoubtEnough: true, late.Token).GetAwaiter().GetResult();
     }
 
     private static bool HaveSameIssuer(X509Certificate2 one, X509Certificate2 other) => one.Issuer == other.Issuer

@@ -101,13 +101,8 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
         return Refusal is null;
     }
 
-    private async Task<string?> FindRevoked(TimeSpan ageMax, bool isDoubtEnough, CancellationToken cancel)
-    {
-        for (var i = 0; options.CheckRevocation && i < _issued; i++)
-            if (await Revocation.Check(_chain[i], _chain[i + 1], ageMax, cancel) is var (fault, isRevoked) && (isRevoked || isDoubtEnough))
-                return About(i == 0 ? fault : $"is from {_chain[i].Subject}, which {fault}");
-        return null;
-    }
+    private async Task<string?> FindRevoked(TimeSpan ageMax, bool isDoubtEnough, CancellationToken cancel) =>
+        options.CheckRevocation ? About(await Revocation.FindFault(_chain, _issued, ageMax, isDoubtEnough, cancel)) : null;
 
     /// <summary>Cuts the subject, since a stranger chooses its length.</summary>
     private string? About(string? fault) => fault is null ? null

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
 
@@ -83,6 +84,35 @@ public sealed class RevocationTests : IAsyncDisposable
             Assert.False(await _port.Serves(TlsPort.As(certificate)));
             await _port.Log.Has($"{certificate.Subject} may be revoked: {reason}", Cancel);
         }
+    }
+
+    [Fact]
+    public async Task A_member_keeps_its_certificate_while_others_would_refuse_the_new_one()
+    {
+        var revoked = Listed("CN=revoked");
+        var list = List(_port.Authority, revoked);
+        _ = Answer(request => Task.FromResult(request.RawUrl == "/list" ? list : new byte[1]));
+        _port.Trust(_port.Authority.Authority);
+        var first = Listed("CN=first");
+        var file = _port.Folder.Write("member.pem", Certificates.Pem(first));
+        var member = new PeerTls(new() { KeyStore = file, TrustStore = _port.Folder["trust.pem"], CheckRevocation = true }, true);
+        using var files = new FileReloader([member.Certificates], _port.Log);
+        // On a busy machine, the first download takes longer than a reload waits.
+        Assert.Null(await Revocation.FindFault([first, _port.Authority.Authority], 1, TimeSpan.Zero, isDoubtEnough: true, Cancel));
+        foreach (var (certificate, reason) in new[]
+        {
+            (revoked, "CN=revoked has been revoked"),
+            (_port.Authority.Issue("CN=bare"), "CN=bare may be revoked: it names no revocation list"),
+            (Listed("CN=lost", "lost"), "CN=lost may be revoked"),
+        })
+        {
+            _port.Folder.Write("member.pem", Certificates.Pem(certificate));
+            files.Reload();
+            Assert.Contains(reason, member.Certificates.Problem, StringComparison.Ordinal);
+        }
+        _port.Folder.Write("member.pem", Certificates.Pem(Listed("CN=good")));
+        files.Reload();
+        Assert.Null(member.Certificates.Problem);
     }
 
     [Fact]
