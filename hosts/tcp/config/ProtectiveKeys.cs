@@ -55,10 +55,12 @@ internal static class ProtectiveKeys
     /// <summary>Whether the value, given to a key that has an effect, would protect more than the default does.</summary>
     public static bool Tightens(string key, ConfigValue value) =>
         key is "DigestAuthenticationProvider.enabled" or "admin.enableServer" or "datadir.autocreate" ? Is(value, "false")
+        : key.StartsWith(ZooConfig.ProviderKey, StringComparison.Ordinal)
+            ? !value.Value.StartsWith(ZooConfig.OwnProviders, StringComparison.Ordinal)
         : !Is(value, "false") && key.Split('.')[^1] is var last
         && (key.EndsWith("trustStore.location", StringComparison.Ordinal) || key is "enforce.auth.enabled" or "audit.enable"
             || last is "closed" or "sslQuorum" or "ciphersuites" or "enabledProtocols" or "crl" or "ocsp" or "secureClientPort"
-                or "clientHostnameVerification" or "sessionRequireClientSASLAuth" or "protocol" or "ensembleAuthName"
+                or "clientHostnameVerification" or "sessionRequireClientSASLAuth" or "protocol" or "ensembleAuthName" or "digestAlg"
                 or "clientPortAddress" or "secureClientPortAddress" or "peerSecret" or "peerSecretFile" or "forceHttps" or "enforceQuota");
 
     /// <summary>Checks the values of the keys that have no effect.</summary>

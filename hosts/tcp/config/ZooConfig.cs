@@ -33,8 +33,8 @@ public sealed class ZooConfig
     private static readonly string[] CommandVariables =
         ["QUORATE_SERVER", "QUORATE_AUTH", "QUORATE_LOG_FORMAT", "QUORATE_LOG_LEVEL", "QUORATE_FENCING_TOKEN", "QUORATE_LEASE"];
 
-    private const string DynamicFileKey = "dynamicConfigFile";
-    private const string SuperUserKey = "superUser", ProviderKey = "authProvider", OwnProviders = "org.apache.zookeeper.server.auth.";
+    private const string DynamicFileKey = "dynamicConfigFile", SuperUserKey = "superUser";
+    internal const string ProviderKey = "authProvider", OwnProviders = "org.apache.zookeeper.server.auth.";
     private const string OtlpKey = "quorate.otlpEndpoint";
 
     /// <summary>The variable with which programs are usually told where to send their metrics.</summary>
@@ -168,8 +168,7 @@ public sealed class ZooConfig
             ("ZOOKEEPER_GROUPS", _) => Numbered("group", text),
             ("ZOOKEEPER_WEIGHTS", _) => Numbered("weight", text),
             _ => text is not "" && KeyLike(name) is { } like
-                && (ProtectiveKeys.Names.Contains(like) || ProtectiveKeys.Tightens(like, new(like, text, name))
-                    || (like.StartsWith(ProviderKey, StringComparison.Ordinal) && !text.StartsWith(OwnProviders, StringComparison.Ordinal)))
+                && (ProtectiveKeys.Names.Contains(like) || ProtectiveKeys.Tightens(like, new(like, text, name)))
                 ? $"{like}={text}" : "",
         };
         foreach (var word in settings.Split(' ', '\n'))
@@ -204,7 +203,8 @@ public sealed class ZooConfig
     {
         var bare = Bare(name);
         var number = bare[bare.AsSpan().TrimEnd("0123456789").Length..];
-        return ConfigKeys.Honoured.Select(static it => it.Name).Concat(ProtectiveKeys.Names).Concat(NumberedKeys.Select(it => it + number))
+        return ConfigKeys.Honoured.Select(static it => it.Name).Concat(ProtectiveKeys.Names)
+            .Concat(NumberedKeys.Where(_ => number is not "").Select(it => it + number))
             .Append($"{ProviderKey}.{name.Split('_', '.')[^1].ToLowerInvariant()}")
             .FirstOrDefault(key => Bare(key) == bare || Bare(JvmOptions.Prefix + key) == bare || Bare(key) == Bare(OwnPrefix) + bare);
     }
@@ -227,12 +227,12 @@ public sealed class ZooConfig
     {
         // ZooKeeper has keys with enable, and keys with enabled.
         var meant = KeyLike(value.Key) ?? KeyLike(value.Key is [.. var stem, 'd' or 'D'] ? stem : value.Key + "d");
-        if (meant is not null && ProtectiveKeys.Tightens(meant, value) && !_values.Exists(other => other.Key == meant))
+        var unset = _values.Exists(other => other.Key == meant) ? null : meant;
+        if (unset is not null && ProtectiveKeys.Tightens(unset, value))
             throw value.Refused($"the key is spelled {meant}. Correct it, or the server would run without this protection");
-        if (meant is not null && meant != value.Key && !_values.Exists(other => other.Key == meant)
-            && (meant == DynamicFileKey || (meant != ServerLine.Prefix && meant.StartsWith(ServerLine.Prefix, StringComparison.Ordinal))))
+        if (unset != value.Key && (unset == DynamicFileKey || unset?.StartsWith(ServerLine.Prefix, StringComparison.Ordinal) == true))
             throw value.Refused($"the key is spelled {meant}. Correct it, or the server would count another quorum");
-        _ignored.Add(meant is not null && ProtectiveKeys.Names.Contains(meant) ? value with { Key = meant } : value);
+        _ignored.Add(value with { Key = unset ?? value.Key });
         if ((IgnoredKeys.Reason(value.Key) ?? (meant == value.Key ? "Quorate has no such setting" : null)) is { } reason)
             _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: {reason}.");
         else
