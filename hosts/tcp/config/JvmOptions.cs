@@ -13,7 +13,7 @@ internal static partial class JvmOptions
     public static readonly string[] OfJava = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
 
     /// <summary>These, and the variables of the scripts of ZooKeeper, Debian and Kafka.</summary>
-    public static readonly string[] Variables = [.. OfJava, "SERVER_JVMFLAGS", "JVMFLAGS", "JAVA_OPTS", "KAFKA_OPTS"];
+    public static readonly string[] Variables = [.. OfJava, "SERVER_JVMFLAGS", "JVMFLAGS", "JAVA_OPTS", "KAFKA_OPTS", "EXTRA_ARGS"];
 
     private static readonly string[] Files = ["java.env", "zookeeper-env.sh", "environment"];
 
@@ -47,7 +47,7 @@ internal static partial class JvmOptions
         + "autopurge)")]
     public static partial Regex Harmless();
 
-    [GeneratedRegex("""-D([\w.-]+)=["']?([^\s"']*)""")]
+    [GeneratedRegex("""-D["']?([\w.-]+)=["']?([^\s"']*)""")]
     private static partial Regex Property();
 
     /// <summary>Comments, and the options of zkCli.sh.</summary>

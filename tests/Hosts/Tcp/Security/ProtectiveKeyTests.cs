@@ -116,6 +116,7 @@ public sealed class ProtectiveKeyTests : IDisposable
 
     [Theory]
     [InlineData("QUORATE_WEIGHT_2", "0")]
+    [InlineData("EXTRA_ARGS", "-Djava.security.auth.login.config=/jaas"), InlineData("JVMFLAGS", "-D\"zookeeper.audit.enable=true\"")]
     [InlineData("QUORATE_QUORUM_AUTH_SERVER_REQUIRE_SASL", "true")]
     public void Environment_variables_are_checked_too(string name, string value) =>
         Assert.Throws<StartRefusedException>(() => Config(Three).AddEnvironment(new Hashtable { [name] = value }).Build());
