@@ -361,7 +361,7 @@ internal static class ConfigKeys
             ? value.List() : throw value.Refused("a list of digest, x509, ip, sasl");
 
     private static SslProtocols Protocols(ConfigValue value) =>
-        value.List().DefaultIfEmpty().Aggregate(SslProtocols.None, (all, name) => all | name switch
+        value.List().Except(["TLSv1", "TLSv1.1"]).DefaultIfEmpty().Aggregate(SslProtocols.None, (all, name) => all | name switch
         {
             "TLSv1.2" => SslProtocols.Tls12,
             "TLSv1.3" => SslProtocols.Tls13,
