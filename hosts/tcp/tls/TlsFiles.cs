@@ -126,7 +126,7 @@ internal static partial class TlsFiles
         }
     }
 
-    /// <summary>As lenient as ZooKeeper: a block need not begin on a new line.</summary>
-    [GeneratedRegex("-BEGIN ([A-Z0-9 ]+)-+(.*?)-+END ", RegexOptions.Singleline)]
+    /// <summary>As lenient as ZooKeeper: a block need not begin on a new line, and one that is commented out is no block.</summary>
+    [GeneratedRegex("-BEGIN ([A-Z0-9 ]+)-+([^#]*?)-+END ")]
     private static partial Regex PemBlock();
 }

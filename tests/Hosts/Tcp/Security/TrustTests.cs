@@ -71,6 +71,17 @@ public sealed class TrustTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task An_authority_that_is_commented_out_is_not_trusted_and_the_others_are()
+    {
+        using var former = new Certificates("CN=former");
+        var comment = "# " + former.Authority.ExportCertificatePem().ReplaceLineEndings("\n# ");
+        _port.Folder.Write("trust.pem", $"{comment}\n{_port.Authority.Authority.ExportCertificatePem()}");
+        await _port.Start();
+        Assert.True(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=client"))));
+        Assert.False(await _port.Serves(TlsPort.As(former.Issue("CN=client"))));
+    }
+
+    [Fact]
     public async Task Only_the_listed_cipher_suites_are_used()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "the policy of the system chooses the suites");
