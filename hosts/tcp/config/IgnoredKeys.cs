@@ -13,7 +13,7 @@ internal static class IgnoredKeys
     private const string Throttle = "under overload the server stops reading from clients";
     private const string Cache = "replies come from memory, without a cache";
 
-    /// <summary>Names, or prefixes that end in *, with their reasons.</summary>
+    /// <summary>Names, in which * stands for any text, with their reasons.</summary>
     private static readonly (string Pattern, string Reason)[] All =
     [
         ("initLimit", TimeoutKeys),
@@ -29,8 +29,7 @@ internal static class IgnoredKeys
         ("leaderServes", "every member serves clients"),
         ("quorum.*", Proof),
         ("ssl.quorum.clientAuth", "members always show each other certificates"),
-        ("ssl.quorum.keyStore.type", "the format of a file is detected from its content"),
-        ("ssl.quorum.trustStore.type", "the format of a file is detected from its content"),
+        ("ssl.*Store.type", "the format of a file is detected from its content"),
         ("ssl.quorum.clientHostnameVerification", "ssl.quorum.hostnameVerification applies to both sides"),
         ("ssl.quorum.*", Jvm),
         ("learner.*", Learner),
@@ -45,8 +44,7 @@ internal static class IgnoredKeys
         ("fips-mode", "the configuration of the system's OpenSSL decides that"),
         ("enableEagerACLCheck", "every member checks access control lists when a write is applied"),
         ("autopurge.purgeInterval", "old snapshots and journal segments are deleted after every new snapshot"),
-        ("localSessionsEnabled", "all sessions are global: they are known to every member and survive a restart"),
-        ("localSessionsUpgradingEnabled", "all sessions are global: they are known to every member and survive a restart"),
+        ("localSessions*Enabled", "all sessions are global: they are known to every member and survive a restart"),
         ("emulate353TTLNodes", "it concerns data of ZooKeeper 3.5.3"),
         ("TTLFormat", "it concerns data of ZooKeeper 3.5.3"),
         ("admin.snapshot.enabled", "quorate snapshot makes backups"),
@@ -67,11 +65,9 @@ internal static class IgnoredKeys
         ("serializeLastProcessedZxid.enabled", "snapshots have another format"),
         ("preAllocSizeFactor", "segments have the size of preAllocSize"),
         ("txnLogSizeLimitInKb", "segments have the size of preAllocSize"),
-        ("request_throttle_*", Throttle),
+        ("request_throttle*", Throttle),
         ("requestThrottle*", Throttle),
-        ("request_throttler.*", Throttle),
-        ("throttled_op_wait_time", Throttle),
-        ("throttledOpWaitTime", Throttle),
+        ("throttled*", Throttle),
         ("connectionMaxTokens", Throttle),
         ("connectionToken*", Throttle),
         ("connectionFreeze*", Throttle),
@@ -97,8 +93,6 @@ internal static class IgnoredKeys
         ("bitHashCacheSize", "a single watch table holds all kinds of watches"),
         ("ssl.context.supplier.class", Jvm),
         ("ssl.handshakeDetectionTimeoutMillis", Jvm),
-        ("ssl.keyStore.type", "the format of a file is detected from its content"),
-        ("ssl.trustStore.type", "the format of a file is detected from its content"),
         ("ssl.authProvider", "x509 identities come with secureClientPort"),
         ("com.sun.net.ssl.checkRevocation", "ssl.crl and ssl.quorum.crl replace it"),
         ("javax.net.ssl.trustStore", "ssl.trustStore.location and ssl.quorum.trustStore.location replace it"),
