@@ -18,6 +18,8 @@ internal static class ProtectiveKeys
         ["quorum.auth.learnerRequireSasl"] = MemberSasl,
         ["oraclePath"] = static (_, _, options) =>
             options.Peers is null ? null : "only a majority decides here. Remove the key, and add a third participant",
+        ["db.autocreate"] = static (value, _, _) => Is(value, "false")
+            ? "members that are all empty begin a new ensemble here. Remove the key; datadir.autocreate=false requires the folders" : null,
         ["ssl.context.supplier.class"] = static (_, _, options) => options.Tls is null ? null : Supplier("ssl"),
         ["ssl.quorum.context.supplier.class"] = static (_, _, options) => options.Peers?.Tls is null ? null : Supplier("ssl.quorum"),
         ["ssl.authProvider"] = static (value, _, options) =>

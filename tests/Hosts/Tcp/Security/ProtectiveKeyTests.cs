@@ -26,6 +26,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(Three + "Weight.1=1\nweight.1=0", "the quorum would change")]
     [InlineData("AuthProvider.1=com.example.Ldap", "spelled authProvider.1")]
     [InlineData("digestAuthenticationProvider.digestAlg=SHA256", "spelled DigestAuthenticationProvider.digestAlg")]
+    [InlineData(Three + "db.autocreate=false", "members that are all empty begin a new ensemble")]
     [InlineData(Three + "oraclePath=/o", "add a third participant")]
     [InlineData(Three + "quorum.auth.serverRequireSasl=true", "quorate.peerSecretFile")]
     [InlineData(MemberTls + "portUnification=true\nquorum.auth.learnerRequireSasl=true", "quorate.peerSecretFile")]
