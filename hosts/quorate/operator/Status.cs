@@ -16,10 +16,12 @@ internal static class Status
         Shows the members of an ensemble, and what is wrong. Run it on the machine of any member.
 
         Exit code 0: every member has answered, and is well. 1: something is wrong; the output says what to do. 2: no server answered.
-        """, [],
-        static async (member, _, output, cancel) =>
+        """,
+        [ValueOption.Of<string[]>("--changing", "KEY", "A key that you change in a rolling restart. A difference in it is no problem.")],
+        static async (member, parsed, output, cancel) =>
         {
-            var status = await member.Status(cancel);
+            var (status, keys) = (await member.Status(cancel), parsed.GetValue<string[]>("--changing") ?? []);
+            status = status with { Problems = [.. status.Problems.Where(problem => !SharedSettings.IsDifferenceIn(problem, keys))] };
             if (output.IsJson)
                 output.Line(JsonSerializer.Serialize(status, ControlJson.Default.ServerStatus));
             else

@@ -9,6 +9,7 @@ internal static class SharedSettings
     /// <summary>Begins a value that is a hash of secrets or of the content of a file. No message shows it.</summary>
     private const char Hashed = '#';
 
+    private const string Differ = "The members differ in ";
     private const string AuthorityKey = "the authority of their certificates (ssl.quorum.keyStore.location)";
 
     /// <summary>Returns the values of a server by their keys. A server without TLS or SASL has no keys for their details.</summary>
@@ -25,7 +26,7 @@ internal static class SharedSettings
             ["clientPort"] = options.Clients is null ? "closed" : "open",
             ["secureClientPort"] = options.SecureClients is null ? "closed" : "open",
             ["java.security.auth.login.config"] = null,
-            ["enforce.auth.schemes, enforce.auth.enabled or sessionRequireClientSASLAuth"] = List(own.RequiredSchemes),
+            ["enforce.auth.schemes, enforce.auth.enabled, sessionRequireClientSASLAuth or quorate.closed"] = List(own.RequiredSchemes),
             ["4lw.commands.whitelist"] = List(own.FourLetterWordsAllowed.Except(["isro"])),
             ["audit.enable"] = options.AuditsRequests,
             ["skipACL"] = own.SkipAcl ? "yes" : "no",
@@ -81,9 +82,13 @@ internal static class SharedSettings
         // As in ZooKeeper's guide, each member may have a certificate of its own in the trust store.
         where values.Length < key.Count()
             || key.Any(static it => it.Value?.StartsWith(TlsCertificates.Pinned, StringComparison.Ordinal) != true)
-        select $"The members differ in {key.Key}: {string.Join("; ", values)}. That can admit strangers at one of them, or cut one off "
+        select $"{Differ}{key.Key}: {string.Join("; ", values)}. That can admit strangers at one of them, or cut one off "
             + "at the next restart or change. Make it the same on all members. A member reads a changed file itself, and a changed key "
-            + "at a restart.";
+            + "at a restart. While you restart one after the other for that: quorate status --changing KEY";
+
+    /// <summary>Whether a problem is that the members differ in one of some keys.</summary>
+    public static bool IsDifferenceIn(string problem, string[] keys) => problem.StartsWith(Differ, StringComparison.Ordinal)
+        && problem[Differ.Length..].Split(':')[0].Replace(',', ' ').Split(' ').Any(word => word.Length > 0 && keys.Contains(word));
 
     private static string Describe(IGrouping<string, int> same, int index) =>
         (same.Key is [Hashed, ..] ? $"variant {index + 1}" : same.Key is null or "" ? "none" : same.Key)

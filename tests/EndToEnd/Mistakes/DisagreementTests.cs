@@ -29,6 +29,26 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_rolling_change_passes_the_gate_only_for_the_named_keys()
+    {
+        await _operator.StartThree();
+        await Passes();
+        _operator[1].Settings["quorate.closed"] = "true";
+        await _operator[1].Start();
+        await Passes("--changing", "quorate.closed");
+        Assert.Equal(1, await Gate("--changing", "closed", "--changing", ""));
+
+        (_operator[3].Settings["quorate.closed"], _operator[3].Settings["skipACL"]) = ("true", "yes");
+        await _operator[3].Start();
+        await Passes("--changing", "quorate.closed", "--changing", "skipACL");
+        Assert.Equal(1, await Gate("--changing", "quorate.closed"));
+
+        async Task<int> Gate(params string[] options) => (await LiteralOperator.Run(_operator[2], ["status", .. options])).Code;
+
+        Task Passes(params string[] options) => _operator.Until(async () => await Gate(options) == 0);
+    }
+
+    [Fact]
     public async Task One_member_has_neither_TLS_nor_SASL_for_clients()
     {
         foreach (var machine in Three.Take(2))
