@@ -28,7 +28,7 @@ internal static class Snapshot
             acknowledged. Use it only if you have no running ensemble, for example after the loss of a majority.
 
             To use the backup, run quorate restore. Exit code 0: done. 1: refused, nothing was written. 2: the file could not be written.
-            """) { folder, dir, to, logs, wait, force };
+            """) { folder, dir, to, logs, wait, force, MemberFolder.RefusedServer() };
         command.SetAction((parsed, cancel) => Run(
             MemberFolder.Either(parsed.GetValue(dir), parsed.GetValue(folder)), parsed.GetValue(logs), parsed.GetRequiredValue(to),
             TimeSpan.FromSeconds(parsed.GetValue(wait)), parsed.GetValue(force), cancel));

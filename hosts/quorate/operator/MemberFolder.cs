@@ -15,6 +15,13 @@ internal static class MemberFolder
     public static Option<string?> Option() =>
         new("--dir") { Description = $"The data folder of the server, or its zoo.cfg. {DefaultHelp}", HelpName = "PATH" };
 
+    /// <summary>Creates the option --server, which the commands for znodes have, only to say what to do instead.</summary>
+    public static Option<string?> RefusedServer() => new("--server", "-s")
+    {
+        Hidden = true,
+        Validators = { static result => result.AddError("This command takes no --server. Run it on the machine of a member: --dir PATH.") },
+    };
+
     /// <summary>Returns the place that the option or the argument names.</summary>
     /// <exception cref="StartRefusedException">They name two.</exception>
     public static string? Either(string? option, string? argument) => option is null || argument is null || option == argument

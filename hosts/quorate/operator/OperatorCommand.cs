@@ -24,7 +24,7 @@ internal static class OperatorCommand
         string name, string description, IReadOnlyList<Symbol> symbols,
         Func<RunningMember, ParseResult, DataOutput, CancellationToken, Task<int>> run)
     {
-        var command = new Command(name, description);
+        var command = new Command(name, description) { MemberFolder.RefusedServer() };
         var folder = MemberFolder.Option();
         var config = new Argument<string?>("PATH") { Description = "The same as --dir.", Arity = ArgumentArity.ZeroOrOne };
         var json = new Option<bool>("--json") { Description = "Print JSON." };

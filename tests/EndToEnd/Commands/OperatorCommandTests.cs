@@ -167,6 +167,15 @@ public sealed class OperatorCommandTests
         Assert.StartsWith($"quorate: No server runs on {folder.Path}. ", errors, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("status --server host1:2181"), InlineData("members list -s host1"), InlineData("snapshot --to x --server=host1")]
+    public async Task A_server_that_is_named_by_its_address_gets_advice(string line)
+    {
+        var (code, _, errors) = await QuorateProcess.Run(Cancel, line.Split(' '));
+        Assert.Equal(1, code);
+        Assert.Contains("Run it on the machine of a member", errors, StringComparison.Ordinal);
+    }
+
     private static async Task<(int Code, string Output)> Run(ServerProcess member, params string[] arguments)
     {
         var (code, output, errors) = await QuorateProcess.Run(Cancel, [.. arguments, "--dir", member.Data]);
