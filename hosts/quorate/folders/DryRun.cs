@@ -57,7 +57,7 @@ internal static class DryRun
     }
 
     /// <summary>Reads the certificates and secrets, as a server does at its start.</summary>
-    private static void ReadSecurityFiles(ServerOptions options)
+    public static void ReadSecurityFiles(ServerOptions options)
     {
         _ = options.Tls is null ? null : new TlsAcceptor(options.Tls, options.Settings.HandshakeTimeout, 1, NullLogger.Instance);
         _ = options.Sasl is null ? null : SaslAccounts.Read(options.Sasl);

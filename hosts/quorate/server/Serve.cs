@@ -119,7 +119,22 @@ internal static class Serve
         config.AddSection(section).AddEnvironment(variables);
         foreach (var (key, value, option) in given)
             config.AddOption(key, value, option);
-        return config.Build();
+        // A pipe can be read only once.
+        return config.Build() with { FindRefusal = file is not null && FileStatus.Of(file) is { IsRegular: true } ? FindRefusal : null };
+
+        string? FindRefusal()
+        {
+            try
+            {
+                // Reading a JAAS file would replace the Kerberos keys of this process.
+                DryRun.ReadSecurityFiles(Configure(file, given, ignoresJvm) with { Sasl = null });
+                return null;
+            }
+            catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)
+            {
+                return e is StartRefusedException ? $"A restart of this server would fail. Correct this first: {e.Message}" : null;
+            }
+        }
     }
 
     private static IConfigurationSection ReadSettings(string path)

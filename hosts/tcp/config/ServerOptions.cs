@@ -21,6 +21,9 @@ public sealed record ServerOptions
     /// <summary>The zoo.cfg from which the options were read, for error messages; null if there was none.</summary>
     internal string? ConfigFile { get; init; }
 
+    /// <summary>Reads the configuration again, and returns why a restart would refuse it, or null. It may block.</summary>
+    internal Func<string?>? FindRefusal { get; init; }
+
     /// <summary>The address for clients without encryption; null for none.</summary>
     public ListenAddress? Clients { get; init; } = new("127.0.0.1", 2181, "clientPort");
 

@@ -176,6 +176,24 @@ public sealed class OperatorCommandTests
         Assert.Contains("Run it on the machine of a member", errors, StringComparison.Ordinal);
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task The_status_says_that_a_restart_would_refuse_the_configuration()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(new Dictionary<string, string>());
+        await server.Start(cancel);
+        var usable = await File.ReadAllTextAsync(server.Config, cancel);
+        foreach (var line in (string[])["tickTime=soon", "quorate.digestFile=missing"])
+        {
+            await File.WriteAllTextAsync(server.Config, usable + line, cancel);
+            var (code, output) = await Run(server, "status");
+            Assert.Equal(1, code);
+            Assert.Contains("A restart of this server would fail", output, StringComparison.Ordinal);
+        }
+        await File.WriteAllTextAsync(server.Config, usable + "tickTime=1000", cancel);
+        Assert.Equal(0, (await Run(server, "status")).Code);
+    }
+
     private static async Task<(int Code, string Output)> Run(ServerProcess member, params string[] arguments)
     {
         var (code, output, errors) = await QuorateProcess.Run(Cancel, [.. arguments, "--dir", member.Data]);
