@@ -18,6 +18,9 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <summary>Whether the port comes from the ensemble's member list and not from the configuration.</summary>
     internal bool IsListed { get; init; }
 
+    /// <summary>The host that clientPortAddress names; null for none. The member list cannot open the port beyond it.</summary>
+    internal string? Restriction { get; init; }
+
     /// <summary>Whether a failure of <see cref="Bind(int)"/> may pass: the host is a name that does not lead to this machine yet.</summary>
     internal bool MayResolveLater(StartRefusedException failure) =>
         Host is not null && !IPAddress.TryParse(Host, out _) && failure.InnerException is SocketException
@@ -39,6 +42,9 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     {
         // A name can also have addresses of other machines, or a former one.
         var addresses = Resolve();
+        if (Restriction is { } only && only != Host && (this with { Host = only }).Resolve() is var allowed
+            && (addresses = Array.FindAll(addresses, it => IPAddress.IsLoopback(it) || allowed.Contains(it))) is [])
+            throw new StartRefusedException($"clientPortAddress={only} forbids {Host}. {AnotherHost}, or remove that key and restart.");
         for (var i = 0; ; i++)
             try
             {

@@ -91,7 +91,8 @@ internal sealed class ServerOptionsBuilder
             DataDir = dataDir,
             DataLogDir = DataLogDir,
             ConfigFile = File,
-            Clients = clients,
+            Clients = clients is not null && ClientPortAddress is { } only && !ServerLine.IsAny(only)
+                ? clients with { Restriction = only } : clients,
             SecureClients = secure,
             Tls = hasTls ? BuildTls() : null,
             Sasl = BuildSasl(),

@@ -18,8 +18,8 @@ internal static class MemberListPorts
     /// <remarks>A listed line without a host, such as ;2181, must not open a port that clientPortAddress restricts.</remarks>
     public static ListenAddress? Clients(ServerOptions options, MemberList? list) =>
         options.Clients is { } configured && Own(options, list) is { } own && PeerAddress.TryParse(own.ClientAddress, out var address)
-            ? Listed(configured, !ServerLine.IsAny(address.Host) ? address.Host : configured.Line is null ? configured.Host : null,
-                address.Port, own)
+            ? Listed(configured, !ServerLine.IsAny(address.Host) ? address.Host : configured.Line is null ? configured.Host
+                : configured.Restriction, address.Port, own)
             : options.Clients;
 
     /// <summary>Whether <see cref="ServerListeners.BoundClients"/> is the client address of a server line.</summary>
@@ -93,7 +93,7 @@ internal static class MemberListPorts
     {
         if (host is null && configured.Host is { } any && ServerLine.IsAny(any))
             host = any;
-        var listed = new ListenAddress(host, port, configured.Key);
+        var listed = new ListenAddress(host, port, configured.Key) { Restriction = configured.Restriction };
         return listed.IsSameAs(configured) ? configured : listed with { Line = $"server.{own.Id}", IsListed = true };
     }
 

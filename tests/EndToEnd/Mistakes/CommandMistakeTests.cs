@@ -85,7 +85,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     {
         var line = $"server.3={_operator[3].Address};192.0.2.1:{ServerProcess.FreePort()}";
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "members", "add", line, "--wait", "2")).Errors
-            .Contains("does not listen there yet. This machine has no address 192.0.2.1", StringComparison.Ordinal));
+            .Contains("does not listen there yet. clientPortAddress=127.0.0.1 forbids 192.0.2.1", StringComparison.Ordinal));
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[3].Line, "--wait", "120")).Code);
         await _operator.Recovers(at: 1);
     }

@@ -104,6 +104,19 @@ public sealed class ProtectiveKeyTests : IDisposable
         Assert.Equal("127.0.0.1:2182", $"{MemberListPorts.Clients(options, new([own], IsReconfigured: true))}");
     }
 
+    [Theory]
+    [InlineData(""), InlineData(";127.0.0.1:2181")]
+    public void No_member_list_opens_a_restricted_client_port(string clientsOfLine)
+    {
+        var options = Config($"server.1=127.0.0.1:11:12{clientsOfLine}\nclientPort=2181\nclientPortAddress=127.0.0.1").Build();
+        Assert.Equal("127.0.0.1:2182", $"{Listed("0.0.0.0:2182")}");
+        var refusal = Assert.Throws<StartRefusedException>(() => Listed("192.0.2.1:2182").Bind(backlog: 1));
+        Assert.StartsWith("clientPortAddress=127.0.0.1 forbids 192.0.2.1.", refusal.Message, StringComparison.Ordinal);
+
+        ListenAddress Listed(string clients) =>
+            MemberListPorts.Clients(options, new([new(options.Settings.Id, "127.0.0.1:11:12", clients)], IsReconfigured: true))!;
+    }
+
     [Fact]
     public void The_word_conf_escapes_the_text_of_the_configuration() => Assert.Contains(
         Config(@"dataLogDir=/a\u001bb").Build().Settings.ConfLines, static line => line.EndsWith(@"a\u001bb", StringComparison.Ordinal));
