@@ -60,6 +60,24 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         }
     }
 
+    /// <summary>Says so if the machine has lost the address of the port, which the socket does not notice; otherwise null.</summary>
+    public string? FindLostAddress()
+    {
+        if (Address is not { } address || IPAddress.IsLoopback(address) || ServerLine.IsAny(address.ToString()))
+            return null;
+        try
+        {
+            using var probe = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            probe.Bind(new IPEndPoint(address, 0));
+            return null;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode != SocketError.AddressNotAvailable ? null
+                : $"Nobody can connect to {Bound}: this machine no longer has the address {address}. Restore it, or restart the server.";
+        }
+    }
+
     /// <summary>Begins to accept connections.</summary>
     public void Run()
     {

@@ -117,6 +117,9 @@ try:
         finally:
             register.terminate()
             register.wait()
+    subprocess.run(["ip", "address", "del", f"{LOCAL}/24", "dev", "wire"], check=True)
+    status = status_at("1")
+    assert f"this machine no longer has the address {LOCAL}" in status.stdout, status
     print("VERDICT ok")
 finally:
     for server in servers:
