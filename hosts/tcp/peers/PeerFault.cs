@@ -51,7 +51,8 @@ internal sealed record LinkFailure(PeerAddress Address, string Why, string? Reme
     public static LinkFailure Of(PeerAddress address, Exception e, bool wasEndedByPeer) =>
         e is AuthenticationException ? new(address, e.Message, PeerFaults.CompareTls)
         : wasEndedByPeer ? new(address, PeerFaults.Describe(PeerFault.Incomplete), PeerFaults.CompareTls)
-        : new(address, e is SocketException ? e.Message.TrimEnd('.') : "it does not answer", null)
+        : new(address, e is SocketException { SocketErrorCode: not SocketError.OperationAborted } ? e.Message.TrimEnd('.')
+            : "it does not answer", null)
         { IsPrompt = e is SocketException { SocketErrorCode: SocketError.ConnectionRefused } };
 }
 

@@ -48,6 +48,14 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_server_that_stands_still_is_added()
+    {
+        using var silent = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
+        silent.Start();
+        await IsNotAdded(at: 1, $"server.4={silent.LocalEndpoint}:2;3", "it does not answer");
+    }
+
+    [Fact]
     public async Task A_server_that_has_connected_is_added_with_a_wrong_port()
     {
         await _operator[4].Start();
