@@ -204,9 +204,9 @@ internal static class Members
     /// <summary>Changes the members. Returns false if too few voters of the new ensemble work, or another change is under way.</summary>
     private static async Task<bool> TryChange(RunningMember member, EnsembleChange change, CancellationToken cancel)
     {
-        await using var client = await OpenSession(member, cancel);
         try
         {
+            await using var client = await member.OpenSession(cancel);
             await client.ReconfigAsync(change, cancel);
             return true;
         }
@@ -220,14 +220,6 @@ internal static class Members
                 "The members were not changed. At least two voters must remain"
                 + (change.Joining is { Count: > 0 } ? ", and each port of a host can have only one use. The leader's log may say more."
                     : ", unless all members have standaloneEnabled=false."), e);
-        }
-    }
-
-    private static async Task<ZooClient> OpenSession(RunningMember member, CancellationToken cancel)
-    {
-        try
-        {
-            return await member.OpenSession(cancel);
         }
         catch (ConnectionLossException)
         {

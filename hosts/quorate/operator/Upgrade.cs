@@ -19,7 +19,7 @@ internal static class Upgrade
             Shows the format version of the ensemble, and the versions that its members support.
 
             Exit code 0: the upgrade is committed, or can be. 1: it cannot be committed now; the output says why. 2: no server answered.
-            """, [], static (member, _, output, cancel) => Show(member, output, cancel)),
+            """, [], static async (member, _, output, cancel) => await Show(await member.Status(cancel), output)),
         OperatorCommand.Create(
             "commit", """
             Changes the ensemble to the format version of the new release. After that, you cannot return to the former release.
@@ -34,19 +34,16 @@ internal static class Upgrade
         : (upgrade.IsMixed ? "The members run different releases. " : "")
             + $"The upgrade from format version {upgrade.Format} to {upgrade.NewestFormat} is not committed.";
 
-    private static async Task<int> Show(RunningMember member, DataOutput output, CancellationToken cancel)
-    {
-        var status = await member.Status(cancel);
-        return status.Upgrade is { } upgrade ? Print(output, upgrade) : await RefuseUnknown(status);
-    }
+    private static async Task<int> Show(ServerStatus status, DataOutput output) =>
+        status.Upgrade is { } upgrade ? Print(output, upgrade) : await OperatorCommand.Refuse(status.Members.Count == 0
+            ? $"Server {status.Id} belongs to no ensemble yet. Use the machine of a member."
+            : $"Member {status.Id} runs an older release than this command. Restart it with the new release.");
 
     private static async Task<int> Commit(RunningMember member, DataOutput output, CancellationToken cancel)
     {
         var status = await member.Status(cancel);
-        if (status.Upgrade is not { } upgrade)
-            return await RefuseUnknown(status);
-        if (upgrade.IsCommitted)
-            return Print(output, upgrade);
+        if (status.Upgrade is not { IsCommitted: false } upgrade)
+            return await Show(status, output);
         if (upgrade.Obstacles.Count > 0)
             return await OperatorCommand.Refuse($"The upgrade was not committed. {string.Join(' ', upgrade.Obstacles)}");
         var (format, waited) = (upgrade.NewestFormat, Stopwatch.StartNew());
@@ -62,10 +59,6 @@ internal static class Upgrade
         }
         return Print(output, upgrade);
     }
-
-    private static Task<int> RefuseUnknown(ServerStatus status) => OperatorCommand.Refuse(status.Members.Count == 0
-        ? $"Server {status.Id} belongs to no ensemble yet. Use the machine of a member."
-        : $"Member {status.Id} runs an older release than this command. Restart it with the new release.");
 
     /// <summary>Prints the progress of an upgrade. Returns the exit code.</summary>
     private static int Print(DataOutput output, UpgradeStatus upgrade)

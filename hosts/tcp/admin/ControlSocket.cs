@@ -213,14 +213,7 @@ internal sealed class ControlSocket : IDisposable
     /// <summary>Waits until the client disconnects. It sends nothing more, so any end of this read is the end of the connection.</summary>
     private static async Task WaitForDisconnect(StreamReader reader, CancellationTokenSource gone)
     {
-        try
-        {
-            await reader.ReadLineAsync(gone.Token);
-        }
-        catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
-        {
-            // The connection has ended as well.
-        }
+        await ((Task)reader.ReadLineAsync(gone.Token).AsTask()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await gone.CancelAsync();
     }
 

@@ -33,8 +33,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         other is not null && Port == other.Port && string.Equals(Host, other.Host, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Returns host:port, with * for all addresses.</summary>
-    public override string ToString() =>
-        $"{(Host is { } host && host.Contains(':', StringComparison.Ordinal) ? $"[{host}]" : Host ?? "*")}:{Port}";
+    public override string ToString() => new PeerAddress(Host ?? "*", Port).ToString();
 
     /// <summary>Creates a socket that listens on this address.</summary>
     /// <exception cref="StartRefusedException">The address cannot be bound. The message says what to change.</exception>

@@ -20,11 +20,10 @@ internal sealed record ServerLine(
     private const string Form = "host:peerPort:electionPort[:participant or :observer][;[address:]clientPort], as in host1:2888:3888;2181";
 
     /// <summary>The address for members in the kernel's format, host:peerPort:electionPort.</summary>
-    public string PeerAddress => string.Create(CultureInfo.InvariantCulture, $"{Bracketed(Host)}:{PeerPort}:{ElectionPort}");
+    public string PeerAddress => string.Create(CultureInfo.InvariantCulture, $"{new PeerAddress(Host, PeerPort)}:{ElectionPort}");
 
     /// <summary>The address for clients in the kernel's format, address:clientPort; empty if the line has none.</summary>
-    public string ClientAddress =>
-        ClientPort is { } port ? string.Create(CultureInfo.InvariantCulture, $"{Bracketed(ClientHost ?? "0.0.0.0")}:{port}") : "";
+    public string ClientAddress => ClientPort is { } port ? new PeerAddress(ClientHost ?? "0.0.0.0", port).ToString() : "";
 
     /// <summary>Whether the host is an unspecified address such as 0.0.0.0, which is valid for listening but not for connecting.</summary>
     public bool IsUnspecified => IsAny(Host);
@@ -85,6 +84,4 @@ internal sealed record ServerLine(
         [['[', ..], _] => [],
         _ => [.. text.Split(':', StringSplitOptions.TrimEntries)],
     };
-
-    private static string Bracketed(string host) => host.Contains(':', StringComparison.Ordinal) ? $"[{host}]" : host;
 }
