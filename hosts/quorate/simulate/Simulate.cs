@@ -266,8 +266,8 @@ internal static class Simulate
     }
 
     /// <summary>Returns the command that replays files.</summary>
-    internal static string ReplayCommand(params IEnumerable<string> files) => "quorate simulate --replay "
-        + string.Join(' ', files.Select(static file => file.Contains(' ', StringComparison.Ordinal) ? $"\"{file}\"" : file));
+    internal static string ReplayCommand(params IEnumerable<string> files) =>
+        $"quorate simulate --replay {string.Join(' ', files.Select(DataFolder.Quoted))}";
 
     private static string Faults(FaultCounts counts)
     {

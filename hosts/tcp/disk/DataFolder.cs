@@ -168,10 +168,10 @@ internal sealed class DataFolder : IDisposable
         return LogPath == Path ? Quoted(Path) : $"{Quoted(Path)} --dataLogDir {Quoted(LogPath)}";
     }
 
-    /// <summary>Returns a path as one word for a shell, which expands nothing in it.</summary>
+    /// <summary>Returns a path as an argument of a command. Another user may have chosen it, and root may paste the command.</summary>
     internal static string Quoted(string path) =>
-        OperatingSystem.IsWindows() ? path.Contains(' ', StringComparison.Ordinal) ? $"\"{path}\"" : path
-        : path.All(static it => char.IsLetterOrDigit(it) || it is '/' or '.' or '_' or '-' or '+') ? path
+        OperatingSystem.IsWindows() ? (path.Contains(' ', StringComparison.Ordinal) ? $"\"{path}\"" : path)
+        : path.All(static letter => char.IsLetterOrDigit(letter) || letter is '/' or '.' or '_' or '-' or '+' or ':' or '@') ? path
         : $"'{path.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     private void RefuseNonEmpty(string verb)

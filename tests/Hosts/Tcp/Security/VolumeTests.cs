@@ -168,6 +168,16 @@ public sealed class VolumeTests : IDisposable
         Assert.Equal("", await Shell("find private home -mindepth 1 ! -name zoo.cfg"));
     }
 
+    [Fact]
+    public async Task The_advice_for_a_link_does_not_run_its_name()
+    {
+        File.CreateSymbolicLink(_folder["x;touch ran;'$(touch ran)"], "private");
+        await Shell("mkdir private; ln -s x* planted; chown -h 1234 x*");
+        var refusal = Assert.Throws<StartRefusedException>(() => SafePaths.RefusePlanted(_folder["planted"]));
+        await Shell(refusal.Message.Split("run: ")[1] + "; test ! -e ran");
+        SafePaths.RefusePlanted(_folder["planted"]);
+    }
+
     /// <summary>Another user exchanges a folder and a link all the time, so some exchanges fall between a check and the use.</summary>
     [Fact]
     public async Task A_link_that_is_planted_during_the_work_leads_to_no_file_of_others()
