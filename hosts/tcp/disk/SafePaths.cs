@@ -80,8 +80,10 @@ internal static class SafePaths
             {
                 var end = FileStatus.Of(next) is null ? null : Resolve(target, refusal, target[0] == '/' ? "/" : folder);
                 var why = $"{next} is a link of another user to {target}. If you trust it, run: chown -h 0 {DataFolder.Quoted(next)}";
+                // .NET reads a target that is not UTF-8 as the name of another file.
+                var isExact = end is not null && FileStatus.Of(end)?.Identity == FileStatus.Of(next)?.Identity;
                 // In a user namespace, the links of the system seem to belong to nobody.
-                if (folder is not ("/dev" or "/proc") && link.IsForeign(end))
+                if (folder is not ("/dev" or "/proc") && link.IsForeign(isExact ? end : null))
                     throw refusal?.Invoke(why) ?? DiskErrors.WrongPlace(why);
                 next = end ?? next;
             }

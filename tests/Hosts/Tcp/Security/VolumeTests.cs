@@ -169,6 +169,16 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
+    public async Task A_target_that_is_not_UTF8_is_not_taken_for_the_folder_of_the_links_owner()
+    {
+        await Shell(@"mkdir private; odd=$(printf '\377'); ln -s private ""$odd""; ln -s ""$odd"" planted; chown -h 1234 planted; "
+            + @"install -d -o 1234 ""$(printf '\357\277\275')""");
+        var refusal = Record.Exception(() => SafePaths.RefusePlanted(_folder["planted/new"]));
+        await Shell(@"rm ""$(printf '\377')""");   // .NET cannot name it
+        Assert.IsType<StartRefusedException>(refusal);
+    }
+
+    [Fact]
     public async Task The_advice_for_a_link_does_not_run_its_name()
     {
         File.CreateSymbolicLink(_folder["x;touch ran;'$(touch ran)"], "private");
