@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net.Security;
 using System.Text;
 using Quorate.Cli.Operator;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Data;
 
@@ -109,11 +110,12 @@ internal sealed class SessionOptions
         name, "PEM_FILE", $"{description} Without it, {variable} counts.",
         () => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } file ? file : null);
 
-    private SslClientAuthenticationOptions? TlsOf(ParseResult parsed) =>
-        (parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key)) switch
-        {
-            (null, null, null) when !parsed.GetValue(_tls) => null,
-            (_, null, { } key) => throw new ArgumentException($"The key '{key}' has no certificate. Name its file with --tls-cert."),
-            var (authority, certificate, key) => ClientTls.FromPem(authority, certificate, key),
-        };
+    private SslClientAuthenticationOptions? TlsOf(ParseResult parsed)
+    {
+        var (authority, certificate, key) = (parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key));
+        Array.ForEach<string?>([authority, certificate, key], SafePaths.RefusePlanted);   // the environment can name them, too
+        if (certificate is null && key is not null)
+            throw new ArgumentException($"The key '{key}' has no certificate. Name its file with --tls-cert.");
+        return (authority ?? certificate) is null && !parsed.GetValue(_tls) ? null : ClientTls.FromPem(authority, certificate, key);
+    }
 }

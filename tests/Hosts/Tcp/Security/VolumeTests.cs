@@ -179,6 +179,14 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
+    public async Task A_file_for_TLS_from_the_environment_is_no_planted_link()
+    {
+        var output = await Shell("touch private; ln -s private planted; chown -h 1234 planted; "
+            + $"! QUORATE_TLS_CA=planted '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' ls 2>&1");
+        Assert.Contains("planted is a link", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_advice_for_a_link_does_not_run_its_name()
     {
         File.CreateSymbolicLink(_folder["x;touch ran;'$(touch ran)"], "private");
