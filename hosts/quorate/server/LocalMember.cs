@@ -42,7 +42,9 @@ internal sealed class LocalMember(byte id, string folder)
                 found.Add(member);
         found.ForEach(static member => PrivateFiles.RefuseLink(member.Folder));
         found.ForEach(static member => PrivateFiles.RefuseLink(member.Config));
-        return found;
+        return found.Find(static member => FileStatus.Of(member.Config)?.IsForeign() == true) is not { } foreign ? found
+            : throw new StartRefusedException(
+                $"{foreign.Config} belongs to another user, who could change every setting. Run this as that user, or change --dir.");
     }
 
     /// <summary>Returns the member with an id, whether its folder exists or not.</summary>

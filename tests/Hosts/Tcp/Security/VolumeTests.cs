@@ -187,6 +187,13 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
+    public async Task A_local_ensemble_starts_no_configuration_of_another_user()
+    {
+        await Shell("mkdir -p ensemble/member-1; echo tickTime=x > ensemble/member-1/zoo.cfg; chown -R 1234 ensemble");
+        Assert.Contains("zoo.cfg belongs to another user", await Refusal("ensemble"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_advice_for_a_link_does_not_run_its_name()
     {
         File.CreateSymbolicLink(_folder["x;touch ran;'$(touch ran)"], "private");
