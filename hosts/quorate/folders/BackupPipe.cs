@@ -21,15 +21,9 @@ internal sealed class BackupPipe : IDisposable
     /// <exception cref="StartRefusedException">The target must not get the backup.</exception>
     public static BackupPipe? Open(string to)
     {
-        var descriptor = to == Standard ? "1" : DescriptorOf(Path.GetFullPath(to));
-        if (descriptor is null && FileStatus.Of(to) is null or { IsRegular: true } or { IsFolder: true })
+        if (to != Standard && !PrivateFiles.IsStream(to))
             return null;
-        if (descriptor is null && FileStatus.Of(to) is { IsStream: false })
-            throw new StartRefusedException($"{to} is a disk. Give the name of a file or a pipe: --to FILE.");
-        if (to != Standard && FileStatus.Of(to, followsLink: false)?.IsForeign() == true)
-            throw new StartRefusedException(
-                $"{to} belongs to another user, who would get the data. If you want that: --to - > {DataFolder.Quoted(to)}");
-        if (descriptor != "1")
+        if (to != Standard && PrivateFiles.DescriptorOf(Path.GetFullPath(to)) != "1")
             return new(SafePaths.Open(to, new() { Access = FileAccess.Write, Share = FileShare.ReadWrite, BufferSize = 0 }));
         if (!Console.IsOutputRedirected)
             throw new StartRefusedException("Standard output is a terminal. Send the backup to a program or a file: --to - | gzip > FILE");
@@ -56,11 +50,4 @@ internal sealed class BackupPipe : IDisposable
         _target.Dispose();
         _drafts.Delete(recursive: true);
     }
-
-    /// <summary>Returns the descriptor that a path such as /dev/stdout stands for; null if there is none.</summary>
-    private static string? DescriptorOf(string path, int linksMax = 8) =>
-        Path.GetDirectoryName(path) is "/dev/fd" or "/proc/self/fd" ? Path.GetFileName(path)
-        : linksMax > 0 && new FileInfo(path).LinkTarget is { } target
-            ? DescriptorOf(Path.GetFullPath(target, Path.GetDirectoryName(path)!), linksMax - 1)
-            : null;
 }

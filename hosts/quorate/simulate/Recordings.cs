@@ -16,9 +16,9 @@ internal static class Recordings
         AttributesToSkip = FileAttributes.Hidden | FileAttributes.System | FileAttributes.ReparsePoint,
     };
 
-    /// <summary>Whether a path is a recording, a redacted copy or a folder. A scenario is always a file.</summary>
-    public static bool IsRecording(string path) =>
-        Directory.Exists(path) || IsRedacted(path) || (File.Exists(path) && RecordingFile.IsRecording(path));
+    /// <summary>Whether a path is a recording, a redacted copy or a folder. A pipe can be read only once, as a scenario.</summary>
+    public static bool IsRecording(string path) => Directory.Exists(path) || IsRedacted(path)
+        || (File.Exists(path) && FileStatus.Of(path) is not { IsStream: true } && RecordingFile.IsRecording(path));
 
     /// <summary>Returns the members, sorted by id. The redacted copy of a member counts only if its recording is not there.</summary>
     /// <param name="paths">Files, or folders that contain them at any depth.</param>

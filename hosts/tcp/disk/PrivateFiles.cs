@@ -50,11 +50,29 @@ internal static class PrivateFiles
     public static void WriteText(string path, string text)
     {
         DataFolder.RefuseAsOutput(path);
-        // Only root can put links into these folders.
-        var isDevice = Path.GetDirectoryName(Path.GetFullPath(path)) is "/dev" or "/dev/fd" or "/proc/self/fd";
-        using var file = new StreamWriter(isDevice ? File.Open(path, FileMode.Append, FileAccess.Write) : Replace(path, FileShare.Read));
+        var appending = new FileStreamOptions { Mode = FileMode.Append, Access = FileAccess.Write, Share = FileShare.ReadWrite };
+        using var file = new StreamWriter(IsStream(path) ? SafePaths.Open(path, appending) : Replace(path, FileShare.Read));
         file.Write(text);
     }
+
+    /// <summary>Whether the output of a command is a pipe, a device or an open descriptor, which must not be replaced.</summary>
+    /// <exception cref="StartRefusedException">It is one of these, and must not get the output.</exception>
+    public static bool IsStream(string path)
+    {
+        var isStream = DescriptorOf(Path.GetFullPath(path)) is not null || FileStatus.Of(path) is { IsStream: true };
+        if (!isStream && FileStatus.Of(path) is { IsRegular: false, IsFolder: false })
+            throw new StartRefusedException($"{path} is a disk. Give the name of a file or a pipe.");
+        if (isStream && FileStatus.Of(path, followsLink: false)?.IsForeign() == true)
+            throw new StartRefusedException($"{path} belongs to another user, who would get the data. Name a file or a pipe of your own.");
+        return isStream;
+    }
+
+    /// <summary>Returns the descriptor that a path such as /dev/stdout stands for; null if there is none.</summary>
+    public static string? DescriptorOf(string path, int linksMax = 8) =>
+        Path.GetDirectoryName(path) is "/dev/fd" or "/proc/self/fd" ? Path.GetFileName(path)
+        : linksMax > 0 && new FileInfo(path).LinkTarget is { } target
+            ? DescriptorOf(Path.GetFullPath(target, Path.GetDirectoryName(path)!), linksMax - 1)
+            : null;
 
     /// <summary>Throws if a file or folder with a name that Quorate has chosen is a symbolic link, a pipe or a device.</summary>
     /// <exception cref="StartRefusedException">It is one of these.</exception>

@@ -177,6 +177,19 @@ public sealed class HostileInputTests : IDisposable
         Assert.Contains("member-1 is a link", errors, StringComparison.Ordinal);
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task The_simulator_reads_and_writes_pipes_and_replaces_none()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        _folder.Write("short.scenario", "seed 1\nmembers 1\nwarm-up 1s\nstorm 1s\ncalm 1s\n");
+        using var shell = Shell($"cd {_folder.Path} && mkfifo pipe && exec 3<> pipe && ln -s /dev/fd/4 link && cat short.scenario "
+            + "| \"$@\" simulate --replay /dev/stdin --save pipe --draw link 4> page >/dev/null "
+            + "&& test -p pipe && test -L link && test -s page && grep -qm1 seed <&3");
+        var errors = await shell.StandardError.ReadToEndAsync(cancel);
+        await shell.WaitForExitAsync(cancel);
+        Assert.True(shell.ExitCode == 0, errors);
+    }
+
     [Fact]
     public async Task A_forged_file_ends_a_command_with_a_message()
     {
