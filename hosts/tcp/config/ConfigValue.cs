@@ -84,7 +84,8 @@ internal sealed record ConfigValue(string Key, string Value, string Origin)
     /// <exception cref="IOException">It is no plain file, is too large, or cannot be read.</exception>
     public static byte[] ReadBytes(string path) =>
         FileStatus.Of(path) is { IsRegular: false, IsFolder: false } ? throw new IOException("It is a pipe or a device.")
-        : new FileInfo(path) is { Exists: true, Length: > 64 << 20 } ? throw new IOException("It is larger than 64 MiB.")
+        : File.Exists(path) && (FileStatus.Of(path)?.Length ?? new FileInfo(path).Length) > 64 << 20   // the latter is that of a link
+            ? throw new IOException("It is larger than 64 MiB.")
         : SafePaths.ReadAll(path);
 
     /// <inheritdoc cref="ReadBytes"/>

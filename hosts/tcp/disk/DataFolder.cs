@@ -22,8 +22,8 @@ internal sealed class DataFolder : IDisposable
     private const int HeldOnWindows = unchecked((int)0x80070020);
 
     /// <summary>The beginnings of the names that a server chooses. Others, such as myid, may be links of the operator.</summary>
-    private static readonly string[] OwnNames =
-        [LockName, "quorate.journal-", "quorate.following", "superblock", "tailmark", "journal-", "snapshot-", "set-aside", "recording"];
+    private static readonly string[] OwnNames = [LockName, "quorate.journal-", "quorate.following", "quorate.taken-over",
+        "superblock", "tailmark", "journal-", "snapshot-", "set-aside", "recording"];
 
     private readonly List<IDisposable> _locks = [];
 
@@ -213,11 +213,13 @@ internal sealed class DataFolder : IDisposable
         }
     }
 
-    /// <summary>Throws if one of the server's own files in a folder is a symbolic link, a pipe or a device.</summary>
+    /// <summary>Throws if one of the server's own files in a folder is a link, a pipe or a device, or has a forged number.</summary>
     internal static void RefuseLinks(string folder)
     {
         foreach (var path in Directory.EnumerateFileSystemEntries(folder))
-            if (IsOwn(System.IO.Path.GetFileName(path)))
+            if (DiskFiles.FileOf(System.IO.Path.GetFileName(path)) is { Number: > long.MaxValue })
+                throw new StartRefusedException($"{path} has a number that no server reaches. Move it out of the folder.");
+            else if (IsOwn(System.IO.Path.GetFileName(path)))
                 PrivateFiles.RefuseLink(path);
     }
 

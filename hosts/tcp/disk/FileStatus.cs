@@ -16,6 +16,7 @@ internal readonly partial struct FileStatus
     [FieldOffset(24)] public readonly uint Group;
     [FieldOffset(28)] private readonly ushort _mode;
     [FieldOffset(32)] private readonly ulong _inode;
+    [FieldOffset(40)] public readonly long Length;
     [FieldOffset(48)] public readonly long Blocks;
     [FieldOffset(136)] private readonly ulong _device;
 

@@ -82,6 +82,7 @@ public sealed class HostileInputTests : IDisposable
     [Theory]
     [InlineData("quorate.lock"), InlineData("superblock"), InlineData("tailmark"), InlineData("set-aside")]
     [InlineData("journal-0000000000000001"), InlineData("quorate.journal-id"), InlineData("quorate.following")]
+    [InlineData("quorate.taken-over")]
     public void A_link_in_the_place_of_a_file_of_the_server_is_refused(string name)
     {
         File.CreateSymbolicLink(_folder[name], _folder["victim"]);
@@ -105,11 +106,13 @@ public sealed class HostileInputTests : IDisposable
     public async Task A_pipe_in_the_place_of_a_configuration_is_refused()
     {
         var cancel = TestContext.Current.CancellationToken;
-        using var shell = Shell($"mkfifo {_folder["zoo.cfg"]}");
+        using var shell = Shell($"mkfifo {_folder["zoo.cfg"]} {_folder["appsettings.json"]}");
         await shell.WaitForExitAsync(cancel);
         var config = _folder.Write("static.cfg", $"dynamicConfigFile={_folder["zoo.cfg"]}");
         foreach (var command in (string[][])[["status", _folder.Path], ["serve", _folder["zoo.cfg"]], ["serve", config]])
             Assert.Contains("is a pipe", (await QuorateProcess.Run(cancel, command)).Errors, StringComparison.Ordinal);
+        using var server = Shell($"cd {_folder.Path} && exec \"$@\" serve");
+        Assert.Contains("appsettings.json is a pipe", await server.StandardError.ReadToEndAsync(cancel), StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 300_000)]
@@ -188,6 +191,24 @@ public sealed class HostileInputTests : IDisposable
         var errors = await shell.StandardError.ReadToEndAsync(cancel);
         await shell.WaitForExitAsync(cancel);
         Assert.True(shell.ExitCode == 0, errors);
+    }
+
+    [Fact]
+    public void A_segment_whose_number_has_no_successor_is_refused()
+    {
+        _folder.Write("journal-ffffffffffffffff", "x");
+        var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(_folder.Path, _folder.Path));
+        Assert.Contains("a number that no server reaches", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_huge_configuration_is_refused_behind_a_link()
+    {
+        using (var file = File.Create(_folder["huge"]))
+            file.SetLength(65 << 20);
+        File.CreateSymbolicLink(_folder["link"], _folder["huge"]);
+        var refusal = Assert.Throws<IOException>(() => ConfigValue.ReadBytes(_folder["link"]));
+        Assert.Contains("larger than 64 MiB", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
