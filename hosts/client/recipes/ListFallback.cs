@@ -97,10 +97,10 @@ internal sealed class ListFallback : IDisposable
 
     private Dictionary<string, byte[]>? Load()
     {
-        if (!File.Exists(_file))
-            return null;
         try
         {
+            if (!File.Exists(_file) || new FileInfo(_file) is not { LinkTarget: null, Length: > 0 })   // a pipe has no length
+                return null;
             var saved = JsonSerializer.Deserialize(File.ReadAllBytes(_file), SavedLists.Default.SavedList);
             if (saved is null || saved.Children.ContainsValue(null!))
                 throw new JsonException("It contains null.");
@@ -138,7 +138,10 @@ internal sealed class ListFallback : IDisposable
         try
         {
             Directory.CreateDirectory(_registry.CacheDirectory!);
-            using (var stream = File.Create(temporary))
+            var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+            if (!OperatingSystem.IsWindows())
+                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;   // an ACL may protect the znodes
+            using (var stream = new FileStream(temporary, options))
             {
                 JsonSerializer.Serialize(stream, new(Time.GetUtcNow(), list), SavedLists.Default.SavedList);
                 stream.Flush(flushToDisk: true);

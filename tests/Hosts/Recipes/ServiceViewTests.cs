@@ -117,6 +117,9 @@ public sealed class ServiceViewTests
         }
         while (Directory.GetFiles(folder.Path, "*.json").Length < 2)
             await Task.Delay(5, Cancel);
+        if (!OperatingSystem.IsWindows())
+            foreach (var file in Directory.GetFiles(folder.Path, "*.json"))
+                Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
 
         var wire = Wire(ensemble);
         wire.Cut();
