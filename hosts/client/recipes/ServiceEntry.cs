@@ -49,7 +49,8 @@ internal readonly record struct ServiceEntry(string Endpoint, Dictionary<string,
         // JsonElement throws the other two exceptions for a value of another type, and for a missing member.
         catch (Exception invalid) when (invalid is JsonException or InvalidOperationException or KeyNotFoundException)
         {
-            return (null, $"Its JSON is not that of an instance: {invalid.Message}");
+            // The message of the parser quotes the data, which must not reach the log of the application.
+            return (null, invalid is JsonException ? "Its JSON is malformed." : $"Its JSON is not that of an instance: {invalid.Message}");
         }
     }
 

@@ -141,6 +141,11 @@ public sealed class ServiceViewTests
     }
 
     [Fact]
+    public void The_reason_for_an_unreadable_instance_does_not_quote_its_data() => Assert.Equal(
+        "Its JSON is malformed.",
+        ServiceEntry.Decode(ServiceLayout.Curator, "orders", "1", "{\"a\":tru\e]0;title\a\nforged}"u8.ToArray()).Fault);
+
+    [Fact]
     public async Task A_caller_starts_from_a_read_only_member_and_then_follows_the_majority()
     {
         using var ensemble = MemoryEnsemble.Start(new() { Settings = new() { ReadOnlyMode = true } }, members: 3);
