@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 
@@ -26,6 +27,7 @@ internal sealed class HandshakeLimiter(int max, TimeSpan timeoutWhenFull)
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(5);
 
     private readonly FairSlots<HandshakeSlot> _slots = new(max, timeoutWhenFull);
+    private readonly ConcurrentDictionary<IPAddress, Task> _lastOfAddress = [];
     private Task _lastInLine = Task.CompletedTask;
 
     /// <summary>Whether a handshake waits for its turn.</summary>
@@ -42,14 +44,22 @@ internal sealed class HandshakeLimiter(int max, TimeSpan timeoutWhenFull)
     }
 
     /// <summary>Counts a new handshake as soon as it has its turn. If it were refused, the most frequent caller would win.</summary>
+    /// <remarks>An address has one place in the line. Its other handshakes wait behind that, so they delay nobody else.</remarks>
     public async ValueTask<HandshakeSlot> BeginInTurn(Socket socket, CancellationToken cancel)
     {
         var turn = Begin(socket, isNext: !HasWaiting);
         if (turn is not null)
             return turn;
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var (address, ahead) = (((IPEndPoint)socket.RemoteEndPoint!).Address, Task.CompletedTask);
+        _ = _lastOfAddress.AddOrUpdate(address, done.Task, (_, last) =>
+        {
+            ahead = last;
+            return done.Task;
+        });
         try
         {
+            await ahead.WaitAsync(cancel);
             await Interlocked.Exchange(ref _lastInLine, done.Task).WaitAsync(cancel);
             while ((turn = Begin(socket)) is null)
                 await Task.Delay(RetryDelay, cancel);
@@ -57,6 +67,7 @@ internal sealed class HandshakeLimiter(int max, TimeSpan timeoutWhenFull)
         }
         finally
         {
+            _lastOfAddress.TryRemove(new(address, done.Task));
             done.SetResult();
         }
     }

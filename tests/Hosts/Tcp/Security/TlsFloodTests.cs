@@ -132,6 +132,29 @@ public sealed class TlsFloodTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task A_long_line_from_one_address_delays_another_address_by_one_turn()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "requires a second loopback address");
+        var handshakes = new HandshakeLimiter(1, TimeSpan.MaxValue);
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
+        List<Task<HandshakeSlot>> turns = [];
+        foreach (var address in Enumerable.Repeat("127.0.0.2", 10).Append("127.0.0.1"))
+        {
+            _silent.Add(new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
+            _silent[^1].Bind(new IPEndPoint(IPAddress.Parse(address), 0));
+            await _silent[^1].ConnectAsync(listener.LocalEndpoint, Cancel);
+            _silent.Add(await listener.AcceptSocketAsync(Cancel));
+            turns.Add(handshakes.BeginInTurn(_silent[^1], end.Token).AsTask());
+        }
+        handshakes.End(await turns[0]);
+        handshakes.End(await turns[1]);
+        Assert.Same(turns[^1], await Task.WhenAny(turns[2..]));
+        await end.CancelAsync();
+    }
+
     /// <summary>Returns the first TLS message of a client.</summary>
     private async Task<byte[]> Hello()
     {
