@@ -108,7 +108,7 @@ public sealed class BackupTests
         foreach (var member in next.Members)
             member.Launch();
         await next.Until(
-            () => first.Output.Contains("stop member 3, move everything but myid out of its data folder", StringComparison.Ordinal),
+            () => first.Output.Contains("To replace the ensemble, and lose its data, do that with member 3.", StringComparison.Ordinal),
             "the member with old data is named", cancel);
         Assert.Null(await first.Mode(cancel));
         await next.Members[2].Kill();
