@@ -69,11 +69,10 @@ internal sealed class GssapiExchange(KerberosService service) : ISaslExchange
         if (choice.WrittenSpan[0] != NoLayer)
             return Over("it asks for a security layer, which this server does not have");
         // The client may ask to act as another user in the rest of the token. As in ZooKeeper, it gets its own identity.
-        var principal = _context.RemoteIdentity.Name;
-        if (string.IsNullOrEmpty(principal))
-            return Over("its ticket names no client");
+        if (service.IdentityOf(_context.RemoteIdentity.Name) is not { } identity)
+            return Over("its ticket is anonymous");
         End();
-        return new([], service.IdentityOf(principal));
+        return new([], identity);
     }
 
     private SaslAnswer Over(string fault)

@@ -27,8 +27,10 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
 
     /// <summary>Returns the identity of a client. As in ZooKeeper, that is its whole principal if no rule gives it a short name.</summary>
     /// <param name="client">The principal of the client, such as bob/admin@EXAMPLE.COM.</param>
-    public string IdentityOf(string client) =>
-        client.Split('@') is [var whole, var home] && whole.Split('/') is { Length: <= 2 } parts
+    /// <returns>Null for an anonymous ticket, which a realm with PKINIT gives to anybody.</returns>
+    public string? IdentityOf(string? client) =>
+        client is null or "" || client.StartsWith("WELLKNOWN/ANONYMOUS@", StringComparison.Ordinal) ? null
+        : client.Split('@') is [var whole, var home] && whole.Split('/') is { Length: <= 2 } parts
         && options.Rules.ShortName([home, .. parts], _realm) is { } user
             ? user + (options.RemovesHost || parts.Length == 1 ? "" : "/" + parts[1]) + (options.RemovesRealm ? "" : "@" + home)
             : client;

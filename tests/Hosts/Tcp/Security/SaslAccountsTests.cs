@@ -80,7 +80,9 @@ public sealed class SaslAccountsTests : IDisposable
     [InlineData("bob@ELSEWHERE.COM", true, true, "bob@ELSEWHERE.COM")]
     [InlineData("bob@example.com", false, true, "bob@example.com")]
     [InlineData("bob/host/x@EXAMPLE.COM", true, false, "bob/host/x@EXAMPLE.COM")]
-    public void The_identity_of_a_principal(string principal, bool removesHost, bool removesRealm, string identity)
+    [InlineData("WELLKNOWN/ANONYMOUS@WELLKNOWN:ANONYMOUS", false, false, null)]
+    [InlineData("WELLKNOWN/ANONYMOUS@EXAMPLE.COM", true, true, null)]
+    public void The_identity_of_a_principal(string principal, bool removesHost, bool removesRealm, string? identity)
     {
         var options = new SaslOptions { JaasFile = "", RemovesHost = removesHost, RemovesRealm = removesRealm };
         Assert.Equal(identity, new KerberosService(null, "zookeeper/host@EXAMPLE.COM", options).IdentityOf(principal));
