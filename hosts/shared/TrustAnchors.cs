@@ -7,6 +7,9 @@ internal static class TrustAnchors
 {
     private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
 
+    /// <summary>The size of the shortest encoding of an RSA key with 1024 bits.</summary>
+    private const int RsaKeyBytesMin = 138;
+
     /// <summary>Returns the faults of a built chain up to its first trusted certificate, and the number of certificates up to it.</summary>
     /// <remarks>A chain without a trusted certificate has the fault UntrustedRoot.</remarks>
     public static (X509ChainStatusFlags Faults, int Length) Verify(X509Chain chain)
@@ -16,11 +19,21 @@ internal static class TrustAnchors
         {
             length++;
             faults = element.ChainElementStatus.Aggregate(faults, static (all, status) => all | status.Status);
-            if (chain.ChainPolicy.CustomTrustStore.Any(anchor => anchor.RawDataMemory.Span.SequenceEqual(element.Certificate.RawData)))
+            var isAnchor = chain.ChainPolicy.CustomTrustStore.Any(it => it.RawDataMemory.Span.SequenceEqual(element.Certificate.RawData));
+            if (CanBeForged(element.Certificate, needsSignature: !isAnchor && length < chain.ChainElements.Count))
+                faults |= X509ChainStatusFlags.HasWeakSignature;
+            if (isAnchor)
                 return (faults & ~NoRoot, length);
         }
         faults = chain.ChainStatus.Aggregate(faults, static (all, status) => all | status.Status);
         var isTrusted = chain.ChainPolicy.TrustMode == X509ChainTrustMode.System && length > 0 && (faults & NoRoot) == 0;
         return (isTrusted ? faults : (faults & ~NoRoot) | X509ChainStatusFlags.UntrustedRoot, length);
     }
+
+    /// <summary>Java refuses RSA below 1024 bits, and signatures with MD2, MD4 or MD5. .NET on Linux accepts them.</summary>
+    private static bool CanBeForged(X509Certificate2 certificate, bool needsSignature) =>
+        (certificate.GetKeyAlgorithm() is "1.2.840.113549.1.1.1" or "1.2.840.113549.1.1.10"
+            && certificate.GetPublicKey().Length < RsaKeyBytesMin)
+        || (needsSignature
+            && certificate.SignatureAlgorithm.Value is "1.2.840.113549.1.1.2" or "1.2.840.113549.1.1.3" or "1.2.840.113549.1.1.4");
 }

@@ -104,6 +104,7 @@ internal sealed class TlsCertificates
             $"is not from a trusted authority ({TrustKey})",
         _ when faults.HasFlag(X509ChainStatusFlags.NotTimeValid) => "has expired, or is not valid yet",
         _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) => "is not valid for this use (extendedKeyUsage)",
+        _ when faults.HasFlag(X509ChainStatusFlags.HasWeakSignature) => "depends on MD5, or on RSA below 1024 bits. Issue a new one",
         _ => $"is not valid: {faults}",
     };
 

@@ -1,0 +1,49 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts;
+
+/// <summary>Chains that an attacker can forge. A client of .NET does not send them, so the tests ask the check itself.</summary>
+public sealed class WeakCertificateTests
+{
+    [Theory]
+    [InlineData(2048, 1024, "SHA256", false)]
+    [InlineData(2048, 512, "SHA256", true)]
+    [InlineData(768, 1024, "SHA256", true)]
+    [InlineData(1024, 1024, "MD5", true)]
+    public void A_chain_that_can_be_forged_is_refused(int issuerBits, int clientBits, string hash, bool isRefused)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "other systems have their own rules for weak keys");
+        using var folder = new TempFolder();
+        using var root = new Certificates();
+        using var rootKey = root.Authority.GetECDsaPrivateKey()!;
+        using var issuerKey = RSA.Create(issuerBits);
+        using var clientKey = RSA.Create(clientBits);
+        var (since, until) = (DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddDays(1));
+        var request = new CertificateRequest("CN=issuer", issuerKey, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
+        using var issuer = request.Create(root.Authority.SubjectName, X509SignatureGenerator.CreateForECDsa(rootKey), since, until, [1]);
+        using var client = new CertificateRequest("CN=client", clientKey, new HashAlgorithmName(hash), RSASignaturePadding.Pkcs1)
+            .Create(issuer.SubjectName, new RsaSigner(issuerKey), since, until, [2]);
+        using var server = root.Issue("CN=server");
+        var (key, trust) = (folder.Write("key", Certificates.Pem(server)), folder.Write("trust", root.Authority.ExportCertificatePem()));
+        var certificates = TlsCertificates.Read(new() { KeyStore = key, TrustStore = trust }, "ssl.").Current;
+
+        var fault = certificates.Describe(certificates.Verify([client, issuer]));
+
+        Assert.Equal(isRefused ? "depends on MD5, or on RSA below 1024 bits. Issue a new one" : null, fault);
+    }
+
+    /// <summary>The generator of .NET does not sign with MD5.</summary>
+    private sealed class RsaSigner(RSA key) : X509SignatureGenerator
+    {
+        public override byte[] GetSignatureAlgorithmIdentifier(HashAlgorithmName hashAlgorithm) =>
+            Convert.FromHexString(hashAlgorithm.Name == "MD5" ? "300d06092a864886f70d0101040500" : "300d06092a864886f70d01010b0500");
+
+        public override byte[] SignData(byte[] data, HashAlgorithmName hashAlgorithm) =>
+            key.SignData(data, hashAlgorithm, RSASignaturePadding.Pkcs1);
+
+        protected override PublicKey BuildPublicKey() => new(key);
+    }
+}
