@@ -7,12 +7,16 @@ using Quorate.Hosts.Tcp;
 
 namespace Quorate.Hosts.Http;
 
-/// <summary>Accepts connections for Kestrel, and closes one that takes a reserved descriptor before it accepts the next.</summary>
+/// <summary>Accepts connections for Kestrel, and closes one for too many reserved descriptors before it accepts the next.</summary>
 /// <remarks>Kestrel's own listener accepts a whole burst first. The runtime ends the process if it then needs a new thread.</remarks>
 internal sealed class HttpAcceptor(Socket socket, int? reservedDescriptors) : IConnectionListenerFactory, IConnectionListener
 {
     /// <summary>By default Kestrel reads a megabyte ahead for each caller that sends requests and does not read the pages.</summary>
     private readonly SocketConnectionContextFactory _connections = new(new() { MaxReadBufferSize = 32 << 10 }, NullLogger.Instance);
+
+    /// <summary>The latest connections with reserved descriptors. Without them, clients could make a probe restart the server.</summary>
+    private readonly FairSlots<Socket> _inReserve =
+        new(Math.Max(1, FileDescriptors.Reserve(reservedDescriptors, FileDescriptors.Max ?? 0) / 16), timeoutWhenFull: TimeSpan.Zero);
 
     public EndPoint EndPoint { get; } = socket.LocalEndPoint!;
 
@@ -24,9 +28,10 @@ internal sealed class HttpAcceptor(Socket socket, int? reservedDescriptors) : IC
             try
             {
                 var accepted = await socket.AcceptAsync(cancellationToken);
-                if (FileDescriptors.Refuse(accepted, reservedDescriptors) is null)
-                    return _connections.Create(accepted);
-                accepted.Dispose();
+                if (FileDescriptors.Refuse(accepted, reservedDescriptors) is not null && accepted.RemoteEndPoint is IPEndPoint caller
+                    && _inReserve.TryTake(accepted, caller.Address, SystemClock.Instant(), isNext: true, out var evicted))
+                    evicted?.Dispose();
+                return _connections.Create(accepted);
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {

@@ -38,7 +38,7 @@ internal static partial class FileDescriptors
     {
         if (Max is not { } max)
             return null;
-        var reserve = reserved ?? Math.Clamp(max / 8, ReserveMin, ReserveMax);
+        var reserve = Reserve(reserved, max);
         return accepted.Handle < max - (isFromMember ? reserve / 2 : reserve)
             ? null
             : string.Create(
@@ -46,6 +46,9 @@ internal static partial class FileDescriptors
                 $"the process may open {max} files and connections, and the last {reserve} are reserved for files "
                 + $"(quorate.reservedDescriptors). Raise the limit (ulimit -n, LimitNOFILE)");
     }
+
+    /// <summary>Returns the number of reserved descriptors: the setting, or else the default for a limit.</summary>
+    public static int Reserve(int? reserved, long max) => reserved ?? (int)Math.Clamp(max / 8, ReserveMin, ReserveMax);
 
     /// <summary>
     /// Raises the soft limit to the hard limit, as the runtime does for programs that are not compiled to native code. If the system

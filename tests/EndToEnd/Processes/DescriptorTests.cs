@@ -53,6 +53,9 @@ public sealed class DescriptorTests
                 + "(quorate.reservedDescriptors)";
             Assert.True(await server.Prints(refusal, TimeSpan.FromSeconds(30), cancel), server.Output);
             await WriteSegments(client, "/a", cancel);
+            using var probe = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+            using var answer = await probe.GetAsync(new Uri($"http://127.0.0.1:{http}/livez"), cancel);
+            Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
             Assert.Equal(0, (await client.Create("/gone", [], 0, cancel)).Error);
             Assert.Equal(0, (await client.Delete("/gone", cancel)).Error);
         }
@@ -85,8 +88,11 @@ public sealed class DescriptorTests
         server.Signal(Signals.Continue);
         try
         {
+            // The last few stay open, and have replaced those before them.
+            await burst[^1].GetStream().WriteAsync("GET /livez HTTP/1.0\r\n\r\n"u8.ToArray(), cancel);
+            Assert.Equal(1, await burst[^1].Client.ReceiveAsync(new byte[1], cancel));
+            Assert.True(burst[^20].Client.Poll(TimeSpan.FromSeconds(60), SelectMode.SelectRead));
             await WriteSegments(client, "/a", cancel);
-            Assert.Equal(0, await burst[^1].Client.ReceiveAsync(new byte[1], cancel));
         }
         finally
         {
