@@ -61,7 +61,8 @@ internal sealed class OperatorQueries(
         }
     }
 
-    private async Task<ServerStatus> Inquire()
+    /// <summary>Asks all members for their state, and waits for the answers, up to a timeout.</summary>
+    private async Task AskMembers()
     {
         mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.AskMembers));
         // The first query may run at the end of a batch that began before the request, and would see the former answers.
@@ -69,6 +70,15 @@ internal sealed class OperatorQueries(
         var begun = SystemClock.Instant();
         while (!await queries.Ask(static server => server.ReportEnsemble().IsComplete) && SystemClock.Instant() - begun < AnswerTimeout)
             await Task.Delay(LookInterval);
+    }
+
+    private async Task<ServerStatus> Inquire()
+    {
+        await AskMembers();
+        // The wait for a leader that stands still outlasts the election. Its successor has then answered before it was elected.
+        var first = await queries.Ask(static server => server.ReportEnsemble());
+        if (first.Members.Any(member => member.Member.Id == first.Leader && member.State?.Mode is "follower"))
+            await AskMembers();
         var (report, list, sessions, guessable, znodes, isStopped) = await queries.Ask(static server => (server.ReportEnsemble(),
             server.MemberList, server.SessionCount, server.GuessableSessionCount, server.ZnodeCount, server.WritesAreStopped));
         files.ReadChanged(isRequested: false);   // a restart may follow at once, and would use the files as they are now

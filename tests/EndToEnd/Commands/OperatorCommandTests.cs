@@ -194,6 +194,23 @@ public sealed class OperatorCommandTests
         Assert.Equal(0, (await Run(server, "status")).Code);
     }
 
+    [Fact(Timeout = 640_000)]
+    public async Task The_status_during_which_a_frozen_leader_is_replaced_does_not_call_the_new_one_a_follower()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var trio = Trio.OfQuorate(("quorate.electionTimeout", "1000"));   // the command must start before the election
+        await trio.Start(cancel);
+        var leader = await trio.Leader(cancel);
+        leader.Signal(Signals.Stop);
+        var answers = await Task.WhenAll(trio.Others(leader).Select(static member => Run(member, "status")));
+        await leader.Kill();
+        foreach (var (code, output) in answers)
+        {
+            Assert.Equal(1, code);
+            Assert.DoesNotMatch(@"(?s)Member (\d) leads.*\n\1 +follower", output);
+        }
+    }
+
     private static async Task<(int Code, string Output)> Run(ServerProcess member, params string[] arguments)
     {
         var (code, output, errors) = await QuorateProcess.Run(Cancel, [.. arguments, "--dir", member.Data]);
