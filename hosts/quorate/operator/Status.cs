@@ -35,7 +35,7 @@ internal static class Status
             ["MEMBER", "ROLE", "ADDRESS", "CLIENTS AT", "CONNECTIONS", "LAG", "DISK", "FREE", "CERTIFICATE UNTIL"],
             .. status.Members.Select(member => new[]
             {
-                Text(member.Id), Role(member), member.PeerAddress, member.ClientAddress, Text(member.Connections), Text(member.Lag),
+                Text(member.Id), Role(member), member.PeerAddress, ClientsAt(member), Text(member.Connections), Text(member.Lag),
                 member.DiskBytes is { } bytes ? Diagnosis.Bytes(bytes) : Unknown,
                 member.Host is { } host ? Diagnosis.Bytes(host.FreeBytes) : Unknown,
                 member.Host?.CertificateExpires?.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture) ?? Unknown,
@@ -75,6 +75,10 @@ internal static class Status
         foreach (var problem in status.Problems)
             output.Line($"problem   {problem}");
     }
+
+    /// <summary>Where the member says that it listens. The member list can lack that address, or have another one.</summary>
+    private static string ClientsAt(MemberStatus member) =>
+        member.Host?.Clients is { Length: > 0 } bound ? bound.Replace("*", "0.0.0.0", StringComparison.Ordinal) : member.ClientAddress;
 
     private static string Role(MemberStatus member) =>
         !member.IsConnected ? "not connected"

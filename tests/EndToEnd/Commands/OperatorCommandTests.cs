@@ -211,6 +211,16 @@ public sealed class OperatorCommandTests
         }
     }
 
+    [Fact(Timeout = 640_000)]
+    public async Task The_status_shows_where_a_member_listens_although_the_member_list_has_no_such_address()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var machine = new Mistakes.Machine(1, []) { Lines = [] };
+        await machine.Start();
+        var (_, output, _) = await QuorateProcess.Run(cancel, "status", machine.Config);
+        Assert.Contains($" 127.0.0.1:{machine.ClientPort} ", output, StringComparison.Ordinal);
+    }
+
     private static async Task<(int Code, string Output)> Run(ServerProcess member, params string[] arguments)
     {
         var (code, output, errors) = await QuorateProcess.Run(Cancel, [.. arguments, "--dir", member.Data]);
