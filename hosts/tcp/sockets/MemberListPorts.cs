@@ -55,8 +55,8 @@ internal static class MemberListPorts
         return $"The server lines differ from the ensemble's member list: {string.Join("; ", differences)}. "
             + (list.IsReconfigured
                 ? "The list is used, because a reconfig has changed it. Correct the server lines."
-                : "The server lines are used until a reconfig changes the list. Use the same server lines on all members, and add "
-                    + "those that are missing in the list: quorate members add.");
+                : "Until a reconfig changes the list, the server lines set the addresses. Use the same server lines on all members. "
+                    + "They change neither members nor roles: do that with quorate members add and quorate members remove.");
     }
 
     /// <summary>

@@ -176,6 +176,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
         await _members.Serves(port);
         var line = await _members.Log(3).Has("The server lines differ", Cancel);
         Assert.Contains("Use the same server lines on all members", line, StringComparison.Ordinal);
+        Assert.Contains("They change neither members nor roles", line, StringComparison.Ordinal);
 
         await _members.Stop(1, 2, 3);
         foreach (var id in (int[])[1, 2, 3])
