@@ -43,6 +43,12 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
         Assert.Equal(0, await witness.Exit(cancel));
     }
 
+    /// <summary>QEMU shows a forked process the start time of its parent there, which looks like a reused pid.</summary>
+    [Fact]
+    public void No_example_reads_the_file_that_an_emulator_makes_up() => Assert.DoesNotContain(
+        File.ReadAllText(Path.Combine(DotnetCommand.Root, "hosts/docs/operating/witness.md")).Split("```"),
+        static block => !block.StartsWith('\n') && block.Contains("/proc/self/stat", StringComparison.Ordinal));
+
     private static async Task KillHolder(ProcessStartInfo command, TempFolder folder)
     {
         (command.RedirectStandardInput, command.RedirectStandardOutput) = (true, true);
