@@ -186,7 +186,12 @@ internal sealed class JobGuard : IDisposable
                 if (action == JobAction.PassToGroup)
                     _tree.Reached(UnixProcess.GroupOf(0), signal);
                 break;
-            case JobAction.Terminate or JobAction.Kill or JobAction.Warn:
+            case JobAction.Terminate:
+                var began = JobLink.Now;
+                _tree?.Apply(action, _supervisor.NextAt);
+                _supervisor.Searched(JobLink.Now - began);
+                break;
+            case JobAction.Kill or JobAction.Warn:
                 if (action == JobAction.Kill)
                     _control.LeaveSession();   // as in FollowTree: the companion ends with the cgroup
                 _tree?.Apply(action, _supervisor.NextAt);

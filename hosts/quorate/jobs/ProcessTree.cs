@@ -76,10 +76,12 @@ internal sealed class ProcessTree
         _cgroup.Kill();
         HashSet<int> found = [];
         // A process that ends leaves its children to this one, where only the next search finds them.
-        for (var hasKilled = true; hasKilled;)
+        // That would take a search for each level of a deep tree, so the second search ends before it kills.
+        for (var (hasKilled, search) = (true, 1); hasKilled; search++)
         {
             hasKilled = false;
-            foreach (var member in Members().Where(found.Add))
+            var members = Members(isNew: found.Add);
+            foreach (var member in search == 2 ? members.ToList() : members)
                 if (UnixProcess.Signal(member, UnixProcess.Kill))
                     hasKilled = true;
                 else
@@ -93,11 +95,12 @@ internal sealed class ProcessTree
         "quorate does not close the session before they end. If the session expires, another copy can run beside them. End them as root."));
 
     /// <summary>Returns the processes as they are found: parents first, so that no parent acts on the end of its child.</summary>
-    private IEnumerable<int> Members(TimeSpan? until = null)
+    /// <remarks>The youngest child comes first, because it may be about to fork and end, as its older siblings have.</remarks>
+    private IEnumerable<int> Members(TimeSpan? until = null, Func<int, bool>? isNew = null)
     {
         Queue<int> parents = new([Environment.ProcessId]);
         do
-            foreach (var member in ChildrenOf(parents.Dequeue()).Except(_siblings))
+            foreach (var member in ChildrenOf(parents.Dequeue()).Except(_siblings).Reverse().Where(isNew ?? (static _ => true)))
             {
                 parents.Enqueue(member);
                 yield return member;

@@ -84,13 +84,16 @@ internal sealed class Supervisor
     /// <summary>How many turns on a processor the host may need to kill a tree. On a busy computer, it waits for each.</summary>
     private const int TurnsToKill = 16;
 
+    /// <summary>How many times longer SIGKILL may take than SIGTERM. Processes that end take the processor from the host.</summary>
+    private const int SearchesToKill = 4;
+
     /// <summary>SIGKILL is repeated, because a process can fork while the host looks for processes.</summary>
     private static readonly TimeSpan KillInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly List<(int Signal, JobAction? Pass)> _signals = [];
     private JobTimes? _times;
     private JobAction? _listing;
-    private TimeSpan _leaseEnd = Never, _killAt = Never, _warnAt = Never, _drainedAt, _delay;
+    private TimeSpan _leaseEnd = Never, _killAt = Never, _warnAt = Never, _drainedAt, _delay, _search;
     private bool _isStarted, _isHealthy, _isStopAsked, _mustEnd, _isTerminated, _isKilled, _isWarned, _isGone, _isReported;
     private bool _hasHolderEnded, _isClosed;
 
@@ -105,9 +108,10 @@ internal sealed class Supervisor
 
     private TimeSpan TerminateAt => _isTerminated ? Never : _leaseEnd - KillMargin - _times.GetValueOrDefault().LeaseGrace;
 
-    /// <summary>A host that is kept waiting takes the time to kill the tree from the grace.</summary>
-    private TimeSpan KillAt =>
-        _isKilled ? _killAt : Min(_killAt, _leaseEnd - KillMargin - Min(_delay * TurnsToKill, _times.GetValueOrDefault().LeaseGrace));
+    /// <summary>A host that is kept waiting, or has a large tree, takes the time to kill it from the grace.</summary>
+    private TimeSpan TimeToKill => Min(_delay * TurnsToKill + _search * SearchesToKill, _times.GetValueOrDefault().LeaseGrace);
+
+    private TimeSpan KillAt => _isKilled ? _killAt : Min(_killAt, _leaseEnd - KillMargin - TimeToKill);
 
     /// <summary>Notes that it is the program's turn.</summary>
     public void Begin(JobTimes times) => _times = times;
@@ -117,6 +121,9 @@ internal sealed class Supervisor
 
     /// <summary>Notes how much later than planned the host has come to a decision. Only a lasting delay counts in full.</summary>
     public void Delayed(TimeSpan delay) => _delay += ((delay > TimeSpan.Zero ? delay : TimeSpan.Zero) - _delay) / 8;
+
+    /// <summary>Notes how long the host took to find the processes of the tree, and to send them SIGTERM.</summary>
+    public void Searched(TimeSpan time) => _search = time;
 
     /// <summary>Notes a signal to the holder, and how to pass it on: null if it has arrived at the program as well.</summary>
     public void Signalled(int signal, JobAction? pass)

@@ -77,6 +77,19 @@ public sealed class SupervisorTests
         Assert.InRange(killed - terminated, Milliseconds(2400), Milliseconds(2600));
     });
 
+    [Fact]
+    public void A_long_search_for_the_tree_brings_SIGKILL_forward() => Gen.Int[0, 600].Sample(search =>
+    {
+        var supervisor = new Supervisor();
+        supervisor.LeaseEnds(Milliseconds(10_000));
+        supervisor.Begin(JobTimes.UnderLease(TimeSpan.FromSeconds(10), killAfter: null));
+        supervisor.Decide(TimeSpan.Zero);
+        Assert.Equal([(JobAction.Terminate, 0)], supervisor.Decide(Milliseconds(7200)));
+        supervisor.Searched(Milliseconds(search));
+        Assert.Empty(supervisor.Decide(Milliseconds(9699 - 4 * search)));
+        Assert.Equal([(JobAction.Kill, 0)], supervisor.Decide(Milliseconds(9701 - 4 * search)));
+    });
+
     /// <summary>Returns when a host sends SIGTERM and SIGKILL, if it plans to decide every 50 ms and has 2.5 s of grace.</summary>
     private static (TimeSpan Terminated, TimeSpan Killed) EndOfLease(TimeSpan leaseEnd, Func<int, TimeSpan> delayOfTurn)
     {
