@@ -21,6 +21,8 @@ if (args is [JobGuard.Name, ..])
 // The first use of the console changes the mode of the terminal, which belongs to the program of a job: see JobOptions.Print.
 if (args is not ["lock" or "elect" or "register", ..])
     Terminal.EscapeOutput();
+else
+    Job.ReserveThreads();
 RootCommand root = null!;
 root = new("Quorate: coordination for distributed applications. Speaks ZooKeeper's protocol.")
 {

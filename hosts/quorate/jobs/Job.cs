@@ -41,6 +41,18 @@ internal sealed class Job : IAsyncDisposable
     /// <summary>Gets the decisions about the program's instance. It must return at once.</summary>
     public Action<JobAction>? Listing { get; set; }
 
+    /// <summary>Starts all threads of the pool for good. Call it before the first use of the pool.</summary>
+    /// <remarks>A program can use up the limit of processes, and .NET aborts if it cannot start a thread.</remarks>
+    public static void ReserveThreads()
+    {
+        const int count = 4;
+        AppContext.SetData("System.Threading.ThreadPool.ThreadsToKeepAlive", $"{count}");
+        if (!ThreadPool.SetMinThreads(count, 1) || !ThreadPool.SetMaxThreads(count, 1))
+            return;   // the environment has fixed their number
+        using var started = new Barrier(count);
+        Task.WaitAll(Enumerable.Range(0, count).Select(_ => Task.Run(() => started.SignalAndWait())).ToArray());
+    }
+
     /// <summary>Names the session that the guard closes if this process is killed.</summary>
     public void Guard(ZooClient client) => _link.Send("session", client.Session.Value, Convert.ToHexString(client.SessionPassword.Span));
 

@@ -22,12 +22,20 @@ internal sealed class JobGuard : IDisposable
     private const int CannotRun = 126, NotFound = 127;
 
     /// <summary>Kills the tree if the guard is killed, since the holder may be killed with it. A variable marks the tree.</summary>
-    /// <remarks>It has a session of its own, so that it is not stopped or killed with the holder's group or terminal.</remarks>
+    /// <remarks>
+    /// It has a session of its own, so that it is not stopped or killed with the holder's group or terminal. A shell exits if it cannot
+    /// fork, as when the tree has used up the limit of processes. The trap then searches with builtins, which is slower.
+    /// </remarks>
     private const string LastResort = """
         trap '' HUP INT QUIT TERM USR1 USR2 ALRM; exec >/dev/null 2>&1
         read -r line
         [ -z "$CGROUP" ] || echo 1 >"$CGROUP/cgroup.kill"
+        marked() { while read -r line || [ -n "$line" ]; do case $line in *"$MARK"*) return 0; esac; done; return 1; }
+        trap 'cd /proc; found=1; while [ -n "$found" ]; do
+            found=; for p in [0-9]*; do [ $p != $$ ] && marked <$p/environ && kill -9 $p && found=1; done
+        done' EXIT
         while found=$(grep -lzxF "$MARK" /proc/[0-9]*/environ | cut -d/ -f3); [ -n "$found" ]; do kill -9 $found; sleep 0.1; done
+        trap - EXIT
         [ -z "$CGROUP" ] || { sleep 1; find "$CGROUP" -depth -type d -exec rmdir {} +; }
         """;
 

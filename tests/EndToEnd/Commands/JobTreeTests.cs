@@ -58,6 +58,24 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
             """, options: "--kill-after 0.1"));
     }
 
+    /// <summary>The limit falls once the program runs. It does not bind root. The pool would end idle threads at once.</summary>
+    [Theory]
+    [InlineData("kill -USR1 $holder; wait $holder; echo $?", "7")]
+    [InlineData("kill -STOP $holder; kill -KILL $guard $holder; wait 2>/dev/null; until_ended $p; echo ended", "ended")]
+    public async Task A_job_is_supervised_when_no_process_or_thread_can_start(string end, string expected)
+    {
+        await JobShell.NeedNamespaces();
+        var output = await shell.Run($$"""
+            chmod 755 .; user="setpriv --reuid 65534 env DOTNET_TieredCompilation=0 DOTNET_ThreadPool_ThreadTimeoutMs=1"
+            $user $QUORATE --version >/dev/null 2>&1 || { echo none; exit; }
+            $user $LOCK bash -c 'trap "exit 7" USR1; echo $$ >up; while :; do read -t 0.05 <>go; done' & holder=$!; read p <up
+            guard=$(guard_of $holder); for each in $holder $guard $(pgrep -P $guard); do $user prlimit --pid $each --nproc=1; done
+            exec 2>/dev/null; {{end}}
+            """);
+        Assert.SkipWhen(output == "none", "requires a build that other users can run");
+        Assert.Equal(expected, output);
+    }
+
     [Fact]
     public async Task The_guard_takes_precedence_over_a_program_that_keeps_the_priority_of_its_caller()
     {
