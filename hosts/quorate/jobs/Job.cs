@@ -23,6 +23,7 @@ internal sealed class Job : IAsyncDisposable
     /// <param name="sessionArguments">The options with which the guard reaches the servers.</param>
     public Job(IEnumerable<string> sessionArguments)
     {
+        UnixProcess.OwnProcFiles();
         if (!ProcessTree.CanBeSeen)
             throw new StartRefusedException(
                 "Cannot follow the processes of a program in /proc. Mount it for this PID namespace, as with unshare --mount-proc, and " +

@@ -61,6 +61,7 @@ internal sealed class JobGuard : IDisposable
     private JobGuard(int socket, string job, Func<SessionId, byte[], ValueTask<bool>> close)
     {
         _close = close;
+        UnixProcess.OwnProcFiles();
         File.WriteAllText("/proc/self/comm", "job-guard");
         _holder = new(UnixProcess.Inherit(socket), _inbox.Add);
         (_cgroup, _mark) = (Cgroup.Of(job), $"QUORATE_JOB={job}");

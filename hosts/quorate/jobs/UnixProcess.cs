@@ -120,6 +120,10 @@ internal static unsafe partial class UnixProcess
             throw new Win32Exception(Marshal.GetLastPInvokeError());
     }
 
+    /// <summary>Lets this process use its files in /proc, which are root's if it has two user ids or file capabilities.</summary>
+    /// <remarks>This is PR_SET_DUMPABLE. Linux still refuses a debugger that has fewer ids or capabilities.</remarks>
+    public static void OwnProcFiles() => _ = ControlProcess(4, 1, 0, 0, 0);
+
     /// <summary>Gives the calling thread the lowest nice value, if this process may.</summary>
     public static void RaisePriority() => _ = SetPriority(0, 0, -20);
 

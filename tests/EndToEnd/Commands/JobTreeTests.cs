@@ -77,6 +77,18 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     }
 
     [Fact]
+    public async Task A_caller_with_two_user_ids_passes_both_on()
+    {
+        await JobShell.NeedNamespaces();
+        var output = await shell.Run("""
+            chmod 755 .; setpriv --euid 65534 $QUORATE --version >/dev/null 2>&1 || { echo none; exit; }
+            setpriv --euid 65534 $LOCK grep Uid /proc/self/status | cut -f2,3
+            """);
+        Assert.SkipWhen(output == "none", "requires a build that other users can run");
+        Assert.Equal("0\t65534", output);
+    }
+
+    [Fact]
     public async Task The_guard_takes_precedence_over_a_program_that_keeps_the_priority_of_its_caller()
     {
         var output = await shell.Run("""
