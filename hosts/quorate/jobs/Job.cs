@@ -133,7 +133,7 @@ internal sealed class Job : IAsyncDisposable
         Listing?.Invoke(JobAction.Withdraw);
         do
         {
-            supervisor.Decide(JobLink.Now).ForEach(step => _tree.Apply(step.Action, supervisor.NextAt));
+            supervisor.Decide(JobLink.Now).ForEach(step => _tree.Apply(step.Action));
             await Task.Delay(CheckInterval);
         }
         while (_tree.Reap() && !_tree.AreOnlySiblingsLeft);

@@ -197,13 +197,13 @@ internal sealed class JobGuard : IDisposable
                 break;
             case JobAction.Terminate:
                 var began = JobLink.Now;
-                _tree?.Apply(action, _supervisor.NextAt);
+                _tree?.Terminate(_supervisor.SearchEnd(began));
                 _supervisor.Searched(JobLink.Now - began);
                 break;
             case JobAction.Kill or JobAction.Warn:
                 if (action == JobAction.Kill)
                     _control.LeaveSession();   // as in FollowTree: the companion ends with the cgroup
-                _tree?.Apply(action, _supervisor.NextAt);
+                _tree?.Apply(action);
                 break;
             case JobAction.List or JobAction.MarkNotReady or JobAction.Withdraw:
                 _holder.Send("listing", action);

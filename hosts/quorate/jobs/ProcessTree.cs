@@ -45,15 +45,11 @@ internal sealed class ProcessTree
     /// <summary>Notes a signal to a group. What the child leaves there gets no second SIGTERM, which often aborts a cleanup.</summary>
     public void Reached(int group, int signal) => _terminated = signal == UnixProcess.Terminate ? group : _terminated;
 
-    /// <summary>Carries out <see cref="JobAction.Terminate"/>, <see cref="JobAction.Kill"/> or <see cref="JobAction.Warn"/>.</summary>
-    /// <param name="action">The action.</param>
-    /// <param name="nextAt">When the next decision is due. The search for the receivers of SIGTERM must not hold up SIGKILL.</param>
-    public void Apply(JobAction action, TimeSpan nextAt)
+    /// <summary>Carries out <see cref="JobAction.Kill"/> or <see cref="JobAction.Warn"/>.</summary>
+    public void Apply(JobAction action)
     {
         if (action == JobAction.Kill)
             Kill();
-        else if (action == JobAction.Terminate)
-            Terminate([.. Members(until: nextAt)]);
         else
             Warn(string.Join(", ", Members()));
     }
@@ -63,8 +59,10 @@ internal sealed class ProcessTree
         .Where(member => member == Root || UnixProcess.GroupOf(member) == UnixProcess.GroupOf(0)).ToList()
         .ForEach(member => UnixProcess.Signal(member, signal));
 
-    private void Terminate(List<int> members)
+    /// <summary>Sends SIGTERM to the child, and to the other processes that are found until an instant.</summary>
+    public void Terminate(TimeSpan searchEnd)
     {
+        var members = Members(searchEnd).ToList();
         members.FindAll(member => ExitCode is null || UnixProcess.GroupOf(member) != _terminated)
             .ForEach(static member => UnixProcess.Signal(member, UnixProcess.Terminate));
         members.ForEach(static member => UnixProcess.Signal(member, UnixProcess.Continue));

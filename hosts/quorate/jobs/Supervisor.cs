@@ -122,6 +122,9 @@ internal sealed class Supervisor
     /// <summary>Notes how much later than planned the host has come to a decision. Only a lasting delay counts in full.</summary>
     public void Delayed(TimeSpan delay) => _delay += ((delay > TimeSpan.Zero ? delay : TimeSpan.Zero) - _delay) / 8;
 
+    /// <summary>Returns until when the host may search for the receivers of SIGTERM. The rest of the time is for SIGKILL.</summary>
+    public TimeSpan SearchEnd(TimeSpan now) => Min(NextAt, now + (_leaseEnd - KillMargin - now) / (1 + SearchesToKill));
+
     /// <summary>Notes how long the host took to find the processes of the tree, and to send them SIGTERM.</summary>
     public void Searched(TimeSpan time) => _search = time;
 

@@ -71,6 +71,21 @@ public sealed class SupervisorTests
         });
 
     [Fact]
+    public void A_search_that_is_cut_short_leaves_most_of_the_grace_for_SIGKILL() => Gen.Int[1000, 60_000].Sample(timeout =>
+    {
+        var (supervisor, times) = (new Supervisor(), JobTimes.UnderLease(Milliseconds(timeout), killAfter: null));
+        supervisor.LeaseEnds(Milliseconds(timeout));
+        supervisor.Begin(times);
+        _ = supervisor.Decide(TimeSpan.Zero);
+        var now = supervisor.NextAt;
+        Assert.Equal([(JobAction.Terminate, 0)], supervisor.Decide(now));
+        var end = supervisor.SearchEnd(now);
+        Assert.InRange(end - now, times.LeaseGrace / 6, times.LeaseGrace / 4);
+        supervisor.Searched(end - now);
+        Assert.Equal([(JobAction.Kill, 0)], supervisor.Decide(end + Milliseconds(1)));
+    });
+
+    [Fact]
     public void A_single_delay_does_not_shorten_the_grace() => Gen.Int[0, 5000].Sample(delay =>
     {
         var (terminated, killed) = EndOfLease(TimeSpan.FromSeconds(12), turn => Milliseconds(turn == 3 ? delay : 0));
