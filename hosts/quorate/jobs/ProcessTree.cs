@@ -68,23 +68,28 @@ internal sealed class ProcessTree
         members.ForEach(static member => UnixProcess.Signal(member, UnixProcess.Continue));
     }
 
-    /// <summary>Kills each process as soon as it is found, because a busy tree takes the processor from the search.</summary>
+    /// <summary>Stops each process as soon as it is found, and then kills them all.</summary>
+    /// <remarks>
+    /// A process that runs or ends takes the processor from the search, and one that ends moves its children. Children are killed first:
+    /// Linux hangs up a group that has stopped processes when their parent ends.
+    /// </remarks>
     private void Kill()
     {
         _cgroup.Kill();
         HashSet<int> found = [];
-        // A process that ends leaves its children to this one, where only the next search finds them.
-        // That would take a search for each level of a deep tree, so the second search ends before it kills.
-        for (var (hasKilled, search) = (true, 1); hasKilled; search++)
+        List<int> stopped;
+        do
         {
-            hasKilled = false;
-            var members = Members(isNew: found.Add);
-            foreach (var member in search == 2 ? members.ToList() : members)
-                if (UnixProcess.Signal(member, UnixProcess.Kill))
-                    hasKilled = true;
+            stopped = [];
+            foreach (var member in Members(isNew: found.Add))
+                if (UnixProcess.Signal(member, UnixProcess.Stop))
+                    stopped.Add(member);
                 else
                     _cgroup.Add(member);   // the next kill of the cgroup ends those that this process may not signal
+            stopped.Reverse();
+            stopped.ForEach(static member => UnixProcess.Signal(member, UnixProcess.Kill));
         }
+        while (stopped.Count > 0);   // one of them may have ended by itself, and left a child to this process
     }
 
     /// <summary>Prints in the background, because a full pipe must not hold up the wait for the tree.</summary>
