@@ -26,11 +26,22 @@ tests:
               summary: Member b runs, but serves no clients.
               description: Its page /readyz says why.
 
+  - name: Elections that go on raise an alert, and those of rolling restarts do not
+    interval: 1m
+    input_series:
+      - { series: 'election_time_count{instance="unstable"}', values: '1+1x60' }
+      # Each member leads when it is restarted. This one is the first, so its count begins again.
+      - { series: 'election_time_count{instance="one restart"}', values: '5x15 1 2 3x42' }
+      - { series: 'election_time_count{instance="three restarts"}', values: '5x15 1 2 3x2 1 2 3x2 1 2 3x32' }
+    promql_expr_test:
+      - expr: count by (instance) (count_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 1h
+        exp_samples:
+          - { labels: '{instance="unstable"}', value: 1 }
+
   - name: The other alerts, at a member with all troubles and at a healthy one
     interval: 1m
     input_series:
-      - { series: 'election_time_count{instance="a"}', values: '1+1x20' }
-      - { series: 'election_time_count{instance="b"}', values: '1x20' }
       - { series: 'synced_followers{instance="a"}', values: '1x20' }
       - { series: 'quorum_size{instance="a"}', values: '3x20' }
       - { series: 'quorate_serving{instance="a"}', values: '1x20' }
@@ -62,7 +73,6 @@ tests:
           - { labels: '{alertname="QuorateCertificateExpires", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateDescriptors", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateDiskFull", instance="a"}', value: 1 }
-          - { labels: '{alertname="QuorateFrequentElections", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateMemberBehind", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateRefusesConnections", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateSlowDisk", instance="a"}', value: 1 }

@@ -32,7 +32,9 @@ groups:
           description: The ensemble survives fewer failures. quorate status says which member is missing, and why.
 
       - alert: QuorateFrequentElections
+        # A rolling restart can change the leader once for each member. So the elections must go on for longer than that.
         expr: increase(election_time_count[15m]) > 3
+        for: 30m
         labels:
           severity: warning
         annotations:
