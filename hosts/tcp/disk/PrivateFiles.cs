@@ -113,9 +113,10 @@ internal static class PrivateFiles
             var changed = !isShared && Tighten(folder, others) ? 1 : 0;
             // The server reads a myid or a zoo.cfg of root by the permissions of others.
             uint? UsersOf(string path) => isOfGroup ? FileStatus.Of(path)?.Group : FileStatus.Of(path)?.Owner;
+            // In a volume such a file has the group too, but only its owner can change it.
+            bool IsOurs(string path) => UsersOf(path) == UsersOf(folder) && (!isOfGroup || FileStatus.Of(path)?.Owner == FileStatus.User());
             foreach (var file in new DirectoryInfo(folder).EnumerateFiles().Where(static it => it.LinkTarget is null))
-                if ((DataFolder.IsOwn(file.Name) || (!isOfZooKeeper && UsersOf(file.FullName) == UsersOf(folder)))
-                    && Tighten(file.FullName, others))
+                if ((DataFolder.IsOwn(file.Name) || (!isOfZooKeeper && IsOurs(file.FullName))) && Tighten(file.FullName, others))
                     changed++;
             return changed == 0 ? null : new(LogLevel.Warning,
                 $"{key}={folder}: other users of this machine had permissions on the folder or on files in it ({changed} changed). "

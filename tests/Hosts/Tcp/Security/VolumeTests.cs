@@ -32,6 +32,15 @@ public sealed class VolumeTests : IDisposable
         Assert.Equal("", await Shell("find volume/* ! -type s '(' ! -group 2000 -o ! -perm -060 -o -perm /007 ')'"));
     }
 
+    /// <summary>An init container writes it. A server that is not root would fail to change it, and warn at each start.</summary>
+    [Fact]
+    public async Task The_myid_of_another_user_in_a_volume_is_left_as_it_is()
+    {
+        await Shell("install -d -g 2000 -m 2770 volume; echo 1 > volume/myid; chown 1234 volume/myid; chmod 664 volume/myid");
+        Assert.Null(PrivateFiles.Tighten(_folder["volume"], "dataDir"));
+        Assert.Equal("664", await Shell("stat -c %a volume/myid"));
+    }
+
     [Fact]
     public async Task What_root_writes_into_the_folder_of_a_server_belongs_to_the_server()
     {
