@@ -7,6 +7,9 @@ namespace Quorate.Hosts;
 /// <summary>Opens TCP connections to hosts. It resolves a name apart from connecting, and tries all its addresses (RFC 8305).</summary>
 internal static class HostConnector
 {
+    /// <summary>The words with which the error of a lookup without an answer begins.</summary>
+    public const string NoNameServer = "no name server answers";
+
     /// <summary>How long a name server or an address may be silent before the last answer or the next address is used.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
 
@@ -83,7 +86,7 @@ internal static class HostConnector
         catch (SocketException e) when (e.SocketErrorCode is SocketError.TryAgain)
         {
             // The system's text is "Resource temporarily unavailable".
-            throw new SocketException((int)SocketError.TryAgain, $"no name server answers for {name}");
+            throw new SocketException((int)SocketError.TryAgain, $"{NoNameServer} for {name}");
         }
     }
 

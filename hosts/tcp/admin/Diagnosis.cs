@@ -126,6 +126,8 @@ internal static class Diagnosis
                 : $" If its address is right and its data are not needed, stop it, {EmptyIt}, and run{replace}"),
             { HasOtherDisk: true } => "runs with another data folder than before, and counts for nothing." + (replace is null ? ""
                 : $" If the former one is not mounted, mount it and restart the member. If it is lost, accept the new one{replace}"),
+            { IsConnected: false, Unreached: { } lookup } when lookup.Contains(HostConnector.NoNameServer, StringComparison.Ordinal) =>
+                $"is not connected ({lookup}). Check the name servers of this machine, or put the name into /etc/hosts.",
             { IsConnected: false } => $"is not connected{(member.Unreached is { } why ? $" ({why})" : "")}. "
                 + "Start it. If it runs, check its address and the firewall."
                 + (replace is null ? "" : $" If its disk is lost, start it with an empty data folder and run{replace}"),

@@ -22,6 +22,22 @@ public sealed class DiagnosisTests : IDisposable
         static bool ServesAlone(string problem) => problem.StartsWith("This server serves alone", StringComparison.Ordinal);
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task A_dead_name_server_is_no_reason_to_start_a_member_or_to_replace_its_disk()
+    {
+        await using var server = await RunningServer.Start(_folder.Path, TestContext.Current.CancellationToken);
+        var member = new MemberStatus
+        {
+            Id = 2,
+            PeerAddress = "host2:2888:3888",
+            ClientAddress = "",
+            Unreached = "host2:2888: no name server answers for host2",
+        };
+        Assert.EndsWith(
+            "Check the name servers of this machine, or put the name into /etc/hosts.",
+            Diagnosis.ProblemOf(member, await server.Server.Operators!.Status()), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("host1", "127.0.1.1", true)]
     [InlineData("host1", "10.0.0.1", false)]
