@@ -76,7 +76,7 @@ internal static class Members
             var listed = status.Members.FirstOrDefault(it => it.Id == server.Id.Value);
             if (listed is null && await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
                 return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. Check its line, and start it first. "
-                    + "If it runs, run quorate status on its machine.");
+                    + "It needs the server lines of all members. If it runs with them, run quorate status on its machine.");
             // The links prefer the process at the address of a member, so that server would lock the working member out.
             if (listed is { IsConnected: true, HasOtherDisk: false, HasOtherEnsemble: false }
                 && await member.Probe(server.Id.Value, server.PeerAddress, cancel) == PeerFaults.Describe(PeerFault.DuplicateId))
