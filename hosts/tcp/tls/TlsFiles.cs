@@ -36,6 +36,7 @@ internal static partial class TlsFiles
             var bytes = ConfigValue.ReadBytes(path);
             var all = bytes switch
             {
+                [] => throw new FormatException("the file is empty"),
                 [0xfe, 0xed, 0xfe, 0xed, ..] => Jks(bytes, password, key, wantsKey),
                 [0xce, 0xce, 0xce, 0xce, ..] => throw new FormatException("only Java reads the format JCEKS. Convert it: keytool "
                     + $"-importkeystore -srckeystore {path} -destkeystore {Path.ChangeExtension(path, ".p12")} -deststoretype PKCS12"),

@@ -38,6 +38,12 @@ public sealed class DiagnosisTests : IDisposable
             Diagnosis.ProblemOf(member, await server.Server.Operators!.Status()), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void An_empty_store_is_not_blamed_on_its_password() => Assert.EndsWith(
+        "the file is empty.",
+        Assert.Throws<StartRefusedException>(() => TlsFiles.Trusted(_folder.Write("ca.pem", ""), null, "ssl.trustStore")).Message,
+        StringComparison.Ordinal);
+
     [Theory]
     [InlineData("host1", "127.0.1.1", true)]
     [InlineData("host1", "10.0.0.1", false)]
