@@ -81,6 +81,7 @@ internal sealed class Job : IAsyncDisposable
             throw new StartRefusedException($"Cannot run {command[0]}: its guard, process {_tree.Root}, has ended. Try again.");
         string[] variables = held is var (own, _) ? [$"QUORATE_FENCING_TOKEN={own.FencingToken}", $"QUORATE_LEASE={own.Path}"] : [];
         var (deadline, leaseEnd) = (Instant.Never, Supervisor.Never);
+        _tree.FollowSiblings();
         signals.PassTo(signal => _link.Send("signal", signal));
         SendLease();
         _link.Send(
@@ -89,7 +90,10 @@ internal sealed class Job : IAsyncDisposable
         // The guard has a head start, and the rest of the margin is for this process.
         bool IsGuardLate() => JobLink.Now >= leaseEnd - Supervisor.KillMargin + CheckInterval;
         for (var over = Task.WhenAny(_ended.Task, _guardEnded.Task); !over.IsCompleted && !IsGuardLate(); SendLease())
+        {
             await Task.WhenAny(over, Task.Delay(CheckInterval));
+            _tree.FollowSiblings();
+        }
         var isLate = IsGuardLate();
         if (!_ended.Task.IsCompleted)
             await KillTree();

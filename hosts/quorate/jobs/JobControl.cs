@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Quorate.Cli.Jobs;
 
 /// <summary>Job control as if the guard, which is the program's parent, had stayed in the holder's process group.</summary>
@@ -13,7 +15,7 @@ namespace Quorate.Cli.Jobs;
 internal sealed class JobControl : IDisposable
 {
     public const ulong Stops = 0b111 << 19;   // the set of SIGTSTP, SIGTTIN and SIGTTOU
-    private const int State = 1, Parent = 2, Group = 3, Session = 4, Terminal = 5;
+    private const int State = 1, Parent = 2, Group = 3, Session = 4, Terminal = 5, Flags = 7;
 
     /// <summary>A process discards a pending signal when it begins to ignore it.</summary>
     private const string Discard = "while read -r signals; do trap : $signals; trap '' $signals; done";
@@ -24,6 +26,10 @@ internal sealed class JobControl : IDisposable
     private Companion? _member = Companion.Start("job-signals", Discard, []);
     private ulong _pending;
     private bool _wasStopped;
+
+    /// <summary>Returns whether a process has not begun to end (PF_EXITING). Its children leave it before it is a zombie.</summary>
+    public static bool IsLiving(int process) =>
+        StatOf($"{process}") is [_, not "Z", ..] stat && (uint.Parse(stat[Flags], CultureInfo.InvariantCulture) & 4) == 0;
 
     /// <summary>Returns the signals that have gone to the holder's group since the last call, of those that are passed on.</summary>
     public int[] TakeSignals()

@@ -42,6 +42,18 @@ internal sealed class ProcessTree
         return child == 0;
     }
 
+    /// <summary>Reaps the orphans that come from outside the tree, or notes them as siblings. The child must be a subreaper.</summary>
+    /// <remarks>They come from siblings, or from anywhere in a container. The child keeps those of the tree while it lives.</remarks>
+    public void FollowSiblings()
+    {
+        if (_siblings is [] && Environment.ProcessId != 1)
+            return;
+        Reap();
+        var orphans = ChildrenOf(Environment.ProcessId).FindAll(child => child != Root && !_siblings.Contains(child));
+        if (ExitCode is null && JobControl.IsLiving(Root))
+            _siblings.AddRange(orphans);
+    }
+
     /// <summary>Notes a signal to a group. What the child leaves there gets no second SIGTERM, which often aborts a cleanup.</summary>
     public void Reached(int group, int signal) => _terminated = signal == UnixProcess.Terminate ? group : _terminated;
 

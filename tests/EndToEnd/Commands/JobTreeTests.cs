@@ -47,6 +47,16 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
             """));
     }
 
+    /// <summary>quorate adopts the orphans of an older child. When it has reaped two later ones, it has seen the bystander.</summary>
+    [Fact]
+    public async Task An_orphan_from_outside_the_tree_is_reaped_or_outlives_a_killed_guard() =>
+        Assert.Equal("137 ended runs", await shell.Run("""
+            program older 'read x <go; (sleep 600 >/dev/null 2>&1 & echo $! >bystander)
+                for i in 1 2; do p=$(sleep 0.1 >/dev/null & echo $!); while [ -e /proc/$p ]; do sleep 0.05; done; done; echo >up'
+            (sh older & exec $LOCK sh -c 'echo $$ $PPID >pids; echo >go; exec sleep 600') & read <up; read p guard <pids
+            kill -KILL $guard; wait $!; echo $? $(state $p) $(state $(<bystander)); kill $(<bystander)
+            """));
+
     [Fact]
     public async Task Without_a_cgroup_a_process_that_keeps_changing_its_id_is_killed()
     {
