@@ -21,6 +21,9 @@ internal sealed class InterruptSignal : IDisposable
         Await(PosixSignal.SIGTERM, 15);
     }
 
+    /// <summary>The number of the latest signal that has asked a command of this process to end; 0 if none has.</summary>
+    public static int Latest { get; set; }
+
     public CancellationToken Token => _source.Token;
 
     /// <summary>The exit code of the program; null if it was not interrupted.</summary>
@@ -40,6 +43,7 @@ internal sealed class InterruptSignal : IDisposable
     private void Take(PosixSignalContext context, int number)
     {
         context.Cancel = true;
+        Latest = number;
         if (Interlocked.CompareExchange(ref _number, number, 0) == 0)
             _source.Cancel();
     }

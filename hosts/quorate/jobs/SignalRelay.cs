@@ -51,7 +51,7 @@ internal sealed class SignalRelay : IDisposable
         {
             if (Signal == 0 && (_receiver is null ? signal != WindowChanged : Supervisor.IsStop(signal)))
             {
-                Signal = signal;
+                InterruptSignal.Latest = Signal = signal;
                 _ = _interrupted.CancelAsync();
             }
             _receiver?.Invoke(signal);

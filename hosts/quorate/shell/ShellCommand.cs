@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
 using Quorate.Cli.Data;
+using Quorate.Cli.Jobs;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Shell;
@@ -63,6 +64,9 @@ internal static partial class ShellCommand
                 await AddAuth(SessionOptions.Shared, scheme, credential);
             else if (words.Length > 0)
                 await CommandLines.Run(root.Parse(ZkCliVerbs.Translate(words), CommandLines.Literal));
+            // The command has taken the signal that was meant for the shell. Only Ctrl-C at a terminal leads back to the prompt.
+            if (InterruptSignal.Latest is not 0 and var signal && (signal != Supervisor.Interrupt || Console.IsInputRedirected))
+                return InterruptSignal.Signalled + signal;
         }
     }
 

@@ -147,6 +147,25 @@ public sealed class HostileInputTests : IDisposable
         Assert.Contains("snapshot.0 is a link", refusal.Message, StringComparison.Ordinal);
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task SIGTERM_ends_the_shell_and_not_only_the_command_that_waits()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = await RunningServer.Start(_folder["data"], cancel);
+        using var client = await RawClient.Connect(server.Port, 40_000, cancel);
+        using var shell = Shell($"exec \"$@\" shell -s 127.0.0.1:{server.Port} < {_folder.Write("lines", "watch /\ncreate /after\n")}");
+        var watching = shell.StandardOutput.ReadLineAsync(cancel).AsTask();
+        for (var i = 0; !watching.IsCompleted; i++)
+        {
+            await client.Create($"/n{i}", [], 0, cancel);
+            await Task.Delay(20, cancel);
+        }
+        Signals.Send(shell.Id, Signals.Terminate);
+        Assert.DoesNotContain("/after", await shell.StandardOutput.ReadToEndAsync(cancel), StringComparison.Ordinal);
+        await shell.WaitForExitAsync(cancel);
+        Assert.Equal(128 + Signals.Terminate, shell.ExitCode);
+    }
+
     [Fact]
     public async Task A_link_in_the_place_of_myid_is_followed_only_if_no_other_user_has_made_it()
     {
