@@ -23,7 +23,7 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
     public bool IsTakenOver => File.Exists(_taken) && !IsFollowing;
 
     /// <summary>Whether a follower runs, and has reached the end of ZooKeeper's logs since its last import.</summary>
-    public bool IsCaughtUp => DataFolder.HolderOf(dataDir) is not null && IsFollowing && File.ReadAllText(_following) == CaughtUp;
+    public bool IsCaughtUp => DataFolder.HolderOf(dataDir) is not null && IsFollowing && ConfigValue.ReadText(_following) == CaughtUp;
 
     /// <summary>Prepares the locked folder for an import: deletes what an earlier follower has left.</summary>
     /// <exception cref="StartRefusedException">The folder has other data of Quorate.</exception>

@@ -71,6 +71,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     /// <summary>Reads a part of a log. It is shorter at the end of the file, and empty if the file is gone.</summary>
     public ReadOnlySpan<byte> ReadLog(string name, long offset, int length)
     {
+        PrivateFiles.RefuseLink(Path.Combine(_logs, name));
         var bytes = new byte[length];
         try
         {

@@ -166,6 +166,18 @@ public sealed class HostileInputTests : IDisposable
         Assert.Equal(128 + Signals.Terminate, shell.ExitCode);
     }
 
+    [Theory(Timeout = 300_000)]
+    [InlineData("mkfifo", "is a pipe"), InlineData("ln -s /dev/zero", "is a link")]
+    public async Task A_follower_opens_no_pipe_and_no_link_in_the_place_of_a_new_log(string plant, string words)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var shell = Shell($"cd {_folder.Path} && mkdir version-2 && {plant} version-2/log.1");
+        await shell.WaitForExitAsync(cancel);
+        var reading = Task.Run(() => ZooKeeperFiles.Of(_folder.Path).ReadLog("log.1", 0, 16).Length, cancel);
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => reading.WaitAsync(cancel));
+        Assert.Contains(words, refusal.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_link_in_the_place_of_myid_is_followed_only_if_no_other_user_has_made_it()
     {
