@@ -31,7 +31,13 @@ internal static class RunningZooKeeper
 
     /// <summary>Returns the options in an argument file, which the launcher of Java reads in the place of @FILE.</summary>
     private static IEnumerable<string> OptionsInFile(string file) =>
-        (Try(() => File.ReadAllLines(file)) ?? []).SelectMany(static line => Options(line.Split('#')[0]));
+        (Try(() => File.ReadAllLines(Plain(file))) ?? []).SelectMany(static line => Options(line.Split('#')[0]));
+
+    /// <summary>Returns a path from a command line. Any user can name a file there that blocks its reader, or never ends.</summary>
+    /// <exception cref="IOException">It is no plain file. Those of the system, such as /proc/kmsg, have the length 0.</exception>
+    private static string Plain(string file) => FileStatus.Of(file) is null or { IsRegular: true, Length: > 0 and < (1 << 20) }
+        ? file
+        : throw new IOException($"{file} is no file with settings.");
 
     private static string[] Words(string file) =>
         Try(() => File.ReadAllText(file).Split('\0', StringSplitOptions.RemoveEmptyEntries)) ?? [];
@@ -54,7 +60,7 @@ internal static class RunningZooKeeper
         {
             return read();
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or StartRefusedException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or StartRefusedException or ArgumentException)
         {
             return default;
         }
@@ -69,7 +75,7 @@ internal static class RunningZooKeeper
         // The arguments are a configuration file, or a port and the data folder.
         var (dataDir, dataLogDir) = main + 2 < words.Length && words[main + 1].All(char.IsAsciiDigit)
             ? (words[main + 2], null)
-            : ZooKeeperFiles.Folders(Path.GetFullPath(words[main + 1], workingFolder));
+            : ZooKeeperFiles.Folders(Plain(Path.GetFullPath(words[main + 1], workingFolder)));
         return dataDir is not null && (IsIn(dataDir, workingFolder, folders) || IsIn(dataLogDir ?? dataDir, workingFolder, folders));
     }
 
@@ -89,7 +95,7 @@ internal static class RunningZooKeeper
     /// <summary>Returns the path of a folder without symbolic links, as the system knows it.</summary>
     private static string Canonical(string folder)
     {
-        using var open = FileSync.OpenFolder(folder);
+        using var open = FileSync.OpenPath(folder);
         return new FileInfo(SafePaths.NameOf(open)).LinkTarget ?? folder;
     }
 }

@@ -178,6 +178,27 @@ public sealed class HostileInputTests : IDisposable
         Assert.Contains(words, refusal.Message, StringComparison.Ordinal);
     }
 
+    [Theory(Timeout = 300_000)]
+    [InlineData("2181 pipe"), InlineData("null.cfg"), InlineData("missing.cfg @pipe @/dev/zero")]
+    public async Task A_process_that_poses_as_ZooKeeper_does_not_stop_an_import(string arguments)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        _folder.Write("null.cfg", @"dataDir=a\u0000b");
+        using var poser = Shell($"cd {_folder.Path} && mkdir version-2 && mkfifo pipe && ln -s /bin/sh java "
+            + $"&& exec ./java -c 'echo; sleep 300; exit' org.apache.zookeeper.server.Main {arguments}");
+        try
+        {
+            Assert.Equal("", await poser.StandardOutput.ReadLineAsync(cancel));
+            Assert.Empty(await Task.Run(() => ZooKeeperFiles.Of(_folder.Path).Processes(), cancel).WaitAsync(cancel));
+            var properties = Task.Run(() => RunningZooKeeper.Properties($"{poser.Id}").ToList(), cancel);
+            Assert.DoesNotContain(await properties.WaitAsync(cancel), static it => it.Key.StartsWith("zoo", StringComparison.Ordinal));
+        }
+        finally
+        {
+            poser.Kill(entireProcessTree: true);
+        }
+    }
+
     [Fact]
     public async Task A_link_in_the_place_of_myid_is_followed_only_if_no_other_user_has_made_it()
     {
