@@ -42,7 +42,9 @@ internal sealed class JobGuard : IDisposable
     /// <summary>The longest wait. The timers of .NET do not count the time for which the computer is suspended.</summary>
     private const int WaitMillisecondsMax = 50;
 
-    private readonly BlockingCollection<string[]> _inbox = [];
+    // A BlockingCollection yields the processor dozens of times before it sleeps, and a busy tree takes each of these turns.
+    private readonly ConcurrentQueue<string[]> _inbox = [];
+    private readonly AutoResetEvent _posted = new(initialState: false);
     private readonly Supervisor _supervisor = new();
     private readonly SignalCopies _copies = new();
     private readonly int _group = UnixProcess.GroupOf(0);
@@ -63,7 +65,7 @@ internal sealed class JobGuard : IDisposable
         _close = close;
         UnixProcess.OwnProcFiles();
         File.WriteAllText("/proc/self/comm", "job-guard");
-        _holder = new(UnixProcess.Inherit(socket), _inbox.Add);
+        _holder = new(UnixProcess.Inherit(socket), Post);
         (_cgroup, _mark) = (Cgroup.Of(job), $"QUORATE_JOB={job}");
         string[] variables = ["PATH=/usr/bin:/bin", $"MARK={_mark}", $"CGROUP={UnixProcess.Raw(_cgroup.Folder)}"];
         _lastResort = Companion.Start("job-killer", LastResort, variables, isApart: true);
@@ -72,7 +74,7 @@ internal sealed class JobGuard : IDisposable
         new Thread(() =>
         {
             while (true)
-                _inbox.Add(["own", $"{UnixProcess.Await(SignalRelay.Blocked & ~JobControl.Stops)}"]);
+                Post(["own", $"{UnixProcess.Await(SignalRelay.Blocked & ~JobControl.Stops)}"]);
         })
         { IsBackground = true }.Start();
         _holder.Send("ready");
@@ -113,7 +115,8 @@ internal sealed class JobGuard : IDisposable
             var next = _copies.NextAt < _supervisor.NextAt ? _copies.NextAt : _supervisor.NextAt;
             var wait = (int)Math.Clamp((next - JobLink.Now).TotalMilliseconds + 1, 0, WaitMillisecondsMax);
             var dueAt = decidedAt + TimeSpan.FromMilliseconds(wait);
-            for (; _inbox.TryTake(out var message, wait); wait = 0)
+            _posted.WaitOne(wait);
+            while (_inbox.TryDequeue(out var message))
                 Receive(message);
             _tree?.Reap();   // first, so that a signal to the group is noted before the end that it has caused
             NoteSignalsToGroup(_tree is null ? 0 : ulong.MaxValue);
@@ -126,6 +129,12 @@ internal sealed class JobGuard : IDisposable
             foreach (var (action, signal) in _supervisor.Decide(decidedAt))
                 Apply(action, signal);
         }
+    }
+
+    private void Post(string[] message)
+    {
+        _inbox.Enqueue(message);
+        _posted.Set();
     }
 
     private void Receive(string[] message)
@@ -222,7 +231,7 @@ internal sealed class JobGuard : IDisposable
         try
         {
             await _close(id, password);
-            _inbox.Add(["withdrawn"]);
+            Post(["withdrawn"]);
         }
         catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
         {
