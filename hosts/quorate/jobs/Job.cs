@@ -81,6 +81,7 @@ internal sealed class Job : IAsyncDisposable
             throw new StartRefusedException($"Cannot run {command[0]}: its guard, process {_tree.Root}, has ended. Try again.");
         string[] variables = held is var (own, _) ? [$"QUORATE_FENCING_TOKEN={own.FencingToken}", $"QUORATE_LEASE={own.Path}"] : [];
         var (deadline, leaseEnd) = (Instant.Never, Supervisor.Never);
+        var hadTerminal = JobControl.ForegroundGroup is > 0 and var group && group == UnixProcess.GroupOf(0);
         _tree.FollowSiblings();
         signals.PassTo(signal => _link.Send("signal", signal));
         SendLease();
@@ -97,6 +98,8 @@ internal sealed class Job : IAsyncDisposable
         var isLate = IsGuardLate();
         if (!_ended.Task.IsCompleted)
             await KillTree();
+        if (hadTerminal)
+            UnixProcess.InheritTerminal(JobControl.ForegroundGroup);   // a killed program cannot give it back
         signals.PassTo(null);
         return _ended.Task.IsCompleted ? await _ended.Task : (InterruptSignal.Signalled + UnixProcess.Kill, isLate);
 

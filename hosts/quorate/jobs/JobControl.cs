@@ -15,7 +15,7 @@ namespace Quorate.Cli.Jobs;
 internal sealed class JobControl : IDisposable
 {
     public const ulong Stops = 0b111 << 19;   // the set of SIGTSTP, SIGTTIN and SIGTTOU
-    private const int State = 1, Parent = 2, Group = 3, Session = 4, Terminal = 5, Flags = 7;
+    private const int State = 1, Parent = 2, Group = 3, Session = 4, Terminal = 5, Foreground = 6, Flags = 7;
 
     /// <summary>A process discards a pending signal when it begins to ignore it.</summary>
     private const string Discard = "while read -r signals; do trap : $signals; trap '' $signals; done";
@@ -26,6 +26,9 @@ internal sealed class JobControl : IDisposable
     private Companion? _member = Companion.Start("job-signals", Discard, []);
     private ulong _pending;
     private bool _wasStopped;
+
+    /// <summary>The process group in the foreground of the terminal of this process; -1 without a terminal.</summary>
+    public static int ForegroundGroup => JobLink.Number(StatOf("self")[Foreground]);
 
     /// <summary>Returns whether a process has not begun to end (PF_EXITING). Its children leave it before it is a zombie.</summary>
     public static bool IsLiving(int process) =>

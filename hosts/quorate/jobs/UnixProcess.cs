@@ -16,7 +16,7 @@ internal static unsafe partial class UnixProcess
     public const int Hangup = 1, Kill = 9, Terminate = 15, Child = 17, Continue = 18, Stop = 19;
     public const int NoSuchFile = 2;
 
-    private const int NotExecutable = 8, NoAccess = 13, NotAFolder = 20;
+    private const int NoSuchProcess = 3, NotExecutable = 8, NoAccess = 13, NotAFolder = 20;
 
     /// <summary>The signals that children ignore, because the caller did. A process that ignores SIGCHLD would get no exit codes.</summary>
     private static readonly ulong Ignored = (Noted("_QUORATE_CALLER_IGNORES") ?? 0) & ~SetOf(Child);
@@ -124,6 +124,19 @@ internal static unsafe partial class UnixProcess
     /// <remarks>This is PR_SET_DUMPABLE. Linux still refuses a debugger that has fewer ids or capabilities.</remarks>
     public static void OwnProcFiles() => _ = ControlProcess(4, 1, 0, 0, 0);
 
+    /// <summary>Puts the group of this process into the foreground of its terminal, if the group that is there has ended.</summary>
+    public static void InheritTerminal(int foreground)
+    {
+        const int block = 0, restore = 2, closeOnExec = 0x80000;
+        if (foreground <= 1 || Signal(-foreground, 0) || Marshal.GetLastPInvokeError() != NoSuchProcess)
+            return;
+        using var terminal = new SafeFileHandle(Open("/dev/tty\0"u8, closeOnExec), ownsHandle: true);
+        var former = Padded(0);
+        SetThreadMask(block, Padded(JobControl.Stops), former);   // or SIGTTOU would stop the group
+        SetForeground((int)terminal.DangerousGetHandle(), GroupOf(0));
+        SetThreadMask(restore, former, null);
+    }
+
     /// <summary>Gives the calling thread the lowest nice value, if this process may.</summary>
     public static void RaisePriority() => _ = SetPriority(0, 0, -20);
 
@@ -152,7 +165,7 @@ internal static unsafe partial class UnixProcess
     /// <returns>Whether the signal was sent.</returns>
     public static bool Signal(int process, int signal) => SendSignal(process, signal) == 0;
 
-    [LibraryImport("libc", EntryPoint = "kill")]
+    [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
     private static partial int SendSignal(int process, int signal);
 
     /// <summary>Returns the process group of a process; 0 is this process.</summary>
@@ -248,6 +261,15 @@ internal static unsafe partial class UnixProcess
 
     [LibraryImport("libc", EntryPoint = "setpriority")]
     private static partial int SetPriority(int kind, int id, int nice);
+
+    [LibraryImport("libc", EntryPoint = "open")]
+    private static partial int Open(ReadOnlySpan<byte> path, int flags);
+
+    [LibraryImport("libc", EntryPoint = "sigprocmask")]
+    private static partial void SetThreadMask(int how, ulong[] signals, [Out] ulong[]? former);
+
+    [LibraryImport("libc", EntryPoint = "tcsetpgrp")]
+    private static partial void SetForeground(int terminal, int group);
 
     [LibraryImport("libc", EntryPoint = "waitpid")]
     private static partial int WaitFor(int process, out int status, int options);

@@ -111,6 +111,12 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     }
 
     [Fact]
+    public async Task The_caller_gets_the_terminal_back_from_a_killed_program() => Assert.Equal("yes", await shell.Run("""
+        program job 'set -m; sh -c "kill -KILL $$ \$\$"; :'; program user '$LOCK bash job; head -1 /dev/tty >got 2>&1; echo >go'
+        { echo yes; read <go; } | terminal 'bash user'; cat got
+        """));
+
+    [Fact]
     public async Task The_place_of_a_killed_contender_is_given_up() => Assert.Equal("1", await shell.Run("""
         $LOCK sh -c 'echo >up; read x <go' & read <up
         $LOCK true & waiter=$!; disown
