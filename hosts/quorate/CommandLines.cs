@@ -59,6 +59,7 @@ internal static class CommandLines
         .Replace($" (Parameter '{(e as ArgumentException)?.ParamName}')", "", StringComparison.Ordinal)
         .Replace(" (AddAuthAsync)", "", StringComparison.Ordinal)
         .Replace("(AddAuthAsync adds", "(QUORATE_AUTH, or addauth in the shell, adds", StringComparison.Ordinal)
+        .Replace(", or let the client do it: CreateChroot = true", " without the chroot: quorate create PATH", StringComparison.Ordinal)
         .Replace("(ZooClientOptions.ConnectTimeout)", "(--wait)", StringComparison.Ordinal);
 
     private static bool NamesFiles(SymbolResult result) => ((result as OptionResult)?.Option.HelpName

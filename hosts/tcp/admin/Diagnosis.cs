@@ -108,8 +108,8 @@ internal static class Diagnosis
             ? "This server has no leader, and other members have the data of another ensemble. Run quorate status on their machines. If "
                 + $"they have a leader and the right data, stop this server, {EmptyIt}, and run there: quorate members replace {status.Id}"
         : status.Missing is { } missing
-            ? $"{missing} Nothing can be written until enough members are back with their data folders. If these are lost for good: "
-                + $"{LostMajority}."
+            ? $"{missing} It takes no writes until it reaches enough of them. If they run, check the network. If their data folders are "
+                + $"lost for good: {LostMajority}."
         : self.Mode is "" && !self.HasOtherDisk
             ? "This member serves no clients: it has no leader, or has to catch up. If that lasts, its log says why."
         : self.Mode is "read-only" ? "This member has no leader, and serves only reads."

@@ -54,7 +54,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
         ("renew", @"Member (\d): ssl.keyStore.location=(\S+): the certificate expires .* Replace the file", (_, words) =>
             _steps.Contains("renew") ? null
                 : () => File.WriteAllTextAsync(words.Groups[2].Value, Certificates.SelfSignedPem(days: 365), Cancel)),
-        ("lost majority", @"If these are lost for good: hosts/docs/operating/recovery\.md, Lost majority", (at, _) =>
+        ("lost majority", @"are lost for good: hosts/docs/operating/recovery\.md, Lost majority", (at, _) =>
             _machines.Count(static it => it.IsLost) >= 2 && !_steps.Contains("lost majority") ? () => RestoreFrom(at) : null),
         ("mount", @"Member (\d) runs with another data folder.* If the former one is not mounted, mount it and restart", (_, words) =>
             Of(words).Files["data"] is var former && Of(words).Data != former ? () => Mount(Of(words), former) : null),

@@ -157,7 +157,7 @@ public class BackupTests
         using (var ensemble = Start(old))
             backup = Backups.Take(ensemble, 0, old[0]);
         Assert.Throws<InvalidOperationException>(() => Start([Backups.Restore(backup), new(), old[2]]));
-        Assert.True(_notes.Contains("stop member 3, move everything but myid out of its data folder"), _notes.ToString());
+        Assert.True(_notes.Contains("To replace the ensemble, and lose its data, do that with member 3."), _notes.ToString());
     }
 
     [Theory]
