@@ -110,14 +110,17 @@ internal sealed class ProcessTree
         "quorate does not close the session before they end. If the session expires, another copy can run beside them. End them as root."));
 
     /// <summary>Returns the processes as they are found: parents first, so that no parent acts on the end of its child.</summary>
-    /// <remarks>The youngest child comes first, because it may be about to fork and end, as its older siblings have.</remarks>
+    /// <remarks>
+    /// The youngest child comes first, because it may be about to fork and end, as its older siblings have. But the search goes on with the
+    /// oldest, because it leads to those that keep starting the young ones.
+    /// </remarks>
     private IEnumerable<int> Members(TimeSpan? until = null, Func<int, bool>? isNew = null)
     {
-        Queue<int> parents = new([Environment.ProcessId]);
+        Stack<int> parents = new([Environment.ProcessId]);
         do
-            foreach (var member in ChildrenOf(parents.Dequeue()).Except(_siblings).Reverse().Where(isNew ?? (static _ => true)))
+            foreach (var member in ChildrenOf(parents.Pop()).Except(_siblings).Reverse().Where(isNew ?? (static _ => true)))
             {
-                parents.Enqueue(member);
+                parents.Push(member);
                 yield return member;
             }
         while (parents.Count > 0 && (until is null || JobLink.Now < until));
