@@ -209,8 +209,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         try
         {
             if (runner.LacksLinks)
-                throw new StartRefusedException($"{_folder!.Path} belongs to an ensemble with other members, which the configuration "
-                    + "does not name. Add the server lines of all members. If these are lost for good: " + Diagnosis.LostMajority + ".");
+                throw new StartRefusedException(
+                    $"{Diagnosis.LacksLines(_folder!.Path)} If these are lost for good: {Diagnosis.LostMajority}.");
             await (options.BeforeServing?.Invoke(this, cancellationToken) ?? Task.CompletedTask);
             _listeners!.Bind();
             new TakeoverFiles(_folder!.Path, _folder.LogPath).RefuseOutdated();

@@ -122,12 +122,14 @@ internal static class Serve
         // A pipe can be read only once.
         return config.Build() with { FindRefusal = file is not null && FileStatus.Of(file) is { IsRegular: true } ? FindRefusal : null };
 
-        string? FindRefusal()
+        string? FindRefusal(Action<ServerOptions> check)
         {
             try
             {
+                var next = Configure(file, given, ignoresJvm);
+                check(next);
                 // Reading a JAAS file would replace the Kerberos keys of this process.
-                DryRun.ReadSecurityFiles(Configure(file, given, ignoresJvm) with { Sasl = null });
+                DryRun.ReadSecurityFiles(next with { Sasl = null });
                 return null;
             }
             catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)

@@ -80,6 +80,19 @@ internal static class Diagnosis
                     + $"has {listed.Port}. Give all members the same server lines, and restart them one at a time.";
     }
 
+    /// <summary>Describes the data folder of a member whose configuration names no other member.</summary>
+    public static string LacksLines(string folder) =>
+        $"{folder} belongs to an ensemble with other members, which the configuration does not name. Add the server lines of all members.";
+
+    /// <summary>Checks that the changed configuration of a running server fits its member list.</summary>
+    /// <exception cref="StartRefusedException">A start with <paramref name="next"/> would be refused.</exception>
+    public static void CheckRestart(ServerOptions now, ServerOptions next, MemberList? list)
+    {
+        if (next.Peers is null && next.DataDir == now.DataDir
+            && list?.Members.Any(it => !it.IsObserver && it.Id != now.Settings.Id) == true)
+            throw new StartRefusedException(LacksLines(now.DataDir));
+    }
+
     /// <summary>Returns a few sentences if a repair has left folders with files that are set aside.</summary>
     public static IEnumerable<string> SetAsideProblems(IReadOnlyList<string> folders)
     {

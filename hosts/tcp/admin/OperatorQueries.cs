@@ -93,7 +93,8 @@ internal sealed class OperatorQueries(
             .. Diagnosis.SetupProblems(status, options, list, listeners.Peers),
             .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
             // A file that is in use and has changed for the worse is among the own problems, with better advice.
-            .. own.Problems is [] && options.FindRefusal?.Invoke() is { } refusal ? new[] { refusal } : own.Problems!,
+            .. own.Problems is [] && options.FindRefusal?.Invoke(next => Diagnosis.CheckRestart(options, next, list)) is { } refusal
+                ? new[] { refusal } : own.Problems!,
             .. SharedSettings.Differences(status.Members),
             .. isStopped ? [WritesStopped] : Array.Empty<string>(),
         ];

@@ -22,7 +22,8 @@ public sealed record ServerOptions
     internal string? ConfigFile { get; init; }
 
     /// <summary>Reads the configuration again, and returns why a restart would refuse it, or null. It may block.</summary>
-    internal Func<string?>? FindRefusal { get; init; }
+    /// <remarks>The argument gets the new options, and throws a <see cref="StartRefusedException"/> if they do not fit the data.</remarks>
+    internal Func<Action<ServerOptions>, string?>? FindRefusal { get; init; }
 
     /// <summary>The address for clients without encryption; null for none.</summary>
     public ListenAddress? Clients { get; init; } = new("127.0.0.1", 2181, "clientPort");

@@ -195,6 +195,19 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 640_000)]
+    public async Task The_status_says_that_a_restart_would_miss_the_server_lines()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var trio = Trio.OfQuorate();
+        await trio.Start(cancel);
+        var member = trio.Members[0];
+        await File.WriteAllLinesAsync(member.Config, [$"dataDir={member.Data}", "clientPort=2181"], cancel);
+        var (code, output) = await Run(member, "status");
+        Assert.Equal(1, code);
+        Assert.Contains("Add the server lines of all members", output, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 640_000)]
     public async Task The_status_during_which_a_frozen_leader_is_replaced_does_not_call_the_new_one_a_follower()
     {
         var cancel = TestContext.Current.CancellationToken;
