@@ -72,14 +72,18 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
             throw new StartRefusedException(e.SocketErrorCode switch
             {
                 SocketError.AddressAlreadyInUse =>
-                    $"Port {Port} on {Host ?? "this machine"} is in use by another process. "
+                    $"Port {Port} on {Host ?? "this machine"} is in use by another process.{OtherId} "
                     + $"Choose another port: {AnotherPort}.",
-                SocketError.AddressNotAvailable => $"This machine has no address {Host}. {AnotherHost}.",
+                SocketError.AddressNotAvailable => $"This machine has no address {Host}.{OtherId} {AnotherHost}.",
                 SocketError.AccessDenied => $"This user may not listen on port {Port}. Choose one above 1023: {AnotherPort}.",
                 _ => $"Cannot listen on {this} ({Key}): {e.Message}",
             }, e);
         }
     }
+
+    /// <summary>A wrong myid selects the line of another member, which must not be changed.</summary>
+    private string OtherId => Line is null || IsListed ? ""
+        : $" If {Line} is the line of another server, correct myid and restart this one. Otherwise:";
 
     private string AnotherPort => Line is null
         ? $"--{Key} PORT, or {Key}=PORT in the configuration"

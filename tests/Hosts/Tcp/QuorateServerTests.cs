@@ -121,6 +121,19 @@ public sealed class QuorateServerTests : IDisposable
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(_folder.Path, Cancel, _ => config.Build()));
         Assert.StartsWith($"Port {port} on 127.0.0.1 is in use", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("the peer port of server.2, in the configuration of every member", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("If server.2 is the line of another server, correct myid", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_address_of_another_machine_in_the_own_line_points_to_myid()
+    {
+        _folder.Write("myid", "2");
+        var config = new ZooConfig().AddFile(_folder.Write(
+            "zoo.cfg",
+            $"dataDir={_folder.Path}\nquorate.peerInsecure=true\n"
+            + string.Concat(Enumerable.Range(1, 3).Select(static id => $"server.{id}=203.0.113.{id}:2888:3888;203.0.113.{id}:2181\n"))));
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(_folder.Path, Cancel, _ => config.Build()));
+        Assert.Contains("If server.2 is the line of another server, correct myid", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
