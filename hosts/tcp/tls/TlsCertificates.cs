@@ -50,7 +50,8 @@ internal sealed class TlsCertificates
             + $"(key {Convert.ToHexString(SHA256.HashData(anchor.GetPublicKey()), 0, 4)})";
         if (TryHandshake(options) is { } fault)
             throw new StartRefusedException($"{prefix}keyStore.location={options.KeyStore}: no TLS handshake succeeds with {own.Subject} "
-                + $"({fault}). Use ECDSA, or RSA with 2048 bits or more, signed with SHA-256. {prefix}ciphersuites must fit the key.");
+                + $"({fault}). Use ECDSA with P-256 or P-384, or RSA with 2048 bits or more, signed with SHA-256. "
+                + $"{prefix}ciphersuites must fit the key.");
     }
 
     /// <summary>The server's certificate with its key.</summary>

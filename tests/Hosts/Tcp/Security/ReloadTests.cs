@@ -250,7 +250,8 @@ public sealed class ReloadTests : IDisposable
         port.Server.Server.ReloadFiles();
         Assert.Contains(
             (await port.Server.Server.Operators!.Status()).Problems,
-            static problem => problem.Contains("no TLS handshake succeeds with CN=localhost", StringComparison.Ordinal));
+            static problem => problem.Contains("no TLS handshake succeeds with CN=localhost", StringComparison.Ordinal)
+                && problem.Contains("ECDSA with P-256", StringComparison.Ordinal));
         Assert.True(await port.Serves(TlsPort.As(port.Authority.Issue("CN=client"))));
     }
 
