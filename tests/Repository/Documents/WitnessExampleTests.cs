@@ -32,7 +32,7 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
         if (language == "csharp")
             await SnippetProcess.Run(program + """Console.WriteLine("Application started"); await Task.Delay(-1);""", server.Port, cancel);
         else
-            await KillHolder(language == "java" ? Java(folder.Write("Holder.java", program)) : Python(program), folder);
+            await KillHolder(language == "java" ? Java(program, folder) : Python(program), folder);
         while (!witness.Output.Contains("has ended.", StringComparison.Ordinal))
             await Task.Delay(20, cancel);
         Assert.Contains("is closed.", witness.Output, StringComparison.Ordinal);
@@ -69,15 +69,18 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
         }
     }
 
+    /// <summary>Linux cuts the name of a process after 15 bytes, also within a character. So both programs take such a name.</summary>
     private static ProcessStartInfo Python(string program)
     {
         Tools.NeedKazoo();
-        return new(Tools.PythonWithKazoo!, ["-u", "-c", program]);
+        return new(Tools.PythonWithKazoo!, ["-u", "-c", @"open('/proc/self/comm', 'wb', 0).write(b'a) b\n\xe5'); " + program]);
     }
 
-    private static ProcessStartInfo Java(string source)
+    private static ProcessStartInfo Java(string program, TempFolder folder)
     {
         Tools.NeedCurator();
+        const string rename = """Files.write(Path.of("/proc/self/comm"), new byte[] { 'a', ')', ' ', 'b', 10, -27 }); """;
+        var source = folder.Write("Holder.java", program.Replace("client.start();", rename + "client.start();", StringComparison.Ordinal));
         var jars = $"{Tools.JarFolder}/curator-recipes.jar:{Tools.JarFolder}/zookeeper.jar:{Tools.JarFolder}/slf4j-nop.jar";
         return new(Tools.Java!, ["-XX:TieredStopAtLevel=1", "-cp", jars, source]);
     }
