@@ -72,7 +72,7 @@ internal static unsafe partial class UnixProcess
         var path = Array.Find(Variables, static entry => entry.StartsWith("PATH=", StringComparison.Ordinal))?[5..] ?? "/bin:/usr/bin";
         var files = command[0] is "" || command[0].Contains('/')
             ? [command[0]]
-            : path.Split(':').Select(folder => $"{(folder is "" ? "." : folder)}/{command[0]}").ToArray();
+            : path.Split(':').Select(folder => folder is "" ? command[0] : $"{folder}/{command[0]}").ToArray();
         var failure = NoSuchFile;
         foreach (var file in files)
         {

@@ -41,7 +41,7 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
         ["a file of the same name beside quorate"] = ("mkdir b; program b/dotnet 'echo mine'; PATH=$PWD/b:$PATH $LOCK dotnet", "mine"),
         ["a relative path, without #!"] = ("program tool 'echo $0 $1'; $LOCK ./tool x", "./tool x"),
         ["files on the PATH that cannot run"] = ("mkdir -p a b/echo; touch a/echo; PATH=a:b:a/echo:$PATH $LOCK echo real", "real"),
-        ["an empty entry of the PATH"] = ("program tool 'echo here'; PATH=:$PATH $LOCK tool", "here"),
+        ["an empty entry of the PATH"] = ("program tool 'echo $0'; PATH=:$PATH $LOCK tool", "tool"),
         ["no PATH"] = ("env -u PATH $LOCK echo found", "found"),
         ["the process group and the session"] =
             ("[ \"$($LOCK sh -c 'ps -o pgid=,sid= $$')\" = \"$(ps -o pgid=,sid= $$)\" ] && echo same", "same"),
