@@ -24,7 +24,8 @@ internal sealed class JobGuard : IDisposable
     /// <summary>Kills the tree if the guard is killed, since the holder may be killed with it. A variable marks the tree.</summary>
     /// <remarks>
     /// It has a session of its own, so that it is not stopped or killed with the holder's group or terminal. A shell exits if it cannot
-    /// fork, as when the tree has used up the limit of processes. The trap then searches with builtins, which is slower.
+    /// fork, as when the tree has used up the limit of processes. The trap then searches with builtins, which is slower. A process whose
+    /// first thread has ended shows its variables only in the others. They come last, because they can be too many for a command line.
     /// </remarks>
     private const string LastResort = """
         trap '' HUP INT QUIT TERM USR1 USR2 ALRM; exec >/dev/null 2>&1
@@ -34,7 +35,9 @@ internal sealed class JobGuard : IDisposable
         trap 'cd /proc; found=1; while [ -n "$found" ]; do
             found=; for p in [0-9]*; do [ $p != $$ ] && marked <$p/environ && kill -9 $p && found=1; done
         done' EXIT
-        while found=$(grep -lzxF "$MARK" /proc/[0-9]*/environ | cut -d/ -f3); [ -n "$found" ]; do kill -9 $found; sleep 0.1; done
+        for each in '/proc/[0-9]*' '/proc/[0-9]*/task/*'; do
+            while found=$(grep -lzxF "$MARK" $each/environ | cut -d/ -f3); [ -n "$found" ]; do kill -9 $found; sleep 0.1; done
+        done
         trap - EXIT
         [ -z "$CGROUP" ] || { sleep 1; find "$CGROUP" -depth -type d -exec rmdir {} +; }
         """;
