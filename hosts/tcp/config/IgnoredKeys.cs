@@ -97,6 +97,7 @@ internal static class IgnoredKeys
         ("com.sun.net.ssl.checkRevocation", "ssl.crl and ssl.quorum.crl replace it"),
         ("javax.net.ssl.trustStore", "ssl.trustStore.location and ssl.quorum.trustStore.location replace it"),
         ("jdk.tls.server.*", "the keys that begin with ssl. replace it"),
+        ("java.security.krb5.conf", "the environment variable KRB5_CONFIG names that file"),
         ("audit.impl.*", "the audit log is part of the log"),
         ("dbSizeLimit", "separate limits apply to the memory"),
         ("data.dir.*", "the data folder is created if it does not exist"),

@@ -45,6 +45,10 @@ internal static class ProtectiveKeys
             ? "ssl.clientHostnameVerification also accepts the DNS name of an address. Remove the key if that is safe" : null,
         ["SASLAuthenticationProvider.superPassword"] = static (_, _, options) =>
             options.Sasl is null ? null : "set the password as user_super in the JAAS file, and remove the key",
+        ["java.security.krb5.conf"] = static (value, _, options) =>
+            options.Sasl is null || value.Value == (Environment.GetEnvironmentVariable("KRB5_CONFIG") ?? "/etc/krb5.conf") ? null
+                : "Kerberos would follow another file, with other ciphers and another realm. Name this one in the environment variable "
+                    + "KRB5_CONFIG. Without Kerberos, remove the key",
         ["admin.needClientAuth"] = static (value, _, options) => Is(value, "true") && options.Http?.Admin is not null
             ? "the HTTP port has no TLS. Set admin.enableServer=false, or put a proxy before it and remove the key" : null,
         ["metricsProvider.httpsPort"] = static (_, draft, options) => options.Http?.Metrics is not null && draft.Http.MetricsPort is null

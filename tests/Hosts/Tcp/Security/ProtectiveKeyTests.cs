@@ -43,6 +43,8 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(Tls + "ssl.authProvider=mine", "Java classes cannot check certificates")]
     [InlineData(Tls + "ssl.revocationEnabled=true", "set ssl.crl=true")]
     [InlineData(Tls + "-Djdk.tls.server.cipherSuites=TLS_AES_256_GCM_SHA384", "set ssl.ciphersuites")]
+    [InlineData("java.security.auth.login.config=/j\njava.security.krb5.conf=/strict", "KRB5_CONFIG")]
+    [InlineData("java.security.auth.login.config=/j\n-Djava.security.krb5.conf=/strict", "KRB5_CONFIG")]
     [InlineData("authProvider.1=com.example.Ldap", "Remove the line")]
     [InlineData("authProvider.1=com.example.X509AuthenticationProvider", "Remove the line")]
     [InlineData(Tls + "ssl.truststore.location=/t", "spelled ssl.trustStore.location")]
@@ -94,6 +96,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(MemberTls + "ssl.quorum.clientHostnameVerification=true")]
     [InlineData("admin.needClientAuth=true\nclient.portUnification=false\ndatadir.autocreate=false")]
     [InlineData(Prometheus + "metricsProvider.httpsPort=7443\nmetricsProvider.httpPort=7000")]
+    [InlineData("java.security.krb5.conf=/strict")]
     public void A_harmless_value_is_accepted(string settings) => Assert.NotNull(Config(settings).Build());
 
     [Fact]
