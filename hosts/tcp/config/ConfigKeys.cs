@@ -219,7 +219,7 @@ internal static class ConfigKeys
         Setting("ensembleAuthName", "names of this ensemble, separated by commas; clients that ask for another name are refused",
             static (s, v) => s with { EnsembleNames = v.List() }),
         new("java.security.auth.login.config", "JAAS file with the users and the Kerberos key for SASL, in the section Server",
-            static (d, v) => d.JaasFile = v.Text("a file")),
+            static (d, v) => d.JaasFile = v.FilePath is "" ? throw v.Refused("a file") : v.FilePath),
         new("sasl.serverconfig", "name of that section (Server)",
             static (d, v) => d.Sasl = d.Sasl with { Section = v.Text("the name of a section") }),
         new("sessionRequireClientSASLAuth", "true: clients must authenticate with SASL (false)",

@@ -53,6 +53,12 @@ internal sealed record ConfigValue(string Key, string Value, string Origin)
     /// <summary>Reads a text that is not empty.</summary>
     public string Text(string what) => Value.Length > 0 ? Value : throw Refused(what);
 
+    /// <summary>The path that the value names. As in Java, that of a JAAS file may follow a second "=", and may be a file: URL.</summary>
+    public string FilePath =>
+        !Key.EndsWith("login.config", StringComparison.Ordinal) ? Value
+        : Value.TrimStart('=').Split(':', 2) is ["file", var path] ? Uri.UnescapeDataString(path is ['/', '/', '/', ..] ? path[2..] : path)
+        : Value.TrimStart('=');
+
     /// <summary>Reads the text of the file that the value names, without line ends at its end.</summary>
     public string FileText()
     {

@@ -16,9 +16,9 @@ internal static class SecretExposure
             && PrivateFiles.IsPublic(config))
             return new(LogLevel.Warning,
                 $"{value.Origin}: {value.Key} is a secret, and every user of this machine can read the file. {Remedy(config)}");
-        if (value.NamesSecretFile && value.Value.Length > 0 && PrivateFiles.IsPublic(value.Value))
+        if (value.NamesSecretFile && value.FilePath.Length > 0 && PrivateFiles.IsPublic(value.FilePath))
             return new(LogLevel.Warning,
-                $"{value.Origin}: {value.Key}={value.Value}: every user of this machine can read this file. {Remedy(value.Value)}");
+                $"{value.Origin}: {value.Key}={value.Value}: every user of this machine can read this file. {Remedy(value.FilePath)}");
         return null;
     }
 

@@ -65,6 +65,11 @@ public sealed class SaslAccountsTests : IDisposable
         Assert.Contains("Krb5LoginModule has no principal", refusal.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("=/etc/my jaas"), InlineData("file:/etc/my%20jaas"), InlineData("=file:///etc/my%20jaas")]
+    public void The_file_can_be_named_as_in_Java(string name) =>
+        Assert.Equal("/etc/my jaas", new ZooConfig().AddOption("java.security.auth.login.config", name).Build().Sasl!.JaasFile);
+
     [Fact]
     public void A_missing_file_is_refused() =>
         Assert.Contains("/does/not/exist cannot be read", Assert.Throws<StartRefusedException>(
