@@ -22,11 +22,14 @@ internal static partial class FolderAccess
     {
         if (OperatingSystem.IsWindows() || (IsDenied(folder) ? folder : FilesOfServer(folder).FirstOrDefault(IsDenied)) is not { } path)
             return;
-        var (user, quoted) = (UserName, DataFolder.Quoted(folder));
         throw new StartRefusedException(
-            $"{key}={folder} is not writable for this user: {user} may not change {path}. Choose another folder, or run as root: "
-            + $"chown -R {user} {quoted} && chmod -R u+rwX {quoted}");
+            $"{key}={folder} is not writable for this user: {UserName} may not change {path}. Choose another folder, or run as root: "
+            + CommandToOwn(folder));
     }
+
+    /// <summary>Returns the command of root that makes a folder usable for this user.</summary>
+    public static string CommandToOwn(string folder) =>
+        $"chown -R {UserName} {DataFolder.Quoted(folder)} && chmod -R u+rwX {DataFolder.Quoted(folder)}";
 
     /// <summary>Says why a folder that has passed <see cref="Check"/> takes no new files, and what to do; null if it does.</summary>
     public static string? FindObstacle(string folder)

@@ -17,6 +17,7 @@ internal sealed class RecordingWriter : IDisposable
     private readonly object _gate = new();
     private readonly RecordingOptions _options;
     private readonly RecordingRing _ring;
+    private readonly string _folder;
     private readonly Thread _thread;
     private BlockBuffer _inputs = new(), _taken = new();
     private NextFile? _nextFile;
@@ -37,6 +38,7 @@ internal sealed class RecordingWriter : IDisposable
     public RecordingWriter(RecordingOptions options, ServerId member, ulong run)
     {
         _options = options;
+        _folder = options.Folder;
         _ring = new(options, member, run, () => (_device ??= new(options.Folder)).AvailableFreeSpace, Rest);
         _thread = new(Run) { IsBackground = true, Name = "quorate recording" };
         _thread.Start();
@@ -120,7 +122,8 @@ internal sealed class RecordingWriter : IDisposable
                 // A check of the space that fails again and again must not postpone the next file.
                 if (isNeeded)
                     lock (_gate)
-                        (_wantedMemory, _problem) = (0, e.Message);
+                        (_wantedMemory, _problem) = (0, e is UnauthorizedAccessException && !OperatingSystem.IsWindows()
+                            ? $"{e.Message} Run as root: {FolderAccess.CommandToOwn(_folder)}" : e.Message);
             }
             _taken.Clear();
         }
