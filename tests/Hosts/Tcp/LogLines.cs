@@ -26,11 +26,18 @@ internal sealed class LogLines : ILogger
     }
 
     /// <summary>Waits for a line that contains a text. If there is none, the error contains all lines.</summary>
-    public async Task<string> Has(string words, CancellationToken cancel)
+    public Task<string> Has(string words, CancellationToken cancel) => OneHas([this], words, cancel);
+
+    /// <summary>
+    /// Waits for such a line in one of several logs. With a task for each log, the others would go on polling after the test, and later
+    /// tests would count their allocations.
+    /// </summary>
+    public static async Task<string> OneHas(LogLines[] logs, string words, CancellationToken cancel)
     {
+        var lines = logs.SelectMany(static log => log._lines);
         for (var begun = Environment.TickCount64; Environment.TickCount64 - begun < 60_000; await Task.Delay(10, cancel))
-            if (_lines.FirstOrDefault(line => line.Contains(words, StringComparison.Ordinal)) is { } found)
+            if (lines.FirstOrDefault(line => line.Contains(words, StringComparison.Ordinal)) is { } found)
                 return found;
-        throw new Xunit.Sdk.XunitException($"No line has \"{words}\":\n{string.Join('\n', _lines)}");
+        throw new Xunit.Sdk.XunitException($"No line has \"{words}\":\n{string.Join('\n', lines)}");
     }
 }

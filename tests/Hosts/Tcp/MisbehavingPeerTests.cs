@@ -68,8 +68,7 @@ public sealed class MisbehavingPeerTests : IAsyncDisposable
         await Start("other", 3);
         await Start(1, 2);
         await Write("/go-on", 1, 2);
-        await Task.WhenAny(_logs[1].Has("Member 3 belongs to another ensemble", Cancel),
-            _logs[2].Has("Member 3 belongs to another ensemble", Cancel)).Unwrap();
+        await LogLines.OneHas([_logs[1], _logs[2]], "Member 3 belongs to another ensemble", Cancel);
         Assert.Contains("not currently serving", await Srvr(3), StringComparison.Ordinal);
         using var client = await RawClient.Connect(_running[1].Port, Timeout, Cancel);
         Assert.Equal(-101, (await client.Exists("/theirs", Cancel)).Error);

@@ -203,7 +203,7 @@ public sealed class AuditLogTests : IDisposable
         }
         foreach (var id in ids)
             await members.Log(id).Has($"znode=/by-{id} result=success", Cancel);
-        await await Task.WhenAny(ids.Select(id => members.Log(id).Has("user=server client=- operation=closeSession", Cancel)));
+        await LogLines.OneHas([.. ids.Select(members.Log)], "user=server client=- operation=closeSession", Cancel);
         foreach (var id in ids)
             Assert.Single(members.Log(id).All, static line => line.Contains("znode=/by-", StringComparison.Ordinal));
     }
