@@ -21,7 +21,7 @@ public static class ClientTls
         if (authorityFile is not null)
         {
             var authorities = new X509Certificate2Collection();
-            Load(authorityFile, file => authorities.ImportFromPemFile(file));
+            Load(authorityFile, pem => authorities.ImportFromPem(pem));
             if (authorities.Count == 0)
                 throw new ArgumentException(
                     $"'{authorityFile}' holds no certificate; expected: PEM, -----BEGIN CERTIFICATE-----.", nameof(authorityFile));
@@ -35,13 +35,16 @@ public static class ClientTls
                 options.RemoteCertificateValidationCallback = static (_, _, chain, errors) =>
                     (errors & ~SslPolicyErrors.RemoteCertificateChainErrors) == 0 && TrustAnchors.Verify(chain!).Faults == 0;
         }
+        string? key = null;
+        if (certificateFile is not null && keyFile is not null)
+            Load(keyFile, pem => key = pem);
         if (certificateFile is not null)
-            Load(certificateFile, file =>
+            Load(certificateFile, pem =>
             {
                 var chain = new X509Certificate2Collection();
-                chain.ImportFromPemFile(file);
+                chain.ImportFromPem(pem);
                 options.ClientCertificateContext =
-                    SslStreamCertificateContext.Create(X509Certificate2.CreateFromPemFile(file, keyFile), chain, offline: true);
+                    SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(pem, key ?? pem), chain, offline: true);
             });
         return options;
     }
@@ -50,7 +53,7 @@ public static class ClientTls
     {
         try
         {
-            load(file);
+            load(BoundedInput.ReadText(File.OpenRead(file)));
         }
         catch (Exception problem)
             when (problem is CryptographicException or IOException or UnauthorizedAccessException or ArgumentException)

@@ -24,20 +24,17 @@ internal sealed class DataInput
         var (text, file) = (parsed.GetValue(_text), parsed.GetValue(_file));
         if (text is not null && file is not null)
             throw new StartRefusedException("DATA and --file exclude each other.");
-        if (file is not null)
-            try
-            {
-                return await Task.Run(() => SafePaths.ReadAll(file), cancel).WaitAsync(cancel);
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                throw new StartRefusedException($"Cannot read {file}: {e.Message}");
-            }
-        if (text is not "-")
+        if (file is null && text is not "-")
             return text is null ? null : Encoding.UTF8.GetBytes(text);
-        using var data = new MemoryStream();
-        await using var input = Console.OpenStandardInput();
-        await input.CopyToAsync(data, cancel);
-        return data.ToArray();
+        try
+        {
+            return await Task.Run(() => BoundedInput.ReadBytes(Open()), cancel).WaitAsync(cancel);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new StartRefusedException($"Cannot read {file ?? "the standard input"}: {e.Message}");
+        }
+
+        Stream Open() => file is null ? Console.OpenStandardInput() : SafePaths.OpenRead(file);
     }
 }

@@ -92,7 +92,7 @@ internal static class Simulate
             {
                 Refuse(parsed, "--replay takes its settings from the file", seed, seeds, shard, members);
                 return files.Select(file =>
-                    RunOne(() => ScenarioText.Parse(File.ReadAllText(file)), ReplayCommand(file), plan, options, plan.Minutes ?? 0.5))
+                    RunOne(() => ScenarioText.Parse(ReadScenario(file)), ReplayCommand(file), plan, options, plan.Minutes ?? 0.5))
                     .FirstOrDefault(static code => code != 0);
             }
             if (plan.Minutes is null && plan.Count == 1)
@@ -121,6 +121,18 @@ internal static class Simulate
             e is StartRefusedException or IOException or InvalidDataException or UnauthorizedAccessException or FormatException)
         {
             return CommandLines.Fail(e.Message, Refused);
+        }
+    }
+
+    private static string ReadScenario(string file)
+    {
+        try
+        {
+            return BoundedInput.ReadText(SafePaths.OpenRead(file));
+        }
+        catch (IOException e) when (e is not FileNotFoundException)
+        {
+            throw new StartRefusedException($"Cannot read {file}: {e.Message}");
         }
     }
 

@@ -179,6 +179,19 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Theory(Timeout = 300_000)]
+    [InlineData("ls / --tls-ca /dev/zero"), InlineData("ls / --tls-cert /dev/zero"), InlineData("simulate --replay /dev/zero")]
+    [InlineData("ls / --tls-cert /dev/null --tls-key /dev/zero"), InlineData("set / --file /dev/zero"), InlineData("set / - </dev/zero")]
+    public async Task Input_without_an_end_is_refused(string arguments)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = await RunningServer.Start(_folder["data"], cancel);
+        using var shell = Shell($"QUORATE_SERVER=127.0.0.1:{server.Port} \"$@\" {arguments}");
+        Assert.Contains("It is larger than 64 MiB.", await shell.StandardError.ReadToEndAsync(cancel), StringComparison.Ordinal);
+        await shell.WaitForExitAsync(cancel);
+        Assert.Equal(arguments.StartsWith("simulate", StringComparison.Ordinal) ? 2 : 1, shell.ExitCode);
+    }
+
+    [Theory(Timeout = 300_000)]
     [InlineData("2181 pipe"), InlineData("null.cfg"), InlineData("missing.cfg @pipe @/dev/zero")]
     public async Task A_process_that_poses_as_ZooKeeper_does_not_stop_an_import(string arguments)
     {
