@@ -60,6 +60,8 @@ internal static class CommandLines
         .Replace(" (AddAuthAsync)", "", StringComparison.Ordinal)
         .Replace("(AddAuthAsync adds", "(QUORATE_AUTH, or addauth in the shell, adds", StringComparison.Ordinal)
         .Replace(", or let the client do it: CreateChroot = true", " without the chroot: quorate create PATH", StringComparison.Ordinal)
+        .Replace("(ZooClientOptions.MaxRequestBytes, which must equal jute.maxbuffer of the servers).",
+            "in quorate. For more, raise jute.maxbuffer of the servers, and use a client library.", StringComparison.Ordinal)
         .Replace("(ZooClientOptions.ConnectTimeout)", "(--wait)", StringComparison.Ordinal);
 
     private static bool NamesFiles(SymbolResult result) => ((result as OptionResult)?.Option.HelpName

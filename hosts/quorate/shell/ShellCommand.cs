@@ -12,6 +12,8 @@ internal static partial class ShellCommand
     /// <summary>The line that ends the shell.</summary>
     public const string Quit = "quit";
 
+    private const char ByteOrderMark = '\ufeff';   // editors on Windows begin a script with it
+
     /// <summary>Creates the command.</summary>
     /// <param name="root">Returns the command with all others.</param>
     public static Command Command(Func<RootCommand> root)
@@ -55,7 +57,7 @@ internal static partial class ShellCommand
                     await Console.Error.WriteLineAsync("The session has ended, and its ephemeral znodes with it. This is a new one.");
                 SessionOptions.Shared = await session.ConnectAsync(parsed, CancellationToken.None);
             }
-            if ((prompt is null ? Console.ReadLine() : await prompt.Read()) is not { } line)
+            if ((prompt is null ? Console.ReadLine()?.TrimStart(ByteOrderMark) : await prompt.Read()) is not { } line)
                 return 0;
             string[] words = [.. Word().Matches(line).SelectMany(static it => it.Groups["word"].Captures).Select(static it => it.Value)];
             if (words is [Quit or "exit"])
