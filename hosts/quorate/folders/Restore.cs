@@ -41,7 +41,7 @@ internal static class Restore
     private static async Task<int> Run(
         string file, string to, bool unconfirmed, bool keepSessions, CutoverWait wait, CancellationToken cancel)
     {
-        if (Directory.Exists(file) || MemberFolder.IsConfig(file))
+        if ((file != BackupPipe.Standard && Directory.Exists(file)) || MemberFolder.IsConfig(file))
             throw new StartRefusedException(
                 $"{file} is no backup file. Name one. To make one of a member: quorate snapshot {DataFolder.Quoted(file)} --to FILE");
         var backup = BackupFile.Read(file);

@@ -227,9 +227,11 @@ internal sealed class DataFolder : IDisposable
     internal static bool IsOwn(string file) => Array.Exists(OwnNames, name => file.StartsWith(name, StringComparison.Ordinal));
 
     /// <summary>Throws if the output of a command would replace a file of a server, running or not, or could be taken for one.</summary>
-    /// <exception cref="StartRefusedException">The path is such a file, or lies in such a folder.</exception>
+    /// <exception cref="StartRefusedException">The path is such a file, lies in such a folder, or is "-".</exception>
     public static void RefuseAsOutput(string output)
     {
+        if (System.IO.Path.GetFileName(output) == "-")
+            throw new StartRefusedException("This command cannot write to standard output (-). Give it another name to write to.");
         string[] names = [.. OwnNames, "quorate.", "myid", "zoo.cfg", ZooKeeperName];
         for (var path = System.IO.Path.GetFullPath(output); System.IO.Path.GetDirectoryName(path) is { } folder; path = folder)
             if (Array.Exists(names, name => System.IO.Path.GetFileName(path).StartsWith(name, StringComparison.OrdinalIgnoreCase))

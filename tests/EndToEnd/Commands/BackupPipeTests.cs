@@ -16,6 +16,8 @@ public sealed class BackupPipeTests
         var script = $$"""
             quorate() { "{{Tools.Dotnet}}" "{{QuorateProcess.CommandFile()}}" "$@"; }
             mkdir drafts; export TMPDIR=$PWD/drafts DOTNET_EnableDiagnostics=0
+            (quorate export data --to - --no-wait 2>&1 || true) | grep 'cannot write to standard output'
+            mkdir ./-
             quorate snapshot data --to - | gzip | gunzip | quorate restore - --to restored --no-wait
             test -f restored/superblock
 
