@@ -1,10 +1,11 @@
+using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 
 /// <summary>A pipe, a device or an open descriptor as the target of a backup. It gets the bytes of a draft that has been checked.</summary>
-internal sealed class BackupPipe : IDisposable
+internal sealed partial class BackupPipe : IDisposable
 {
     /// <summary>The name of standard input and output.</summary>
     public const string Standard = "-";
@@ -24,7 +25,13 @@ internal sealed class BackupPipe : IDisposable
         if (to != Standard && !PrivateFiles.IsStream(to))
             return null;
         if (to != Standard && PrivateFiles.DescriptorOf(Path.GetFullPath(to)) != "1")
-            return new(SafePaths.Open(to, new() { Access = FileAccess.Write, Share = FileShare.ReadWrite, BufferSize = 0 }));
+        {
+            var target = SafePaths.Open(to, new() { Access = FileAccess.Write, Share = FileShare.ReadWrite, BufferSize = 0 });
+            if (OperatingSystem.IsWindows() || IsTerminal((int)target.SafeFileHandle.DangerousGetHandle()) == 0)
+                return new(target);
+            target.Dispose();
+            throw new StartRefusedException($"{to} is a terminal. Send the backup to a program or a file: --to - | gzip > FILE");
+        }
         if (!Console.IsOutputRedirected)
             throw new StartRefusedException("Standard output is a terminal. Send the backup to a program or a file: --to - | gzip > FILE");
         Console.SetOut(Console.Error);
@@ -50,4 +57,7 @@ internal sealed class BackupPipe : IDisposable
         _target.Dispose();
         _drafts.Delete(recursive: true);
     }
+
+    [LibraryImport("libc", EntryPoint = "isatty")]
+    private static partial int IsTerminal(int descriptor);
 }

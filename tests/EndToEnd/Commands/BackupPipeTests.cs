@@ -36,6 +36,8 @@ public sealed class BackupPipeTests
             (gzip < redirected | quorate restore - --to packed 2>&1 || true) | grep 'unpack it'
             (TMPDIR=/missing quorate snapshot data --to /dev/null 2>&1 || true) | grep '/missing/ (TMPDIR)'
 
+            (quorate snapshot data --to /dev/ptmx 2>&1 || true) | grep 'is a terminal'
+
             if quorate snapshot data --to /dev/full; then exit 1; fi
             test -c /dev/full; rmdir drafts
             echo {{Script.Verdict}}
