@@ -69,6 +69,9 @@ internal sealed class TlsCertificates
     /// <summary>The configuration key of the trusted authorities.</summary>
     public string TrustKey { get; }
 
+    private bool MaySign => _chain[0].Extensions.OfType<X509KeyUsageExtension>()
+        .All(static extension => extension.KeyUsages.HasFlag(X509KeyUsageFlags.DigitalSignature));
+
     /// <summary>Reads the certificates. Later ones are used only if they have no fault that those in use do not have.</summary>
     /// <param name="options">The options of the connections.</param>
     /// <param name="prefix">The prefix of their configuration keys.</param>
@@ -171,6 +174,9 @@ internal sealed class TlsCertificates
     {
         if (hosts.Any(former.IsFor) && !hosts.Any(IsFor))
             return $"does not name {string.Join(" or ", hosts)}";
+        // .NET does not check this, but Java does.
+        if (!isMember && former.MaySign && !MaySign)
+            return "lacks the keyUsage digitalSignature, which clients require";
         string[] usages = isMember ? [ServerUsage, ClientUsage] : [ServerUsage];
         var (had, has, hadWithNew) = (former.Verify(former._chain, usages), Verify(_chain, usages), former.Verify(_chain, usages));
         // The trust store of the client port is about clients: it may drop the authority of the server.

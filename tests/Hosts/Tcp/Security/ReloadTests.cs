@@ -146,6 +146,20 @@ public sealed class ReloadTests : IDisposable
             problem => problem.Contains("CN=next does not name localhost", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(X509KeyUsageFlags.CrlSign, false), InlineData(X509KeyUsageFlags.DigitalSignature, true)]
+    public void A_certificate_for_clients_must_keep_the_permission_to_sign(X509KeyUsageFlags usages, bool isUsed)
+    {
+        using var authority = new Certificates();
+        var file = _folder.Write("key", Certificates.Pem(authority.Issue("CN=former")));
+        var certificates = TlsCertificates.Read(new() { KeyStore = file, WatchesFiles = false }, "ssl.");
+        using var files = new FileReloader([certificates], _log);
+        authority.Extensions.Add(new X509KeyUsageExtension(usages, critical: true));
+        _folder.Write("key", Certificates.Pem(authority.Issue("CN=next")));
+        files.Reload();
+        Assert.Equal(isUsed, certificates.Problem is null);
+    }
+
     /// <summary>Each text has the hosts of a certificate, or the subject of one that lists none.</summary>
     [Theory]
     [InlineData("*.zk.example.com", "one.example.org", false), InlineData("*.zk.example.com", "*.example.org", false)]
