@@ -127,9 +127,9 @@ internal static class Serve
             try
             {
                 var next = Configure(file, given, ignoresJvm);
-                check(next);
                 // Reading a JAAS file would replace the Kerberos keys of this process.
                 DryRun.ReadSecurityFiles(next with { Sasl = null });
+                check(next);
                 return null;
             }
             catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)

@@ -84,13 +84,25 @@ internal static class Diagnosis
     public static string LacksLines(string folder) =>
         $"{folder} belongs to an ensemble with other members, which the configuration does not name. Add the server lines of all members.";
 
-    /// <summary>Checks that the changed configuration of a running server fits its member list.</summary>
+    /// <summary>Checks that the changed configuration of a running server fits its member list, and its links if it has some.</summary>
     /// <exception cref="StartRefusedException">A start with <paramref name="next"/> would be refused.</exception>
-    public static void CheckRestart(ServerOptions now, ServerOptions next, MemberList? list)
+    public static void CheckRestart(ServerOptions now, ServerOptions next, MemberList? list, PeerLinks? links)
     {
         if (next.Peers is null && next.DataDir == now.DataDir
             && list?.Members.Any(it => !it.IsObserver && it.Id != now.Settings.Id) == true)
             throw new StartRefusedException(LacksLines(now.DataDir));
+        if (links is null || now.Peers is not { } before || next.Peers is not { } after)
+            return;
+        var had = links.Files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(before.Secret);
+        var has = after.SecretFile is null ? new PeerSecrets(after.Secret) : PeerSecrets.Read(after.SecretFile).Current;
+        var fault = !Accepts(had, has) || !Accepts(has, had) ? "it has another secret"
+            : (before.Tls, after.Tls) is (null, { UnifiesPort: false }) or ({ UnifiesPort: false }, null) ? "only one side uses TLS"
+            : after.Tls is not null && links.Tls?.FaultOf(after.Tls) is { } text ? $"the certificate in {after.Tls.KeyStore} {text}" : null;
+        if (fault is not null)
+            throw new StartRefusedException($"With the changed configuration, the other members would refuse it: {fault}. "
+                + "Undo the change, and follow hosts/docs/operating/security.md. Or change all members, and restart them at once.");
+
+        static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
     }
 
     /// <summary>Returns a few sentences if a repair has left folders with files that are set aside.</summary>

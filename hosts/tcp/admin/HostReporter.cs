@@ -37,7 +37,7 @@ internal sealed class HostReporter(
             _free = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace) / MiB * MiB;
             var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
             var unusable = ports.Select(static port => port.Problem ?? port.FindLostAddress())
-                .Prepend(FolderProblem()).Append(links?.CertificateProblem);
+                .Prepend(FolderProblem()).Append(links?.Tls?.Problem);
             return new(_free, files.FirstExpiry,
                 [.. unusable.OfType<string>(), .. links?.Problems ?? [], .. setAside, .. files.Warnings()],
                 options.Settings.Priority, SharedSettings.Of(options, files.Values), listeners.BoundClients);

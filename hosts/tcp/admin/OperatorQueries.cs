@@ -88,13 +88,15 @@ internal sealed class OperatorQueries(
         var awaited = await Task.WhenAll(options.Settings.Ensemble
             .Where(line => report.Members.Count == 0 && line.Id != report.Id && links?.IsLinked(line.Id) == false)
             .Select(line => WithLink(new() { Id = line.Id.Value, PeerAddress = line.PeerAddress, ClientAddress = line.ClientAddress })));
+        // The change of a member that is cut off may be its repair.
+        var linked = status.Members.Any(it => it.Id != status.Id && it.IsConnected) ? links : null;
         string[] problems =
         [
             .. Diagnosis.SetupProblems(status, options, list, listeners.Peers),
             .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
             // A file that is in use and has changed for the worse is among the own problems, with better advice.
-            .. own.Problems is [] && options.FindRefusal?.Invoke(next => Diagnosis.CheckRestart(options, next, list)) is { } refusal
-                ? new[] { refusal } : own.Problems!,
+            .. own.Problems is [] && options.FindRefusal?.Invoke(next => Diagnosis.CheckRestart(options, next, list, linked))
+                is { } refusal ? new[] { refusal } : own.Problems!,
             .. SharedSettings.Differences(status.Members),
             .. isStopped ? [WritesStopped] : Array.Empty<string>(),
         ];

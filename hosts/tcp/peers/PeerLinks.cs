@@ -55,8 +55,8 @@ internal sealed class PeerLinks : IDisposable
     /// <summary>The secrets and certificates that are read again when their files change.</summary>
     public IReadOnlyList<Reloadable> Files { get; }
 
-    /// <inheritdoc cref="PeerTls.Problem"/>
-    public string? CertificateProblem => _services.Tls?.Problem;
+    /// <summary>The TLS of the links; null if they have none.</summary>
+    public PeerTls? Tls => _services.Tls;
 
     /// <summary>Says which linked members have got an address at which they cannot be reached, and what to do.</summary>
     public IEnumerable<string> Problems =>

@@ -116,6 +116,10 @@ internal sealed class TlsCertificates
     public string? FaultAsMember(string? host) => host is not null && !IsFor(host) ? $"does not name {host}"
         : Describe(Verify(_chain, ServerUsage, ClientUsage) & ~X509ChainStatusFlags.NotTimeValid);
 
+    /// <summary>Describes why members with these files would refuse one that starts with others; null if they would not.</summary>
+    public string? FaultOfSuccessor(TlsCertificates next, string[] hosts) =>
+        next.FaultAfter(this, isMember: true, hosts) ?? Describe(Verify(next._chain) & ~Verify(_chain));
+
     /// <summary>Says what expires and what to do, if that is soon or has happened; otherwise null.</summary>
     public string? DescribeExpiry(DateTimeOffset now)
     {

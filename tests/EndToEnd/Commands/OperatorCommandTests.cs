@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Quorate.Tests.Hosts;
 
 namespace Quorate.Tests.Processes;
 
@@ -205,6 +206,37 @@ public sealed class OperatorCommandTests
         var (code, output) = await Run(member, "status");
         Assert.Equal(1, code);
         Assert.Contains("Add the server lines of all members", output, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 640_000)]
+    public async Task The_status_says_that_the_others_would_refuse_a_member_after_its_restart()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        using var other = new Certificates("CN=other");
+        // A certificate that expires soon is a problem of its own, which hides those of the configuration.
+        var own = Certificates.SelfSignedPem(days: 365, "CN=member");
+        var renewed = folder.Write("renewed", own);
+        await using var trio = Trio.OfQuorate(("sslQuorum", "true"), ("ssl.quorum.hostnameVerification", "false"),
+            ("ssl.quorum.keyStore.location", folder.Write("key", own)),
+            ("ssl.quorum.trustStore.location", folder.Write("trust", own[..own.IndexOf("-----BEGIN PRIVATE", StringComparison.Ordinal)])));
+        await trio.Start(cancel);
+        var member = trio.Members[0];
+        var usable = await File.ReadAllTextAsync(member.Config, cancel);
+        await File.WriteAllTextAsync(member.Config, $"{usable}\nssl.quorum.keyStore.location={renewed}\n", cancel);
+        await IsHealthy(trio, member);
+        var foreign = folder.Write("foreign", Certificates.Pem(other.Issue("CN=member")));
+        (string Line, string Fault)[] changes =
+        [
+            ($"ssl.quorum.keyStore.location={foreign}", "is not from a trusted authority"),
+            ("quorate.peerSecret=the secret of another ensemble", "it has another secret"),
+            ("sslQuorum=false", "only one side uses TLS"),
+        ];
+        foreach (var (line, fault) in changes)
+        {
+            await File.WriteAllTextAsync(member.Config, $"{usable}\n{line}\n", cancel);
+            Assert.Contains(fault, (await Run(member, "status")).Output, StringComparison.Ordinal);
+        }
     }
 
     [Fact(Timeout = 640_000)]
