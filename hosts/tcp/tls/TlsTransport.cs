@@ -29,8 +29,9 @@ internal sealed class TlsTransport(Socket socket, SslStream stream) : Transport
             await stream.ShutdownAsync().WaitAsync(ShutdownTimeout);
             socket.Shutdown(SocketShutdown.Both);
         }
-        catch (TimeoutException)
+        catch (Exception e) when (!IsEnd(e))
         {
+            // The time is up, or the TLS library refuses to send: it does after a damaged record and during a renegotiation.
             Dispose();
         }
         catch (Exception e) when (IsEnd(e))

@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -25,6 +26,28 @@ public sealed class TrustTests : IAsyncDisposable
         Assert.False(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=client"), ours.Authority)));
         Assert.False(await _port.Serves(TlsPort.As(namesake.Issue("CN=forged"))));
         Assert.False(await _port.Serves(TlsPort.As(namesake.Issue("CN=forged"), namesake.Authority)));
+    }
+
+    [Theory]
+    [InlineData(SslProtocols.Tls12, 22)]
+    [InlineData(SslProtocols.Tls12, 23)]
+    [InlineData(SslProtocols.Tls13, 21)]
+    [InlineData(SslProtocols.Tls13, 23)]
+    public async Task A_damaged_record_closes_the_connection(SslProtocols protocol, int recordType)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await _port.Start();
+        var options = TlsPort.As(_port.Authority.Issue("CN=client"));
+        options.EnabledSslProtocols = protocol;
+        using var tcp = new TcpClient();
+        await tcp.ConnectAsync("127.0.0.1", _port.Server.SecurePort, cancel);
+        var below = tcp.GetStream();
+        await using var secure = new SslStream(below);
+        await secure.AuthenticateAsClientAsync(options, cancel);
+        byte[] record = [(byte)recordType, 3, 3, 0, 32, .. new byte[32]];
+        await below.WriteAsync(record, cancel);
+        var end = await Record.ExceptionAsync(() => below.CopyToAsync(Stream.Null, cancel).WaitAsync(TimeSpan.FromMinutes(1), cancel));
+        Assert.True(end is null or IOException, $"The connection is still open: {end}");
     }
 
     [Fact]
