@@ -24,7 +24,7 @@ internal readonly ref struct AuditedRequest
     /// <summary>
     /// The identities of the client as scheme:id, separated by commas, without its address and the hashes of passwords; empty if there are
     /// none, and <c>server</c> for what the server does itself. A digest that the operator has not listed has the scheme <c>unverified</c>.
-    /// Commas and percent signs in ids are percent-encoded. Long lists are cut, and end with an ellipsis.
+    /// Commas and percent signs in ids are percent-encoded. An ellipsis stands for the end of a long id, or for older unverified ones.
     /// </summary>
     public required string User { get; init; }
 }

@@ -148,7 +148,12 @@ internal sealed class AuditTrail(ITrace trace)
             var isDigest = identity.Scheme.SequenceEqual(Schemes.Digest);
             var name = isDigest ? identity.Id[..Math.Max(0, identity.Id.IndexOf((byte)':'))] : identity.Id;
             if (isDigest && !listed.Contains(identity.Scheme, identity.Id))
+            {
+                // The older names give way, so that the report of each auth packet has the name that it adds.
+                if (unverified.Length > UnverifiedLength)
+                    unverified.Clear().Append(",…");
                 Append(unverified, "unverified"u8, name, UnverifiedLength);
+            }
             else if (!identity.Scheme.SequenceEqual(Schemes.Ip))
                 Append(verified, identity.Scheme, name, VerifiedLength);
         }
@@ -157,16 +162,10 @@ internal sealed class AuditTrail(ITrace trace)
 
     private static void Append(StringBuilder text, ReadOnlySpan<byte> kind, ReadOnlySpan<byte> name, int lengthMax)
     {
-        var room = lengthMax - text.Length;
-        if (room <= 0)
-        {
-            text.Append(text[^1] == '…' ? "" : ",…");
-            return;
-        }
-        var shown = Encoding.UTF8.GetString(name[..Math.Min(name.Length, room)]);
+        var shown = Encoding.UTF8.GetString(name[..Math.Min(name.Length, lengthMax)]);
         text.Append(',').Append(Encoding.UTF8.GetString(kind)).Append(name.IsEmpty ? "" : ":")
             .Append(shown.Replace("%", "%25", StringComparison.Ordinal).Replace(",", "%2C", StringComparison.Ordinal))
-            .Append(name.Length > room ? "…" : "");
+            .Append(name.Length > lengthMax ? "…" : "");
     }
 
     private static ReadOnlySpan<byte> PathOf(OpCode op, ReadOnlySpan<byte> record) => Operations.IsInternal(op)

@@ -148,6 +148,21 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
+    public async Task Made_up_names_do_not_hide_the_one_that_a_client_adds()
+    {
+        await using var server = await Start();
+        using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+        await Authenticate(client, "digest", "bob:pw");
+        for (var i = 0; i < 30; i++)
+        {
+            await Authenticate(client, "digest", $"user{i}:x");
+            Assert.StartsWith("user=digest:bob,", Audited.Last(), StringComparison.Ordinal);
+            Assert.Contains($",unverified:user{i} ", Audited.Last(), StringComparison.Ordinal);
+            Assert.InRange(Audited.Last().Length, 1, 200);
+        }
+    }
+
+    [Fact]
     public async Task Long_names_long_paths_and_repeated_packets_make_few_bytes()
     {
         await using var server = await Start();
