@@ -188,9 +188,9 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
             }
             while (Next(ref buffer, ref length));
         }
-        catch (Exception e) when (Transport.IsEnd(e))
+        catch (Exception)
         {
-            Break(buffer);
+            Break(buffer);   // after a damaged record, the TLS library throws types of its own
         }
     }
 

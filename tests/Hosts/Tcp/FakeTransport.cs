@@ -13,6 +13,9 @@ internal sealed class FakeTransport : Transport
 
     public bool Broken { get; set; }
 
+    /// <summary>What a send throws once the connection is broken.</summary>
+    public Exception Failure { get; set; } = new IOException("broken");
+
     public int Shutdowns { get; private set; }
 
     public byte[] Sent => _sent.ToArray();
@@ -27,7 +30,7 @@ internal sealed class FakeTransport : Transport
     public override int TrySend(ReadOnlySpan<byte> bytes)
     {
         if (Broken)
-            throw new IOException("broken");
+            throw Failure;
         var taken = Math.Min(bytes.Length, Room);
         _sent.Write(bytes[..taken]);
         Room -= taken;

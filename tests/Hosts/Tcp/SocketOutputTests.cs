@@ -252,7 +252,7 @@ public sealed class SocketOutputTests : IDisposable
         if (!atOnce)
         {
             Append(300, 300);
-            _transport.Broken = true;
+            (_transport.Broken, _transport.Failure) = (true, new System.Security.Cryptography.CryptographicException());
             _transport.MakeRoom(1);
         }
         Assert.True(_output.End());
