@@ -19,8 +19,8 @@ internal sealed class EnsembleReport
     public string? JoinObstacle { get; internal init; }
 
     /// <summary>
-    /// How many more voters can fail, whichever they are, until no majority is left. Only voters count that have answered, serve, keep up
-    /// with the leader and are connected with each other. Null if those are no majority, or no leader has answered.
+    /// How many more voters can fail, whichever they are, until no majority is left. Only voters count that have answered, serve and keep
+    /// up with the leader, and of two without a link only one. Null if no leader has answered, or no majority works with it.
     /// </summary>
     public int? FailuresSurvived { get; internal init; }
 

@@ -138,13 +138,19 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
 
     private int? FailuresSurvived(List<MemberReport> members)
     {
-        var working = new List<ServerId>();
-        // Of two voters without a link only one counts: they are no majority together once the leader has failed.
-        foreach (var member in members)
-            if (member is { State: { Mode: "leader" or "follower" or "standalone" } state, HasOtherDisk: false, IsBehind: false }
-                && !working.Exists(other => state.Unlinked.AsSpan().Contains(other.Value)))
-                working.Add(member.Member.Id);
-        return _raft.Membership.SpareVoters(voter => working.Contains(voter.Id)) is >= 0 and var spare ? spare : null;
+        var working = members.FindAll(static member =>
+            member is { State.Mode: "leader" or "follower" or "standalone", HasOtherDisk: false, IsBehind: false });
+        if (_raft.Membership.SpareVoters(voter => working.Exists(member => member.Member.Id == voter.Id)) < 0)
+            return null;
+        // Of two voters without a link only one counts: they are no majority together once the leader has failed. Those that lack the
+        // fewest links come first, so that one badly connected voter does not exclude all others.
+        var linked = new List<ServerId>();
+        for (var lacking = 0; lacking < members.Count; lacking++)
+            foreach (var member in working)
+                if (member is { State: { } state } && member.NotConnectedTo.Count == lacking
+                    && !linked.Exists(other => state.Unlinked.AsSpan().Contains(other.Value)))
+                    linked.Add(member.Member.Id);
+        return Math.Max(0, _raft.Membership.SpareVoters(voter => linked.Contains(voter.Id)));
     }
 
     private List<string> UpgradeObstacles(List<MemberReport> members, uint format)

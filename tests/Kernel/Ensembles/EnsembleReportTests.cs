@@ -60,6 +60,23 @@ public class EnsembleReportTests
         Assert.Equal([new ServerId(3)], report.Members[1].NotConnectedTo);
     }
 
+    [Theory]
+    [InlineData("23 24 25", 1)]
+    [InlineData("25 35 45", 1)]
+    [InlineData("23 45", 0)]
+    [InlineData("23 24 25 34 35 45", 0)]
+    public void Links_that_are_missing_between_followers_leave_the_leader_its_majority(string cuts, int survived)
+    {
+        var world = World(voters: 5);
+        foreach (var cut in cuts.Split(' '))
+        {
+            var (one, other) = (cut[0] - '0', cut[1] - '0');
+            world[one].Step(InputKind.PeerDisconnected, (ulong)other, default);
+            world[other].Step(InputKind.PeerDisconnected, (ulong)one, default);
+        }
+        Assert.Equal(survived, Report(world, 1).FailuresSurvived);
+    }
+
     [Fact]
     public void A_follower_whose_disk_hangs_answers_but_does_not_count()
     {
