@@ -100,7 +100,7 @@ internal static class Members
                 return new($"Member {server.Id} has the address {server.PeerAddress} now, but cannot be reached there: {why}. "
                     + "If it is down, start it. Check its line before you restart a member.");
         foreach (var listed in status.Members.Where(it => Array.Exists(joining, server => server.Member.Id.Value == it.Id)))
-            if (listed is { IsConnected: false } or { HasOtherDisk: true } or { HasOtherEnsemble: true })
+            if (listed is { IsConnected: false } or { HasOtherDisk: true } or { HasOtherEnsemble: true } or { NotConnectedTo: [_, ..] })
                 return new($"The member list has the line of server {listed.Id} now. {Diagnosis.ProblemOf(listed, status)}");
         // The member itself tells where it listens: a firewall may close its client port to this machine.
         foreach (var server in joining.Select(static it => it.Member))

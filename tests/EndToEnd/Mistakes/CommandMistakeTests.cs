@@ -81,6 +81,21 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_server_is_added_that_only_some_members_reach()
+    {
+        // The secrets stand for a firewall between the members 2 and 3: only member 1 knows both.
+        const string Other = "the secret of the third member";
+        _operator[1].Settings.Remove(Machine.SecretKey);
+        _operator[1].Settings["quorate.peerSecretFile"] = _operator[1].Files.Write("secret", $"{Machine.Secret}\n{Other}");
+        _operator[3].Settings[Machine.SecretKey] = Other;
+        await _operator[1].Start();
+        await _operator[3].Start();
+        await _operator.Until(async () => await _operator[1].Status() is { Members: [_, _, { NotConnectedTo: [2] }] });
+        await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", _operator[3].Line, "--wait", "0"))
+            .Contains("The member list has the line of server 3 now.", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task A_member_that_is_down_gets_a_wrong_address()
     {
         await _operator[3].Stop();
