@@ -30,7 +30,7 @@ internal static class Diagnosis
             foreach (var problem in member.Host.Problems?.OfType<string>() ?? [])
                 problems.Add(problem.StartsWith("Member ", StringComparison.Ordinal) ? problem : $"Member {member.Id}: {problem}");
         }
-        problems.Add(DiskProblem(status.FreeBytes, status.Self, status.DataDir));
+        problems.Add(DiskProblem(status.FreeBytes, status.Self, status.DataDir + (status.DataLogDir is { } log ? $" or {log}" : "")));
         return problems.OfType<string>();
     }
 

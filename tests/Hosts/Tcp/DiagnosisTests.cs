@@ -39,6 +39,11 @@ public sealed class DiagnosisTests : IDisposable
     }
 
     [Fact]
+    public void The_advice_to_make_room_names_the_folder_of_the_journal_too() => Assert.Contains(
+        Diagnosis.Problems(new() { Id = 1, DataDir = "/data", DataLogDir = "/journal", Members = [] }, joinObstacle: null, awaited: []),
+        static problem => problem.Contains("are free for /data or /journal.", StringComparison.Ordinal));
+
+    [Fact]
     public void An_empty_store_is_not_blamed_on_its_password() => Assert.EndsWith(
         "the file is empty.",
         Assert.Throws<StartRefusedException>(() => TlsFiles.Trusted(_folder.Write("ca.pem", ""), null, "ssl.trustStore")).Message,
