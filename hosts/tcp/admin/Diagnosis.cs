@@ -157,8 +157,8 @@ internal static class Diagnosis
                 + "Start it. If it runs, check its address and the firewall."
                 + (replace is null ? "" : $" If its disk is lost, start it with an empty data folder and run{replace}"),
             { SendsOlderFormat: true } => "has not followed the committed upgrade, and cannot take part. Restart it with the new release.",
-            { Mode: null } => "is connected, but does not answer: its process or its machine stands still, or is overloaded. "
-                + "If that lasts, restart it.",
+            { Mode: null } => "is connected, but does not answer: it stands still or is overloaded, or the network loses packets. "
+                + "If that lasts, run quorate status on its machine. If it answers there, check the network and its MTU; else restart it.",
             _ => null,
         };
     }

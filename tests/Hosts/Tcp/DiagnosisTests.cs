@@ -44,6 +44,14 @@ public sealed class DiagnosisTests : IDisposable
         static problem => problem.Contains("are free for /data or /journal.", StringComparison.Ordinal));
 
     [Fact]
+    public void A_silent_member_is_restarted_only_if_the_network_is_not_the_cause() => Assert.EndsWith(
+        "If it answers there, check the network and its MTU; else restart it.",
+        Diagnosis.ProblemOf(
+            new() { Id = 2, PeerAddress = "host2:2888:3888", ClientAddress = "", IsConnected = true },
+            new() { Id = 1, DataDir = _folder.Path, Members = [] }),
+        StringComparison.Ordinal);
+
+    [Fact]
     public void An_empty_store_is_not_blamed_on_its_password() => Assert.EndsWith(
         "the file is empty.",
         Assert.Throws<StartRefusedException>(() => TlsFiles.Trusted(_folder.Write("ca.pem", ""), null, "ssl.trustStore")).Message,
