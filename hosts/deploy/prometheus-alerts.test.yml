@@ -48,6 +48,8 @@ tests:
       - { series: 'synced_followers{instance="b"}', values: '2x20' }
       - { series: 'quorum_size{instance="b"}', values: '3x20' }
       - { series: 'quorate_serving{instance="b"}', values: '1x20' }
+      - { series: 'quorate_unconnected_members{instance="a"}', values: '1x20' }
+      - { series: 'quorate_unconnected_members{instance="b"}', values: '0x20' }
       - { series: 'quorate_log_lag{instance="a"}', values: '20000x20' }
       - { series: 'quorate_log_lag{instance="b"}', values: '20x20' }
       - { series: 'fsynctime_sum{instance="a"}', values: '0+30000x20' }
@@ -74,6 +76,7 @@ tests:
           - { labels: '{alertname="QuorateDescriptors", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateDiskFull", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateMemberBehind", instance="a"}', value: 1 }
+          - { labels: '{alertname="QuorateMembersNotConnected", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateRefusesConnections", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateSlowDisk", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateVoterMissing", instance="a"}', value: 1 }

@@ -31,6 +31,16 @@ groups:
           summary: Only {{ $value }} other voters keep up with the leader {{ $labels.instance }}.
           description: The ensemble survives fewer failures. quorate status says which member is missing, and why.
 
+      - alert: QuorateMembersNotConnected
+        # Two followers that cannot reach each other keep up with the leader, but cannot elect its successor.
+        expr: quorate_unconnected_members > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is not connected to {{ $value }} of the other members."
+          description: The ensemble may not survive the loss of its leader. quorate status on that machine says why.
+
       - alert: QuorateFrequentElections
         # A rolling restart can change the leader once for each member. So the elections must go on for longer than that.
         expr: increase(election_time_count[15m]) > 3

@@ -21,12 +21,16 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
     /// <param name="Leader">The leader that it knows; null in an ensemble of one.</param>
     /// <param name="DiskBytes">The size of its files.</param>
     /// <param name="Values">The values of all metrics, in the order of the table.</param>
+    /// <param name="Unconnected">The number of members with which it has no link.</param>
     public sealed record State(
-        bool IsServing, string Mode, ServerId? Leader, (long Snapshots, long Journal) DiskBytes, IReadOnlyList<MetricValue?> Values);
+        bool IsServing, string Mode, ServerId? Leader, (long Snapshots, long Journal) DiskBytes, IReadOnlyList<MetricValue?> Values,
+        int Unconnected);
 
     /// <summary>Reads the state; null until the server has read its data. Kernel thread only.</summary>
     public static State? Read(Server server) => server.ReadMetrics() is { Count: > 0 } values
-        ? new(server.State is ServerState.Serving, server.Admin.Mode, server.Admin.Ensemble?.Leader, server.Admin.DiskBytes, values)
+        ? new(
+            server.State is ServerState.Serving, server.Admin.Mode, server.Admin.Ensemble?.Leader, server.Admin.DiskBytes, values,
+            server.ReportEnsemble().Members.Count(static member => !member.IsConnected))
         : null;
 
     /// <summary>Makes the page.</summary>
@@ -54,6 +58,7 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
         text.Gauge("quorate_role", "The role of the server, as a label.", 1, ("role", state.Mode));
         if (state.Leader is { } leader)
             text.Gauge("quorate_leader_id", "The id of the leader; 0 if the server knows none.", leader.Value);
+        text.Gauge("quorate_unconnected_members", "Members with which the server has no connection.", state.Unconnected);
         text.Gauge("quorate_snapshot_bytes", "Size of the snapshots on the disk.", state.DiskBytes.Snapshots);
         text.Gauge("quorate_journal_bytes", "Size of the journal on the disk.", state.DiskBytes.Journal);
         for (var i = 0; i < state.Values.Count; i++)

@@ -27,7 +27,10 @@ public sealed partial class AlertTests
         """;
 
     private static readonly string[] OfEnsembles =
-        ["QuorateFrequentElections", "QuorateMemberBehind", "QuorateMemberDown", "QuorateNotServing", "QuorateVoterMissing"];
+    [
+        "QuorateFrequentElections", "QuorateMemberBehind", "QuorateMemberDown", "QuorateMembersNotConnected", "QuorateNotServing",
+        "QuorateVoterMissing",
+    ];
 
     /// <summary>The rules as they are shipped, except that a trouble need not last for minutes.</summary>
     private static readonly string Rules = Duration().Replace(
@@ -63,6 +66,7 @@ public sealed partial class AlertTests
         await frozen.Kill();
         await Expect("QuorateMemberDown");
         await Expect("QuorateVoterMissing");
+        await Expect("QuorateMembersNotConnected");
         await leader.Kill();
         await Expect("QuorateNotServing");
 
