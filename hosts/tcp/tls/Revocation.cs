@@ -29,6 +29,8 @@ internal static class Revocation
 
     private static readonly HttpClient Http = new(new SocketsHttpHandler
     {
+        // .NET would reuse a connection that the responder is closing, as after HTTP/1.0, and does not repeat a POST that fails there.
+        PooledConnectionLifetime = TimeSpan.Zero,
         ConnectCallback = static async (to, cancel) => new NetworkStream(
             await HostConnector.Connect(to.DnsEndPoint.Host, to.DnsEndPoint.Port, TimeSpan.FromSeconds(5), cancel), ownsSocket: true),
     })

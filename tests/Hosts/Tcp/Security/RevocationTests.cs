@@ -177,6 +177,17 @@ public sealed class RevocationTests : IAsyncDisposable
         await _port.Log.Has("CN=revoked has been revoked", Cancel);
     }
 
+    /// <summary>A question that is lost with a connection would refuse a good client, or admit a revoked one by an older list.</summary>
+    [Fact]
+    public async Task No_question_uses_a_connection_that_the_authority_may_be_closing()
+    {
+        var used = new HashSet<int>();
+        _ = Answer(request => Task.FromResult(used.Add(request.RemoteEndPoint.Port) ? List(_port.Authority) : new byte[1]));
+        await _port.Start("ssl.crl=true");
+        foreach (var name in new[] { "first", "second", "third" })
+            Assert.True(await _port.Serves(TlsPort.As(Listed($"CN={name}", name))), string.Join('\n', _port.Log.All));
+    }
+
     /// <summary>Only the command runs callbacks on the threads that poll the sockets.</summary>
     [Fact]
     public async Task The_command_serves_others_while_it_waits_for_a_list_and_downloads_nothing_for_strangers()
