@@ -48,13 +48,20 @@ internal sealed partial class PrincipalRules
         var format = rule.Groups["format"].Value;
         if (Parameter().Matches(format).Any(parameter => parameter.Value[1] > count))
             throw new ArgumentException("The principal has no such component.", nameof(rule));
-        var filter = rule.Groups["filter"] is { Success: true } only ? new Regex($@"\A(?:{only.Value})\z", default, MatchTimeout) : null;
-        var from = rule.Groups["from"] is { Success: true } pattern ? new Regex(pattern.Value, default, MatchTimeout) : null;
+        var filter = rule.Groups["filter"] is { Success: true } only ? new Regex($@"\A(?:{Unquote(only)})\z", default, MatchTimeout) : null;
+        var from = rule.Groups["from"] is { Success: true } pattern ? new Regex(Unquote(pattern), default, MatchTimeout) : null;
         return (parts, _) => parts.Length - 1 == count - '0'
             && Parameter().Replace(format, parameter => parts[parameter.Value[1] - '0']) is var name && filter?.IsMatch(name) != false
                 ? from?.Replace(name, rule.Groups["to"].Value, rule.Groups["all"].Success ? -1 : 1) ?? name
                 : null;
     }
+
+    /// <summary>Replaces Java's \Q…\E, which .NET lacks. Rules that tools have generated quote each realm in this way.</summary>
+    private static string Unquote(Group pattern) =>
+        Escape().Replace(pattern.Value, static it => it.Groups["text"] is { Success: true } text ? Regex.Escape(text.Value) : it.Value);
+
+    [GeneratedRegex(@"\\Q(?<text>.*?)(\\E|\z)|\\.")]
+    private static partial Regex Escape();
 
     [GeneratedRegex(@"\G\s*(DEFAULT|RULE:\[(?<count>[0-9]):(?<format>[^]]*)](\((?<filter>[^)]*)\))?"
         + "(s/(?<from>[^/]*)/(?<to>[^/]*)/(?<all>g)?)?)")]
