@@ -23,8 +23,9 @@ internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Password
             foreach (var (module, moduleOptions) in modules)
             {
                 AddPasswords(moduleOptions, passwords);   // of any module: Kafka's guides use one of Kafka for ZooKeeper
-                if (module.EndsWith(".Krb5LoginModule", StringComparison.Ordinal))
-                    kerberos = new(moduleOptions.GetValueOrDefault("keyTab"), moduleOptions.GetValueOrDefault("principal"), options);
+                var keyTab = module.StartsWith("com.ibm.", StringComparison.Ordinal) ? "useKeytab" : "keyTab";
+                if (module.EndsWith(".Krb5LoginModule", StringComparison.Ordinal))   // ZooKeeper is the service of the first one
+                    kerberos ??= new(moduleOptions.GetValueOrDefault(keyTab), moduleOptions.GetValueOrDefault("principal"), options);
             }
             kerberos?.UseKeyTab();
             return passwords.Count > 0 || kerberos is not null ? new(passwords, kerberos) : throw new FormatException(
