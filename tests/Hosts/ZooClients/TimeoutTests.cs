@@ -27,8 +27,9 @@ public sealed class TimeoutTests
     public async Task A_free_lock_is_acquired_with_any_timeout_and_a_held_one_is_not(string name)
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await Connect(ensemble);
-        await using var other = await Connect(ensemble);
+        // The lock is free only once a release is confirmed, which a busy machine can delay.
+        await using var client = await Connect(ensemble, closeTimeout: TestTimeout);
+        await using var other = await Connect(ensemble, closeTimeout: TestTimeout);
         var acquire = Kinds[name];
         foreach (var timeout in (TimeSpan[])[TimeSpan.Zero, TimeSpan.FromTicks(1), TimeSpan.FromMilliseconds(1), Timeout.InfiniteTimeSpan,
             TimeSpan.MaxValue])
@@ -41,6 +42,7 @@ public sealed class TimeoutTests
             else
                 foreach (var brief in (TimeSpan[])[TimeSpan.Zero, TimeSpan.FromMilliseconds(50)])
                     Assert.Null(await acquire(other, brief));
+            await other.ExistsAsync("/", Cancel);   // its reply follows that of the delete by which the client leaves the queue
         }
         // A client that timed out has left the queue, so the next one gets the lock.
         await using var last = await acquire(other, TimeSpan.Zero);
@@ -84,10 +86,11 @@ public sealed class TimeoutTests
         }
     }
 
-    private static Task<ZooClient> Connect(MemoryEnsemble ensemble) => ZooClient.ConnectAsync(new ZooClientOptions
-    {
-        ConnectionString = "member-1",
-        Transport = new MemoryTransport(ensemble),
-        CloseTimeout = TimeSpan.FromMilliseconds(10),
-    }, Cancel).AsTask();
+    private static Task<ZooClient> Connect(MemoryEnsemble ensemble, TimeSpan? closeTimeout = null) =>
+        ZooClient.ConnectAsync(new ZooClientOptions
+        {
+            ConnectionString = "member-1",
+            Transport = new MemoryTransport(ensemble),
+            CloseTimeout = closeTimeout ?? TimeSpan.FromMilliseconds(10),
+        }, Cancel).AsTask();
 }
