@@ -68,7 +68,8 @@ public sealed class DataCommandTests : IAsyncLifetime
         await shell.StandardInput.WriteAsync("addauth unknown credential\n");   // ends the first session, but not the shell
         await shell.StandardInput.WriteAsync("create -e /mine data\nget -s /missing\nget /mine\ndeleteall /mine\nls /\nquit\n");
         shell.StandardInput.Close();
-        Assert.Equal("/first\nDeleted 1 znode.\n/mine\ndata\nDeleted 1 znode.\nzookeeper\n", await shell.StandardOutput.ReadToEndAsync(cancel));
+        var output = await shell.StandardOutput.ReadToEndAsync(cancel);
+        Assert.Equal("/first\nDeleted 1 znode.\n/mine\ndata\nDeleted 1 znode.\nzookeeper\n", output);
         await shell.WaitForExitAsync(cancel);
         Assert.Equal(0, shell.ExitCode);
     }
