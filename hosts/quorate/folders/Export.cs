@@ -52,7 +52,7 @@ internal static class Export
             if (MemberFolder.IsConfig(source) && MemberFolder.Find(source) is var (data, journal))
                 (source, logs) = (Path.GetFullPath(data), logs ?? journal);
             var target = new ZooKeeperDataDir(to);
-            var isRunning = Directory.Exists(source) && DataFolder.HolderOf(source) is not null;
+            var isRunning = ReadOnlyFiles.FolderExists(source) && DataFolder.HolderOf(source) is not null;
             var isStopped = Directory.Exists(source) && !isRunning;
             if (stopWrites)
                 using (var member = new RunningMember(MemberFolder.OfRunning(source), waitMax))

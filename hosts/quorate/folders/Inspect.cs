@@ -65,7 +65,7 @@ internal static class Inspect
     private static void RefuseEmpty(string folder, string logFolder)
     {
         foreach (var path in (string[])[folder, logFolder])
-            if (!Directory.Exists(path))
+            if (!ReadOnlyFiles.FolderExists(path))
                 throw new StartRefusedException($"{path} does not exist.");
         if (DiskFiles.Found(folder, logFolder).Count == 0)
             throw new StartRefusedException($"{folder} holds no data of a Quorate server.");

@@ -41,7 +41,7 @@ internal static class Snapshot
         {
             var (dataDir, dataLogDir) = MemberFolder.Find(place);
             var folder = Path.GetFullPath(dataDir);
-            if (!Directory.Exists(folder))
+            if (!ReadOnlyFiles.FolderExists(folder))
                 throw new StartRefusedException($"{folder} is not a folder.");
             using var pipe = BackupPipe.Open(to);
             using var file = new BackupFile(pipe?.Draft ?? to, force);

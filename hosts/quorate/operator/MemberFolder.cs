@@ -33,20 +33,9 @@ internal static class MemberFolder
     public static string OfRunning(string? place)
     {
         var folder = Path.GetFullPath(Find(place).DataDir);
-        try
-        {
-            // A folder of another user would look as if no server ran there.
-            if (Directory.Exists(folder))
-                _ = Directory.GetFileSystemEntries(folder);
-            if (DataFolder.HolderOf(folder) is { } holder)
-                return !new TakeoverFiles(folder, folder).IsFollowing ? folder : throw new StartRefusedException(
-                    $"On {folder}, {holder} follows ZooKeeper, and has not taken over. Its output says what it waits for.");
-        }
-        catch (UnauthorizedAccessException e)
-        {
-            throw new StartRefusedException(
-                $"This user may not read {folder}. Run the command as the user of the server, as in: sudo -u USER quorate ...", e);
-        }
+        if (ReadOnlyFiles.FolderExists(folder) && DataFolder.HolderOf(folder) is { } holder)
+            return !new TakeoverFiles(folder, folder).IsFollowing ? folder : throw new StartRefusedException(
+                $"On {folder}, {holder} follows ZooKeeper, and has not taken over. Its output says what it waits for.");
         throw new StartRefusedException($"No server runs on {folder}. If that should be on a volume, check first that it is mounted. "
             + "Start the server, or name the data folder or the zoo.cfg of a running one: --dir PATH.");
     }

@@ -85,6 +85,7 @@ internal sealed class DataFolder : IDisposable
     }
 
     /// <summary>Returns the name of the process that has locked a folder; null if it is not locked. Changes nothing.</summary>
+    /// <exception cref="StartRefusedException">This user may not read the file of the lock.</exception>
     public static string? HolderOf(string folder)
     {
         var file = System.IO.Path.Combine(folder, LockName);
@@ -100,6 +101,10 @@ internal sealed class DataFolder : IDisposable
         catch (IOException e)
         {
             return IsHeld(e) ? Holder(folder) : null;
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw ReadOnlyFiles.Unreadable(folder, e);
         }
     }
 

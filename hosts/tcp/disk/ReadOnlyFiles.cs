@@ -64,7 +64,28 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
         }
     }
 
-    private static StartRefusedException Unreadable(string path, Exception problem) => new(
-        $"{path} cannot be read: {problem.Message} Run the command as the user of the server, or check the permissions and the device.",
+    /// <summary>Whether a folder exists. <see cref="Directory.Exists"/> also denies one below a private folder of another user.</summary>
+    /// <exception cref="StartRefusedException">This user may not read the folder, or one above it.</exception>
+    public static bool FolderExists(string folder)
+    {
+        try
+        {
+            _ = Directory.GetFileSystemEntries(folder);
+            return true;
+        }
+        catch (IOException) when (!Directory.Exists(folder))
+        {
+            return false;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw Unreadable(folder, e);
+        }
+    }
+
+    /// <summary>Describes a file or a folder of a server that a command cannot read, and what to do.</summary>
+    public static StartRefusedException Unreadable(string path, Exception problem) => new(
+        $"{path} cannot be read: {problem.Message} " + (problem is UnauthorizedAccessException
+            ? "Run the command as the user of the server, or else as root: sudo quorate ..." : "Check the device and the system log."),
         problem);
 }

@@ -108,6 +108,17 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Theory]
+    [InlineData("status private/data"), InlineData("snapshot private/data --to backup"), InlineData("inspect private/data")]
+    [InlineData("export private/data --to copy"), InlineData("snapshot locked --to backup")]
+    public async Task A_command_that_may_not_read_a_data_folder_says_who_may(string line)
+    {
+        var output = await Shell("install -d -o 1234 -m 700 private; mkdir private/data locked; "
+            + "install -o 1234 -m 600 /dev/null locked/quorate.lock; ! setpriv --bounding-set -all --inh-caps -all "
+            + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' {line} 2>&1");
+        Assert.Matches("cannot be read: .* or else as root", output);
+    }
+
+    [Theory]
     [InlineData("quorate.peerSecretFile=", "the secret"), InlineData("quorate.peerSecret=longer than ", "zoo.cfg")]
     public async Task The_advice_for_a_public_secret_of_another_user_leaves_it_readable_for_the_server(string line, string file)
     {
