@@ -69,9 +69,6 @@ internal sealed class TlsCertificates
     /// <summary>The configuration key of the trusted authorities.</summary>
     public string TrustKey { get; }
 
-    private bool MaySign => _chain[0].Extensions.OfType<X509KeyUsageExtension>()
-        .All(static extension => extension.KeyUsages.HasFlag(X509KeyUsageFlags.DigitalSignature));
-
     /// <summary>Reads the certificates. Later ones are used only if they have no fault that those in use do not have.</summary>
     /// <param name="options">The options of the connections.</param>
     /// <param name="prefix">The prefix of their configuration keys.</param>
@@ -97,7 +94,15 @@ internal sealed class TlsCertificates
     public X509ChainStatusFlags Verify(X509Certificate2[] certificates, params string[] usages)
     {
         using var chain = Build(certificates, usages);
-        return TrustAnchors.Verify(chain).Faults;
+        return VerifySigner(chain).Faults;
+    }
+
+    /// <summary>As <see cref="TrustAnchors.Verify"/>. As in Java, an issued certificate must also permit signatures.</summary>
+    public static (X509ChainStatusFlags Faults, int Length) VerifySigner(X509Chain chain)
+    {
+        var (faults, length) = TrustAnchors.Verify(chain);
+        var isMisused = length > 1 && !MaySign(chain.ChainElements[0].Certificate);
+        return (isMisused ? faults | X509ChainStatusFlags.NotValidForUsage : faults, length);
     }
 
     /// <summary>Describes the faults of a certificate, as the end of a sentence; null if there are none.</summary>
@@ -107,7 +112,7 @@ internal sealed class TlsCertificates
         _ when (faults & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0 =>
             $"is not from a trusted authority ({TrustKey})",
         _ when faults.HasFlag(X509ChainStatusFlags.NotTimeValid) => "has expired, or is not valid yet",
-        _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) => "is not valid for this use (extendedKeyUsage)",
+        _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) => "is not valid for this use (keyUsage or extendedKeyUsage)",
         _ when faults.HasFlag(X509ChainStatusFlags.HasWeakSignature) => "depends on MD5, or on RSA below 1024 bits. Issue a new one",
         _ => $"is not valid: {faults}",
     };
@@ -179,7 +184,7 @@ internal sealed class TlsCertificates
         if (hosts.Any(former.IsFor) && !hosts.Any(IsFor))
             return $"does not name {string.Join(" or ", hosts)}";
         // .NET does not check this, but Java does.
-        if (!isMember && former.MaySign && !MaySign)
+        if (!isMember && MaySign(former._chain[0]) && !MaySign(_chain[0]))
             return "lacks the keyUsage digitalSignature, which clients require";
         string[] usages = isMember ? [ServerUsage, ClientUsage] : [ServerUsage];
         var (had, has, hadWithNew) = (former.Verify(former._chain, usages), Verify(_chain, usages), former.Verify(_chain, usages));
@@ -213,6 +218,9 @@ internal sealed class TlsCertificates
         return Revocation.FindFault([.. chain.ChainElements.Select(static it => it.Certificate)], TrustAnchors.Verify(chain).Length - 1,
             RevocationPatience, isDoubtEnough: true, late.Token).GetAwaiter().GetResult();
     }
+
+    private static bool MaySign(X509Certificate2 certificate) => certificate.Extensions.OfType<X509KeyUsageExtension>()
+        .All(static extension => extension.KeyUsages.HasFlag(X509KeyUsageFlags.DigitalSignature));
 
     private static bool HaveSameIssuer(X509Certificate2 one, X509Certificate2 other) => one.Issuer == other.Issuer
         && (IssuerKeyOf(one) is not { } key || IssuerKeyOf(other) is not { } otherKey || key.Span.SequenceEqual(otherKey.Span));

@@ -94,7 +94,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
             Refusal = options.Clients == ClientCertificates.Need ? missing : null;
         else
         {
-            var (faults, length) = TrustAnchors.Verify(chain);
+            var (faults, length) = TlsCertificates.VerifySigner(chain);
             (_chain, _issued) = ([.. chain.ChainElements.Select(static it => new X509Certificate2(it.Certificate))], length - 1);
             Refusal = About(_certificates.Describe(faults));
         }

@@ -1,10 +1,11 @@
+using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
 
-/// <summary>Chains that an attacker can forge. A client of .NET does not send them, so the tests ask the check itself.</summary>
+/// <summary>Chains that an attacker can forge or misuse. A client of .NET may not send them, so the tests ask the check itself.</summary>
 public sealed class WeakCertificateTests
 {
     [Theory]
@@ -33,6 +34,33 @@ public sealed class WeakCertificateTests
         var fault = certificates.Describe(certificates.Verify([client, issuer]));
 
         Assert.Equal(isRefused ? "depends on MD5, or on RSA below 1024 bits. Issue a new one" : null, fault);
+    }
+
+    [Theory]
+    [InlineData(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyAgreement, false, true)]
+    [InlineData(X509KeyUsageFlags.KeyAgreement, false, false)]
+    [InlineData(X509KeyUsageFlags.CrlSign, false, false)]
+    [InlineData(X509KeyUsageFlags.KeyAgreement, true, true)]
+    public void A_certificate_that_may_not_sign_counts_only_if_it_is_in_the_trust_store(
+        X509KeyUsageFlags usages, bool isPinned, bool isAccepted)
+    {
+        using var folder = new TempFolder();
+        using var root = new Certificates();
+        using var server = root.Issue("CN=server");
+        root.Extensions.Add(new X509KeyUsageExtension(usages, critical: true));
+        using var client = root.Issue("CN=client");
+        var options = new TlsOptions
+        {
+            KeyStore = folder.Write("key", Certificates.Pem(server)),
+            TrustStore = folder.Write("trust", (isPinned ? client : root.Authority).ExportCertificatePem()),
+        };
+        var certificates = TlsCertificates.Read(options, "ssl.");
+        using var chain = new X509Chain { ChainPolicy = certificates.Current.Policy.Clone() };
+        _ = chain.Build(client);
+        var accepts = new TlsHandshake(options, certificates).AuthenticationOptions().RemoteCertificateValidationCallback!;
+
+        Assert.Equal(isAccepted, accepts(this, client, chain, SslPolicyErrors.None));
+        Assert.Equal(isAccepted, certificates.Current.Verify([client]) == X509ChainStatusFlags.NoError);
     }
 
     /// <summary>The generator of .NET does not sign with MD5.</summary>
