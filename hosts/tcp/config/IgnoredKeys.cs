@@ -96,6 +96,7 @@ internal static class IgnoredKeys
         ("ssl.authProvider", "x509 identities come with secureClientPort"),
         ("com.sun.net.ssl.checkRevocation", "ssl.crl and ssl.quorum.crl replace it"),
         ("javax.net.ssl.trustStore", "ssl.trustStore.location and ssl.quorum.trustStore.location replace it"),
+        ("jdk.tls.namedGroups", "the configuration of the system's OpenSSL decides that"),
         ("jdk.tls.server.*", "the keys that begin with ssl. replace it"),
         ("java.security.krb5.conf", "the environment variable KRB5_CONFIG names that file"),
         ("audit.impl.*", "the audit log is part of the log"),

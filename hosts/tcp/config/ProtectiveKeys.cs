@@ -41,6 +41,8 @@ internal static class ProtectiveKeys
         ["jdk.tls.server.cipherSuites"] = static (_, _, options) =>
             options.Tls is { CipherSuites: null } || options.Peers?.Tls is { CipherSuites: null }
                 ? "set ssl.ciphersuites for clients, and ssl.quorum.ciphersuites for members" : null,
+        ["jdk.tls.namedGroups"] = static (_, _, options) => OfOpenSsl("Groups", options),
+        ["jdk.tls.server.SignatureSchemes"] = static (_, _, options) => OfOpenSsl("SignatureAlgorithms", options),
         ["ssl.allowReverseDnsLookup"] = static (value, _, options) => Is(value, "false") && options.Tls is { VerifiesClientHosts: true }
             ? "ssl.clientHostnameVerification also accepts the DNS name of an address. Remove the key if that is safe" : null,
         ["SASLAuthenticationProvider.superPassword"] = static (_, _, options) =>
@@ -80,6 +82,9 @@ internal static class ProtectiveKeys
         if (voters.Length > 0 && (UnequalWeight(ignored, voters) ?? UnequalGroup(ignored, voters)) is { } unequal)
             throw unequal.Refused(OneVote);
     }
+
+    private static string? OfOpenSsl(string command, ServerOptions options) => (options.Tls ?? options.Peers?.Tls) is null ? null
+        : $"OpenSSL decides that here. Set {command} in the section system_default of its openssl.cnf, and remove the key";
 
     private static ConfigValue? UnequalWeight(IReadOnlyList<ConfigValue> ignored, long[] voters)
     {

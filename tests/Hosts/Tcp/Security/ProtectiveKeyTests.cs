@@ -43,6 +43,8 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(Tls + "ssl.authProvider=mine", "Java classes cannot check certificates")]
     [InlineData(Tls + "ssl.revocationEnabled=true", "set ssl.crl=true")]
     [InlineData(Tls + "-Djdk.tls.server.cipherSuites=TLS_AES_256_GCM_SHA384", "set ssl.ciphersuites")]
+    [InlineData(Tls + "-Djdk.tls.namedGroups=secp384r1", "Set Groups")]
+    [InlineData(MemberTls + "jdk.tls.server.SignatureSchemes=ed25519", "Set SignatureAlgorithms")]
     [InlineData("java.security.auth.login.config=/j\njava.security.krb5.conf=/strict", "KRB5_CONFIG")]
     [InlineData("java.security.auth.login.config=/j\n-Djava.security.krb5.conf=/strict", "KRB5_CONFIG")]
     [InlineData("authProvider.1=com.example.Ldap", "Remove the line")]
