@@ -38,9 +38,9 @@ public sealed class WeakCertificateTests
 
     [Theory]
     [InlineData(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyAgreement, false, true)]
-    [InlineData(X509KeyUsageFlags.KeyAgreement, false, false)]
+    [InlineData(X509KeyUsageFlags.NonRepudiation, false, false)]
     [InlineData(X509KeyUsageFlags.CrlSign, false, false)]
-    [InlineData(X509KeyUsageFlags.KeyAgreement, true, true)]
+    [InlineData(X509KeyUsageFlags.NonRepudiation, true, true)]
     public void A_certificate_that_may_not_sign_counts_only_if_it_is_in_the_trust_store(
         X509KeyUsageFlags usages, bool isPinned, bool isAccepted)
     {
