@@ -86,8 +86,9 @@ internal sealed class JobOptions
     };
 
     /// <summary>Prints a message of quorate itself. Unlike .NET's console, it never fails and leaves the terminal as it is.</summary>
-    public static void Print(string message) =>
-        UnixProcess.WriteError(Encoding.UTF8.GetBytes($"quorate: {PrintableText.Escape(message)}\n"));
+    /// <remarks>It drops the message after <paramref name="wait"/>, by default 1 s: a full pipe must not keep a lock held.</remarks>
+    public static void Print(string message, TimeSpan? wait = null) =>
+        UnixProcess.WriteError(Encoding.UTF8.GetBytes($"quorate: {PrintableText.Escape(message)}\n"), wait ?? TimeSpan.FromSeconds(1));
 
     /// <summary>Prints why quorate failed, and returns the exit code for that.</summary>
     public static int Fail(string message)

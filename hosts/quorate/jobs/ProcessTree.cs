@@ -107,7 +107,8 @@ internal sealed class ProcessTree
     /// <summary>Prints in the background, because a full pipe must not hold up the wait for the tree.</summary>
     private static void Warn(string members) => _ = Task.Run(() => JobOptions.Print(
         $"THE PROGRAM STILL RUNS: SIGKILL has not ended its processes ({members}). They belong to another user, or wait for a device. " +
-        "quorate does not close the session before they end. If the session expires, another copy can run beside them. End them as root."));
+        "quorate does not close the session before they end. If the session expires, another copy can run beside them. End them as root.",
+        Timeout.InfiniteTimeSpan));
 
     /// <summary>Returns the processes as they are found: parents first, so that no parent acts on the end of its child.</summary>
     /// <remarks>

@@ -102,11 +102,17 @@ internal static unsafe partial class UnixProcess
     public static SafeFileHandle Inherit(int descriptor) =>
         Control(descriptor, 2, 1) == 0 ? new(descriptor, ownsHandle: true) : throw new Win32Exception(Marshal.GetLastPInvokeError());
 
-    /// <summary>Writes to the caller's standard error, as far as that works.</summary>
+    /// <summary>Writes to the caller's standard error, unless that fails or has no room within <paramref name="wait"/>.</summary>
     /// <remarks>If the caller has closed it, descriptor 2 is one of this process, such as a socket. Those have FD_CLOEXEC.</remarks>
-    public static void WriteError(byte[] text)
+    public static void WriteError(byte[] text, TimeSpan wait)
     {
-        if (Control(2, 1, 0) == 0)
+        if (Control(2, 1, 0) != 0)
+            return;
+        Span<int> polled = [2, 4];   // a pollfd with POLLOUT
+        int ready;
+        while ((ready = Poll(polled, 1, (int)wait.TotalMilliseconds)) < 0)
+            Thread.Yield();   // a signal has ended the wait
+        if (ready > 0)
             _ = Write(2, text, text.Length);
     }
 
@@ -252,6 +258,9 @@ internal static unsafe partial class UnixProcess
 
     [LibraryImport("libc", EntryPoint = "write")]
     private static partial nint Write(int descriptor, byte[] bytes, nint count);
+
+    [LibraryImport("libc", EntryPoint = "poll")]
+    private static partial int Poll(Span<int> descriptorAndEvents, nuint count, int timeout);
 
     [LibraryImport("libc", EntryPoint = "send")]
     private static partial nint Send(SafeFileHandle socket, byte[] bytes, nint count, int flags);

@@ -251,6 +251,15 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
             kill -USR1 $!; read <go; kill -TERM -- -$!; wait $!; cat got
             """, options: "--kill-after 60"));
 
+    /// <summary>The guard reports the first failure and quorate the second, each before the session is closed.</summary>
+    [Fact]
+    public async Task A_standard_error_that_nobody_reads_does_not_hold_up_the_end() => Assert.Equal("127\n125", await shell.Run("""
+        mkfifo full; exec 7<>full; dd if=/dev/zero of=full oflag=nonblock bs=4096 2>/dev/null
+        $LOCK no-such-program 2>&7; echo $?
+        $LOCK sh -c 'echo $QUORATE_LEASE >up; exec sleep 600' 2>&7 & read lease <up
+        $QUORATE delete $lease >/dev/null; wait $!; echo $?
+        """, options: "--once"));
+
     /// <summary>quorate survives SIGPIPE. Without the companion, each later signal to the group would arrive twice.</summary>
     [Fact]
     public async Task The_companion_outlives_a_signal_to_the_group_that_is_not_passed_on() => Assert.Equal("runs", await shell.Run("""
