@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using Quorate.Cli.Jobs;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
@@ -26,13 +27,15 @@ internal static class CommandLines
             foreach (var token in parsed.CommandResult.Children.Where(NamesFiles).SelectMany(static result => result.Tokens))
                 SafePaths.RefusePlanted(token.Value);
             var code = await parsed.InvokeAsync(new() { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
+            if (parsed.Action is ParseErrorAction)
+                code = FailureOf(parsed, code);
             return Terminal.Failure is { } failure ? Fail(failure, code == 0 ? Failed : code) : code;
         }
         catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException
             || (e is ArgumentException { ParamName: "path" } && parsed.Tokens.Any(static token => token.Value.Length == 0)))
         {
             await Console.Error.WriteLineAsync($"quorate: {(e is ArgumentException ? EmptyArgument : e.Message)}");
-            return parsed.CommandResult.Command.Name == Simulate.Name ? Simulate.Refused : Refused;
+            return FailureOf(parsed, Refused);
         }
         catch (Exception e)
         {
@@ -43,7 +46,7 @@ internal static class CommandLines
                 await Console.Error.WriteLineAsync(
                     $"quorate: {parsed.CommandResult.Command.Name} has failed: {e.GetBaseException().Reason().TrimEnd('.')}. Check the "
                     + "files that it reads. If they are intact, run it with QUORATE_LOG_LEVEL=debug, and report the output as a bug.");
-            return Failed;
+            return FailureOf(parsed, Failed);
         }
     }
 
@@ -63,6 +66,14 @@ internal static class CommandLines
         .Replace("(ZooClientOptions.MaxRequestBytes, which must equal jute.maxbuffer of the servers).",
             "in quorate. For more, raise jute.maxbuffer of the servers, and use a client library.", StringComparison.Ordinal)
         .Replace("(ZooClientOptions.ConnectTimeout)", "(--wait)", StringComparison.Ordinal);
+
+    /// <summary>Exit code 1 of simulate means a violated property, and that of a job is its program's. They fail with others.</summary>
+    private static int FailureOf(ParseResult parsed, int usual) => parsed.CommandResult.Command.Name switch
+    {
+        Simulate.Name => Simulate.Refused,
+        "lock" or "elect" or "register" => JobOptions.Failed,
+        _ => usual,
+    };
 
     private static bool NamesFiles(SymbolResult result) => ((result as OptionResult)?.Option.HelpName
         ?? (result as ArgumentResult)?.Argument.Name) is "FILE" or "DIR" or "DATADIR" or "CONFIG" or "SOURCE" or "RECORDING"

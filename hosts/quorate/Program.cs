@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Help;
-using System.CommandLine.Invocation;
 using System.Globalization;
 using Quorate.Cli;
 using Quorate.Cli.Data;
@@ -67,14 +66,7 @@ var parsed = root.Parse(args, CommandLines.Literal);
 if (parsed.CommandResult.Command == root)
     foreach (var verb in root.Subcommands)
         verb.Description = verb.Description!.ReplaceLineEndings("\n").Split("\n")[0].Split(". ")[0].TrimEnd('.') + ".";
-var code = await CommandLines.Run(parsed);
-// Exit code 1 of simulate means that a property was violated, and that of a job is its program's. An invalid option has another code.
-return (parsed.Action, parsed.CommandResult.Command.Name) switch
-{
-    (ParseErrorAction, Simulate.Name) => Simulate.Refused,
-    (ParseErrorAction, "lock" or "elect" or "register") => JobOptions.Failed,
-    _ => code,
-};
+return await CommandLines.Run(parsed);
 
 static void Set(string name, int value)
 {

@@ -260,6 +260,16 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         $QUORATE delete $lease >/dev/null; wait $!; echo $?
         """, options: "--once"));
 
+    [Fact]
+    public async Task A_file_that_is_refused_before_the_command_starts_gives_the_exit_code_of_quorate()
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "requires root");
+        Assert.Equal("125\n1", await shell.Run("""
+            mkdir -m 1777 open; ln -s /etc/passwd open/ca; chown -h 65534 open/ca
+            $LOCK true 2>errors; echo $?; grep -c 'link of another user' errors
+            """, options: "--tls-ca open/ca"));
+    }
+
     /// <summary>quorate survives SIGPIPE. Without the companion, each later signal to the group would arrive twice.</summary>
     [Fact]
     public async Task The_companion_outlives_a_signal_to_the_group_that_is_not_passed_on() => Assert.Equal("runs", await shell.Run("""
