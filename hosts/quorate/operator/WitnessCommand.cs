@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Threading.Channels;
 using Quorate.Cli.Data;
 using Quorate.Hosts.Tcp;
 
@@ -7,6 +8,8 @@ namespace Quorate.Cli.Operator;
 /// <summary>quorate witness: closes the sessions of this machine's processes when they end.</summary>
 internal static class WitnessCommand
 {
+    private const int WaitingLinesMax = 10_000;
+
     public static Command Command()
     {
         var folder = new Argument<string>("DIR") { Description = "The folder into which clients write their session files." };
@@ -27,10 +30,14 @@ internal static class WitnessCommand
             {
                 if (!OperatingSystem.IsLinux())
                     throw new IOException("It needs Linux. Elsewhere, sessions end by their timeout.");
+                var lines = Channel.CreateBounded<string>(WaitingLinesMax);
                 var witness = new SessionWitness(
-                    parsed.GetValue(folder)!, session.OptionsOf(parsed), session.IdentitiesOf(parsed), Console.WriteLine);
-                Console.WriteLine($"Watching the session files in {parsed.GetValue(folder)}.");
+                    parsed.GetValue(folder)!, session.OptionsOf(parsed), session.IdentitiesOf(parsed), line => lines.Writer.TryWrite(line));
+                lines.Writer.TryWrite($"Watching the session files in {parsed.GetValue(folder)}.");
+                var printing = Task.Run(() => Print(lines.Reader));
                 witness.Run(interrupt.Token);
+                lines.Writer.Complete();
+                printing.Wait(TimeSpan.FromSeconds(1));
                 return 0;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or StartRefusedException)
@@ -39,5 +46,12 @@ internal static class WitnessCommand
             }
         });
         return command;
+    }
+
+    /// <summary>Prints in the background, because a full pipe must not delay the closing of sessions.</summary>
+    private static async Task Print(ChannelReader<string> lines)
+    {
+        await foreach (var line in lines.ReadAllAsync())
+            Console.WriteLine(line);
     }
 }

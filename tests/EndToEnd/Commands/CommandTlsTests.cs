@@ -66,8 +66,10 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
         }
     }
 
-    [Fact(Timeout = 300_000)]
-    public async Task A_witness_closes_a_session_on_a_closed_ensemble_with_its_own_certificate_even_if_it_cannot_log()
+    [Theory(Timeout = 300_000)]
+    [InlineData("exec >/dev/full")]
+    [InlineData("mkfifo $0; exec 1<>$0; dd if=/dev/zero of=$0 oflag=nonblock bs=4096 2>/dev/null")]   // a full pipe
+    public async Task A_witness_closes_a_session_on_a_closed_ensemble_with_its_own_certificate_even_if_it_cannot_log(string redirect)
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedOpenSsl();
@@ -90,7 +92,8 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
         new SessionFile(servers, client.Session, client.SessionPassword, Linux.Self() with { Pid = int.MaxValue }, TimeSpan.Zero)
             .WriteTo(folder.Path);
         using var witness = Process.Start("sh", [
-            "-c", "exec \"$@\" >/dev/full", "sh", Tools.Dotnet, QuorateProcess.CommandFile(), "witness", folder.Path, "--wait", "120",
+            "-c", redirect + "; exec \"$@\"", folder["pipe"], Tools.Dotnet, QuorateProcess.CommandFile(),
+            "witness", folder.Path, "--wait", "120",
             "--tls-ca", authority["authority.pem"], "--tls-cert", authority["bob.crt"], "--tls-key", authority["bob.key"]]);
         try
         {
