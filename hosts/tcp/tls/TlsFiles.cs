@@ -1,3 +1,4 @@
+using System.Formats.Asn1;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -61,10 +62,17 @@ internal static partial class TlsFiles
             return all;
         if (body.Contains("DEK-Info", StringComparison.Ordinal))
             throw new FormatException("the private key has OpenSSL's legacy encryption. Convert it: openssl pkcs8 -topk8 -in FILE");
-        var isEncrypted = label == "ENCRYPTED PRIVATE KEY";
+        var secret = Convert.FromBase64String(body);
+        if (secret is not [0x30, ..] || !AsnDecoder.TryReadEncodedValue(secret, AsnEncodingRules.BER, out _, out _, out _, out _))
+            throw new FormatException(FaultOfKeyType(all[0]) ?? "the private key is damaged, or is not PKCS#8, PKCS#1 or SEC 1");
+
+        // ZooKeeper reads PKCS#8 under any label. It has an algorithm: first if it is encrypted, and otherwise after a version.
+        var fields = new AsnReader(secret, AsnEncodingRules.BER).ReadSequence();
+        var isEncrypted = Asn1Tag.Decode(fields.ReadEncodedValue().Span, out _) == Asn1Tag.Sequence;
+        label = isEncrypted ? "ENCRYPTED PRIVATE KEY" : fields.PeekTag() == Asn1Tag.Sequence ? "PRIVATE KEY" : label;
         if (isEncrypted && string.IsNullOrEmpty(password))
             throw new FormatException($"the private key is encrypted. Set {key}.password, or {key}.passwordPath");
-        return WithKey(all, PemEncoding.WriteString(label, Convert.FromBase64String(body)), isEncrypted ? password : null, key);
+        return WithKey(all, PemEncoding.WriteString(label, secret), isEncrypted ? password : null, key);
     }
 
     /// <summary>Gives a key in PEM to the certificate that it belongs to.</summary>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Quorate.Hosts.Tcp;
 
@@ -70,6 +71,19 @@ public sealed class KeyFileTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(null, "RSA PRIVATE KEY"), InlineData(null, "EC PRIVATE KEY"), InlineData(null, "ENCRYPTED PRIVATE KEY")]
+    [InlineData(Password, "PRIVATE KEY"), InlineData(Password, "EC PRIVATE KEY")]
+    public void A_key_in_PKCS8_is_read_under_any_label(string? password, string label)
+    {
+        var own = _authority.Issue("CN=server");
+        using var key = own.GetECDsaPrivateKey()!;
+        PbeParameters cipher = new(PbeEncryptionAlgorithm.Aes128Cbc, HashAlgorithmName.SHA256, 1);
+        var bytes = password is null ? key.ExportPkcs8PrivateKey() : key.ExportEncryptedPkcs8PrivateKey(password, cipher);
+        var file = _folder.Write("store", $"{own.ExportCertificatePem()}\n{PemEncoding.WriteString(label, bytes)}");
+        Assert.True(TlsFiles.Identity(file, password, Key).Own.HasPrivateKey);
+    }
+
     [Fact]
     public void The_message_names_the_real_reason()
     {
@@ -78,6 +92,8 @@ public sealed class KeyFileTests : IDisposable
         {
             (key.ExportPkcs8PrivateKeyPem(), "the file has no certificate"),
             (certificate + key.ExportPkcs8PrivateKeyPem(), ": the private key belongs to none of the certificates"),
+            (certificate + PemEncoding.WriteString("PRIVATE KEY", key.ExportPkcs8PrivateKey().AsSpan(..^9)), "the private key is damaged"),
+            (certificate + PemEncoding.WriteString("OPENSSH PRIVATE KEY", "openssh-key-v1"u8), "is not PKCS#8"),
             (certificate + "-----BEGIN EC PRIVATE KEY-----\nDEK-Info: AES-128-CBC,00\n\nAA==\n-----END EC PRIVATE KEY-----",
                 "openssl pkcs8"),
         })
