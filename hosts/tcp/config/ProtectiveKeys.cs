@@ -43,6 +43,12 @@ internal static class ProtectiveKeys
                 ? "set ssl.ciphersuites for clients, and ssl.quorum.ciphersuites for members" : null,
         ["jdk.tls.namedGroups"] = static (_, _, options) => OfOpenSsl("Groups", options),
         ["jdk.tls.server.SignatureSchemes"] = static (_, _, options) => OfOpenSsl("SignatureAlgorithms", options),
+        ["java.security.properties"] = static (value, _, options) => (options.Tls ?? options.Peers?.Tls) is not null
+            && value.Value.TrimStart('=').Replace("file:", "", StringComparison.Ordinal) is var file && File.Exists(file)
+            && ConfigValue.ReadFile(file).Split('\n').Any(static line => line.TrimStart().StartsWith("jdk.", StringComparison.Ordinal)
+                && line.Contains(".disabledAlgorithms", StringComparison.Ordinal))
+                ? "the disabledAlgorithms of this file would be allowed. Set ssl.protocol and ssl.ciphersuites, the same with ssl.quorum, "
+                    + "and other limits in OpenSSL's openssl.cnf. Then remove the key" : null,
         ["ssl.allowReverseDnsLookup"] = static (value, _, options) => Is(value, "false") && options.Tls is { VerifiesClientHosts: true }
             ? "ssl.clientHostnameVerification also accepts the DNS name of an address. Remove the key if that is safe" : null,
         ["SASLAuthenticationProvider.superPassword"] = static (_, _, options) =>

@@ -101,6 +101,19 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("java.security.krb5.conf=/strict")]
     public void A_harmless_value_is_accepted(string settings) => Assert.NotNull(Config(settings).Build());
 
+    [Theory]
+    [InlineData(Tls, ""), InlineData(Tls, "="), InlineData(MemberTls, "file:")]
+    public void Security_properties_of_Java_are_refused_if_they_restrict_TLS(string tls, string prefix)
+    {
+        var option = $"-Djava.security.properties={prefix}{_folder["security"].Replace('\\', '/')}";
+        _folder.Write("security", "networkaddress.cache.ttl=5\n#jdk.tls.disabledAlgorithms=TLSv1.2\n");
+        Assert.NotNull(Config(tls + option).Build());
+        _folder.Write("security", "jdk.tls.disabledAlgorithms=TLSv1.2\n");
+        Assert.NotNull(Config(option).Build());
+        var refusal = Assert.Throws<StartRefusedException>(() => Config(tls + option).Build());
+        Assert.Contains("Set ssl.protocol", refusal.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_member_list_without_a_host_does_not_open_a_restricted_client_port()
     {
