@@ -12,7 +12,7 @@ internal static class ReportRows
     public static void WriteOwner(string folder)
     {
         if (FileStatus.Of(folder) is { Owner: 0 } && !FolderAccess.IsOfGroup(folder))
-            Write("owner", $"root; for a server that runs as another user: chown -R USER {DataFolder.Quoted(folder)}");
+            Write("owner", $"root; for a server that runs as another user: chown -R USER {FolderAccess.QuotedTree(folder)}");
     }
 
     public static string Count(long count, string what) =>

@@ -29,7 +29,11 @@ internal static partial class FolderAccess
 
     /// <summary>Returns the command of root that makes a folder usable for this user.</summary>
     public static string CommandToOwn(string folder) =>
-        $"chown -R {UserName} {DataFolder.Quoted(folder)} && chmod -R u+rwX {DataFolder.Quoted(folder)}";
+        $"chown -R {UserName} {QuotedTree(folder)} && chmod -R u+rwX {QuotedTree(folder)}";
+
+    /// <summary>Returns a folder as the argument of chown -R, which would change only a link unless a slash follows its name.</summary>
+    public static string QuotedTree(string folder) =>
+        DataFolder.Quoted(FileStatus.Of(folder, followsLink: false) is { IsLink: true } ? $"{folder}/" : folder);
 
     /// <summary>Says why a folder that has passed <see cref="Check"/> takes no new files, and what to do; null if it does.</summary>
     public static string? FindObstacle(string folder)

@@ -126,7 +126,7 @@ internal static class PrivateFiles
         {
             return new(LogLevel.Warning,
                 $"{key}={folder}: other users of this machine may be able to read the data, and the server cannot change that: {e.Message} "
-                + $"As root, run: chown -R {FileStatus.User()} {DataFolder.Quoted(folder)}");
+                + $"As root, run: chown -R {FileStatus.User()} {FolderAccess.QuotedTree(folder)}");
         }
     }
 

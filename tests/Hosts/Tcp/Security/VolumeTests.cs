@@ -107,6 +107,14 @@ public sealed class VolumeTests : IDisposable
         Assert.Contains("run as root: chown -R", output, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_command_that_corrects_a_folder_works_behind_a_link()
+    {
+        await Shell("install -d -o 1234 volume; install -o 1234 /dev/null volume/superblock; ln -s volume data");
+        await Shell(FolderAccess.CommandToOwn(_folder["data"]));
+        Assert.Equal("", await Shell("find volume -user 1234"));
+    }
+
     [Theory]
     [InlineData("status private/data"), InlineData("snapshot private/data --to backup"), InlineData("inspect private/data")]
     [InlineData("export private/data --to copy"), InlineData("snapshot locked --to backup")]
