@@ -74,7 +74,8 @@ internal sealed class ServerOptionsBuilder
         if (DataDir is null && File is not null)
             throw Refused("dataDir is not set. Set the folder for the data, as in dataDir=/var/lib/quorate");
         if (!CreatesFolders && new[] { dataDir, DataLogDir ?? dataDir }.FirstOrDefault(static it => !Directory.Exists(it)) is { } missing)
-            throw Refused($"{missing} does not exist, and datadir.autocreate is false. Mount its device, or create the folder");
+            throw Refused($"{missing} does not exist, and datadir.autocreate is false. Mount its device, or create the folder. "
+                + "If it is there, let this user enter the folders above it");
 
         var hasTls = secure is not null || Tls.UnifiesPort;
         if (IsClosed && hasTls && Tls is { Options.TrustStore: null, ClientCertificates: not ClientCertificates.None })

@@ -132,6 +132,7 @@ internal sealed class DataFolder : IDisposable
     private static void Make(string path, string key)
     {
         SafePaths.RefusePlanted(path);
+        FolderAccess.RefuseUnreachable(path, key);
         try
         {
             FileSync.CreateFolder(path);

@@ -8,7 +8,7 @@ internal static partial class FolderAccess
     private const UnixFileMode GroupsFile = UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
     private const UnixFileMode GroupsFolder = GroupsFile | UnixFileMode.GroupExecute;
     private const uint Root = 0, Unchanged = uint.MaxValue;
-    private const int Read = 4, Write = 2, Denied = 13;
+    private const int Exists = 0, Read = 4, Write = 2, Denied = 13;
     private const int StatVfsWords = 32, InodesAt = 5, FreeInodesAt = 7, FreeInodesMin = 16;
 
     public static string UserName => Environment.UserName is { Length: > 0 } name ? name : $"{FileStatus.User()}";
@@ -20,11 +20,20 @@ internal static partial class FolderAccess
     /// <exception cref="StartRefusedException">A permission is missing. The message has the command that gives it.</exception>
     public static void Check(string folder, string key)
     {
+        RefuseUnreachable(folder, key);
         if (OperatingSystem.IsWindows() || (IsDenied(folder) ? folder : FilesOfServer(folder).FirstOrDefault(IsDenied)) is not { } path)
             return;
         throw new StartRefusedException(
             $"{key}={folder} is not writable for this user: {UserName} may not change {path}. Choose another folder, or run as root: "
             + CommandToOwn(folder));
+    }
+
+    /// <summary>Refuses a folder below one that this user may not enter. It may well have data, and no chown of it would help.</summary>
+    public static void RefuseUnreachable(string folder, string key)
+    {
+        if (!OperatingSystem.IsWindows() && Access(folder, Exists) != 0 && Marshal.GetLastPInvokeError() == Denied)
+            throw new StartRefusedException($"{key}={folder} cannot be reached: {UserName} may not enter a folder above it. Give this "
+                + $"user the permission x on that one. To find it, run as root: namei -l {DataFolder.Quoted(Path.GetFullPath(folder))}");
     }
 
     /// <summary>Returns the command of root that makes a folder usable for this user.</summary>

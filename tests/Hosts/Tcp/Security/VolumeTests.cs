@@ -107,6 +107,17 @@ public sealed class VolumeTests : IDisposable
         Assert.Contains("run as root: chown -R", output, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("clientPort=3"), InlineData("server.1=127.0.0.1:1:2;3\nserver.2=127.0.0.1:4:5;6")]
+    public async Task A_server_that_may_not_enter_a_folder_above_its_own_says_how_to_find_that(string lines)
+    {
+        File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=above/data", lines]);
+        var output = await Shell("install -d -o 1234 -m 700 above; mkdir above/data; ! setpriv --bounding-set -all --inh-caps -all "
+            + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve zoo.cfg 2>&1");
+        Assert.Contains("may not enter a folder above it", output, StringComparison.Ordinal);
+        Assert.Matches("drwx------ .* above", await Shell(output.Split("run as root: ")[1].Split('\n')[0]));
+    }
+
     [Fact]
     public async Task The_command_that_corrects_a_folder_works_behind_a_link()
     {
