@@ -133,6 +133,8 @@ internal sealed class DataFolder : IDisposable
     {
         SafePaths.RefusePlanted(path);
         FolderAccess.RefuseUnreachable(path, key);
+        if (new DirectoryInfo(path) is { Exists: false, LinkTarget: { } target })
+            throw new StartRefusedException($"{key}={path} is a link to {target}, which is no folder. Mount its device, or create it.");
         try
         {
             FileSync.CreateFolder(path);

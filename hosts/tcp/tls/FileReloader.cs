@@ -80,7 +80,7 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
                 }
                 catch (StartRefusedException e)
                 {
-                    HostLog.FilesNotRead(log, value.Source, e.Message);
+                    HostLog.FilesNotRead(log, value.Source, e.Message.TrimEnd('.') + '.');
                 }
             }
         }

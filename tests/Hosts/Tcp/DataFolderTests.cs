@@ -15,6 +15,18 @@ public class DataFolderTests
     }
 
     [Fact]
+    public void A_link_to_a_volume_that_is_not_mounted_is_refused_without_the_advice_to_start_elsewhere()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs links");
+        using var folder = new TempFolder();
+        File.CreateSymbolicLink(folder["data"], folder["volume"]);
+        var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(folder["data"], folder["data"]));
+        Assert.Contains("Mount its device", refusal.Message, StringComparison.Ordinal);
+        Directory.CreateDirectory(folder["volume"]);
+        using var data = new DataFolder(folder["data"], folder["data"]);
+    }
+
+    [Fact]
     public void A_second_server_is_refused_with_the_process_that_uses_the_folder()
     {
         using var folder = new TempFolder();
