@@ -26,6 +26,8 @@ internal sealed partial class BackupPipe : IDisposable
             return null;
         if (to != Standard && PrivateFiles.DescriptorOf(Path.GetFullPath(to)) != "1")
         {
+            if (IsStandardOutput(to))
+                Console.SetOut(TextWriter.Null);
             var target = SafePaths.Open(to, new() { Access = FileAccess.Write, Share = FileShare.ReadWrite, BufferSize = 0 });
             if (OperatingSystem.IsWindows() || IsTerminal((int)target.SafeFileHandle.DangerousGetHandle()) == 0)
                 return new(target);
@@ -34,7 +36,7 @@ internal sealed partial class BackupPipe : IDisposable
         }
         if (!Console.IsOutputRedirected)
             throw new StartRefusedException("Standard output is a terminal. Send the backup to a program or a file: --to - | gzip > FILE");
-        Console.SetOut(Console.Error);
+        Console.SetOut(IsStandardOutput("/proc/self/fd/2") ? TextWriter.Null : Console.Error);
         // The console's own stream hides that the reader of a pipe has ended.
         return new(OperatingSystem.IsWindows()
             ? Console.OpenStandardOutput()
@@ -57,6 +59,10 @@ internal sealed partial class BackupPipe : IDisposable
         _target.Dispose();
         _drafts.Delete(recursive: true);
     }
+
+    /// <summary>Whether a path leads where standard output does, as after 2&gt;&amp;1. A report there would damage the backup.</summary>
+    private static bool IsStandardOutput(string path) =>
+        FileStatus.Of(path) is { } file && FileStatus.Of("/proc/self/fd/1") is { } output && file.Identity == output.Identity;
 
     [LibraryImport("libc", EntryPoint = "isatty")]
     private static partial int IsTerminal(int descriptor);

@@ -29,6 +29,10 @@ public sealed class BackupPipeTests
             quorate snapshot data --to /dev/fd/3 3>> shared
             test "$(grep -ao 'QUORBKUP' shared | wc -l)" = 2; grep -aq 'end$' shared
 
+            quorate snapshot data --to - 2>&1 | cat > joined
+            quorate snapshot data --to /dev/fd/3 3>&1 | cat >> joined
+            test "$(grep -ao 'QUORBKUP' joined | wc -l)" = 2; if grep -aq 'Wrote a backup' joined; then exit 1; fi
+
             mkfifo pipe; mkdir -p volume/lost+found
             quorate snapshot data --to pipe --force & quorate export pipe --to volume --no-wait
             wait $!; test -p pipe
