@@ -79,6 +79,7 @@ internal sealed class HostReporter(
                 + "(quorate snapshot), restart this server before any other, and do what its log and quorate status say.";
         var (id, file) = (options.Settings.Id, DataFolder.Quoted(Path.Combine(folder.Path, "myid")));
         return options.Peers?.KeepsId?.Invoke() != false ? null
-            : $"{file} is missing, unreadable or changed, so a restart would fail. As the user of the server, run: echo {id} > {file}";
+            : $"{file} is missing, unreadable or changed, so a restart would fail. As the user of the server, run: "
+                + $"rm -f {file} && echo {id} > {file}";   // the file may belong to root
     }
 }
