@@ -88,7 +88,7 @@ internal static class SharedSettings
 
     /// <summary>Whether a problem is that the members differ in one of some keys.</summary>
     public static bool IsDifferenceIn(string problem, string[] keys) => problem.StartsWith(Differ, StringComparison.Ordinal)
-        && problem[Differ.Length..].Split(':')[0].Replace(',', ' ').Split(' ').Any(word => word.Length > 0 && keys.Contains(word));
+        && problem[Differ.Length..].Split(':')[0].Split(' ', ',', '(', ')').Any(word => word.Length > 0 && keys.Contains(word));
 
     private static string Describe(IGrouping<string, int> same, int index) =>
         (same.Key is [Hashed, ..] ? $"variant {index + 1}" : same.Key is null or "" ? "none" : same.Key)

@@ -88,6 +88,8 @@ public sealed class DisagreementTests : IAsyncDisposable
         foreach (var machine in Three.Take(2))
             Change(machine, former, next);   // the order does not matter
         await DiffersIn(@"the authority of their certificates .*: CN=former .* at member 1, 2; CN=next .* at member 3\.");
+        await _operator.Until(async () =>
+            (await _operator[1].Status()).Problems.Any(static it => SharedSettings.IsDifferenceIn(it, ["ssl.quorum.keyStore.location"])));
         foreach (var machine in Three.Take(2))
         {
             machine.Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
