@@ -35,13 +35,14 @@ internal static partial class TlsFiles
         try
         {
             var bytes = ConfigValue.ReadBytes(path);
+            var text = Encoding.Latin1.GetString(bytes);
             var all = bytes switch
             {
                 [] => throw new FormatException("the file is empty"),
                 [0xfe, 0xed, 0xfe, 0xed, ..] => Jks(bytes, password, key, wantsKey),
                 [0xce, 0xce, 0xce, 0xce, ..] => throw new FormatException("only Java reads the format JCEKS. Convert it: keytool "
                     + $"-importkeystore -srckeystore {path} -destkeystore {Path.ChangeExtension(path, ".p12")} -deststoretype PKCS12"),
-                _ when bytes.AsSpan().IndexOf("-BEGIN "u8) >= 0 => Pem(Encoding.Latin1.GetString(bytes), password, key, wantsKey),
+                _ when text.Contains("-BEGIN ", StringComparison.OrdinalIgnoreCase) => Pem(text, password, key, wantsKey),
                 _ => Pkcs12(bytes, password, key),
             };
             return all.Count > 0 ? all : throw new FormatException("the file has no certificate");
@@ -54,7 +55,8 @@ internal static partial class TlsFiles
 
     private static X509Certificate2Collection Pem(string text, string? password, string key, bool wantsKey)
     {
-        var blocks = PemBlock().Matches(text).Select(static it => (Label: it.Groups[1].Value, Body: it.Groups[2].Value)).ToArray();
+        var blocks = PemBlock().Matches(text)
+            .Select(static it => (Label: it.Groups[1].Value.ToUpperInvariant(), Body: it.Groups[2].Value)).ToArray();
         X509Certificate2Collection all = [.. blocks.Where(static block => block.Label.EndsWith("CERTIFICATE", StringComparison.Ordinal))
             .Select(static block => X509CertificateLoader.LoadCertificate(Convert.FromBase64String(block.Body)))];
         var (label, body) = blocks.FirstOrDefault(static block => block.Label.EndsWith("PRIVATE KEY", StringComparison.Ordinal));
@@ -136,6 +138,6 @@ internal static partial class TlsFiles
     }
 
     /// <summary>As lenient as ZooKeeper: a block need not begin on a new line, and one that is commented out is no block.</summary>
-    [GeneratedRegex("-BEGIN ([A-Z0-9 ]+)-+([^#]*?)-+END ")]
+    [GeneratedRegex("-BEGIN ([A-Z0-9 ]+)-+([^#]*?)-+END ", RegexOptions.IgnoreCase)]
     private static partial Regex PemBlock();
 }

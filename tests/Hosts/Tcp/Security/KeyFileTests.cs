@@ -62,6 +62,8 @@ public sealed class KeyFileTests : IDisposable
         [
             root + own, $"\uFEFFBag Attributes\r\n{own.ReplaceLineEndings("\r\n")}{root}",
             (own + root).Replace(" CERTIFICATE", " X509 CERTIFICATE", StringComparison.Ordinal),
+            (own + root).Replace("-BEGIN ", "-begin ", StringComparison.Ordinal).Replace("-END ", "-End ", StringComparison.Ordinal)
+                .Replace(" CERTIFICATE", " Certificate", StringComparison.Ordinal).Replace(" KEY", " key", StringComparison.Ordinal),
         ];
         foreach (var file in texts.Select(text => _folder.Write("store", text)))
         {
