@@ -74,6 +74,8 @@ internal static partial class TlsFiles
         label = isEncrypted ? "ENCRYPTED PRIVATE KEY" : fields.PeekTag() == Asn1Tag.Sequence ? "PRIVATE KEY" : label;
         if (isEncrypted && string.IsNullOrEmpty(password))
             throw new FormatException($"the private key is encrypted. Set {key}.password, or {key}.passwordPath");
+        if (isEncrypted && FaultOfProtection(secret, "pkcs8 -topk8 -provider legacy -provider default") is { } fault)
+            throw new FormatException(fault);
         return WithKey(all, PemEncoding.WriteString(label, secret), isEncrypted ? password : null, key);
     }
 
@@ -99,6 +101,12 @@ internal static partial class TlsFiles
     private static string? FaultOfKeyType(X509Certificate2 own) =>
         own.GetKeyAlgorithm() is "1.2.840.113549.1.1.1" or "1.2.840.10045.2.1" ? null
         : $"the certificate has a key of the type {own.PublicKey.Oid.FriendlyName ?? own.GetKeyAlgorithm()}. Use RSA or ECDSA";
+
+    /// <summary>Looks for the encoded identifiers of algorithms that .NET lacks, since it fails as for a wrong password.</summary>
+    private static string? FaultOfProtection(byte[] bytes, string command) =>
+        Regex.IsMatch(Convert.ToHexString(bytes), "2A864886F70D(010C010[12]|020[8CD])|60864801650304020[456]|2B06010401DA47040B")
+            ? $".NET reads no file that RC4, scrypt, SHA-224 or a shortened SHA-512 protects. Convert it: openssl {command} -in FILE"
+            : null;
 
     private static X509Certificate2Collection Jks(byte[] bytes, string? password, string key, bool wantsKey)
     {
@@ -132,7 +140,7 @@ internal static partial class TlsFiles
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw new FormatException(
+            throw new FormatException(FaultOfProtection(bytes, "pkcs12 -legacy") ??
                 $"the file is not PEM or PKCS#12 or JKS, {key}.password is wrong, or the key is not RSA or ECDSA ({e.Message})", e);
         }
     }

@@ -102,6 +102,27 @@ public sealed class KeyFileTests : IDisposable
             Assert.Contains(reason, Refusal(_folder.Write("store", text), null), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void An_algorithm_that_is_missing_is_not_reported_as_a_wrong_password()
+    {
+        const string TripleDes = "2A864886F70D010C0103", Rc4 = "2A864886F70D010C0101";
+        const string Sha256 = "608648016503040201", Sha224 = "608648016503040204";
+        var own = _authority.Issue("CN=server");
+        using var key = own.GetECDsaPrivateKey()!;
+        PbeParameters cipher = new(PbeEncryptionAlgorithm.TripleDes3KeyPkcs12, HashAlgorithmName.SHA1, 1);
+        var secret = Replace(key.ExportEncryptedPkcs8PrivateKey(Password, cipher), TripleDes, Rc4);
+        var file = _folder.Write("store", $"{own.ExportCertificatePem()}\n{PemEncoding.WriteString("ENCRYPTED PRIVATE KEY", secret)}");
+        Assert.Contains("Convert it: openssl pkcs8", Refusal(file, Password), StringComparison.Ordinal);
+        var store = own.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password);
+        File.WriteAllBytes(file, store);
+        Assert.Contains("password is wrong", Refusal(file, "wrong"), StringComparison.Ordinal);
+        File.WriteAllBytes(file, Replace(store, Sha256, Sha224));
+        Assert.Contains("Convert it: openssl pkcs12", Refusal(file, Password), StringComparison.Ordinal);
+
+        static byte[] Replace(byte[] bytes, string from, string to) =>
+            Convert.FromHexString(Convert.ToHexString(bytes).Replace(from, to, StringComparison.Ordinal));
+    }
+
     private static string Refusal(string file, string? password) =>
         Assert.Throws<StartRefusedException>(() => TlsFiles.Identity(file, password, Key)).Message;
 }
