@@ -74,7 +74,7 @@ internal static partial class TlsFiles
         label = isEncrypted ? "ENCRYPTED PRIVATE KEY" : fields.PeekTag() == Asn1Tag.Sequence ? "PRIVATE KEY" : label;
         if (isEncrypted && string.IsNullOrEmpty(password))
             throw new FormatException($"the private key is encrypted. Set {key}.password, or {key}.passwordPath");
-        if (isEncrypted && FaultOfProtection(secret, "pkcs8 -topk8 -provider legacy -provider default") is { } fault)
+        if (isEncrypted && FaultOfProtection(secret, "key in the file", "pkcs8 -topk8 -provider legacy -provider default") is { } fault)
             throw new FormatException(fault);
         return WithKey(all, PemEncoding.WriteString(label, secret), isEncrypted ? password : null, key);
     }
@@ -103,10 +103,11 @@ internal static partial class TlsFiles
         : $"the certificate has a key of the type {own.PublicKey.Oid.FriendlyName ?? own.GetKeyAlgorithm()}. Use RSA or ECDSA";
 
     /// <summary>Looks for the encoded identifiers of algorithms that .NET lacks, since it fails as for a wrong password.</summary>
-    private static string? FaultOfProtection(byte[] bytes, string command) =>
+    /// <remarks>In the order of the pattern: RC4, HMAC with the three hashes, the hashes themselves, and scrypt.</remarks>
+    private static string? FaultOfProtection(byte[] bytes, string part, string command) =>
         Regex.IsMatch(Convert.ToHexString(bytes), "2A864886F70D(010C010[12]|020[8CD])|60864801650304020[456]|2B06010401DA47040B")
-            ? $".NET reads no file that RC4, scrypt, SHA-224 or a shortened SHA-512 protects. Convert it: openssl {command} -in FILE"
-            : null;
+            ? ".NET reads no key that RC4, scrypt, SHA-224 or a shortened SHA-512 protects. "
+                + $"Replace the {part} by the output of: openssl {command} -in FILE" : null;
 
     private static X509Certificate2Collection Jks(byte[] bytes, string? password, string key, bool wantsKey)
     {
@@ -140,7 +141,7 @@ internal static partial class TlsFiles
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw new FormatException(FaultOfProtection(bytes, "pkcs12 -legacy") ??
+            throw new FormatException(FaultOfProtection(bytes, "file", "pkcs12 -legacy") ??
                 $"the file is not PEM or PKCS#12 or JKS, {key}.password is wrong, or the key is not RSA or ECDSA ({e.Message})", e);
         }
     }
