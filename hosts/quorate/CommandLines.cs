@@ -1,8 +1,6 @@
-using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using Quorate.Cli.Jobs;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 

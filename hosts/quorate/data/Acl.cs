@@ -1,5 +1,3 @@
-using System.CommandLine;
-
 namespace Quorate.Cli.Data;
 
 /// <summary>quorate acl: shows or replaces the access control list of a znode.</summary>

@@ -1,5 +1,3 @@
-using Quorate.Hosts.Tcp;
-
 namespace Quorate.Cli.Data;
 
 /// <summary>ACL entries as text, as zkCli.sh writes them: <c>scheme:id:permissions</c>, with the letters c, d, r, w and a.</summary>

@@ -1,6 +1,3 @@
-using System.CommandLine;
-using Quorate.Hosts.Tcp;
-
 namespace Quorate.Cli.Data;
 
 /// <summary>quorate create: creates a znode of any kind.</summary>

@@ -1,6 +1,4 @@
-using System.CommandLine;
 using Quorate.Cli.Shell;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Data;
 

@@ -1,6 +1,4 @@
-using System.CommandLine;
 using System.Text;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Data;
 

@@ -1,6 +1,3 @@
-using System.CommandLine;
-using Quorate.Hosts.Tcp;
-
 namespace Quorate.Cli.Data;
 
 /// <summary>quorate delete: deletes a znode, or everything at and below it.</summary>

@@ -1,5 +1,3 @@
-using System.CommandLine;
-
 namespace Quorate.Cli.Data;
 
 /// <summary>quorate get: prints the data of a znode.</summary>

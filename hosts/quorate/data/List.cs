@@ -1,5 +1,3 @@
-using System.CommandLine;
-
 namespace Quorate.Cli.Data;
 
 /// <summary>quorate ls: lists the children of a znode.</summary>

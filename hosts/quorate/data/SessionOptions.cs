@@ -1,8 +1,6 @@
-using System.CommandLine;
 using System.Net.Security;
 using System.Text;
 using Quorate.Cli.Operator;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Data;
 

@@ -1,6 +1,3 @@
-using System.CommandLine;
-using Quorate.Hosts.Tcp;
-
 namespace Quorate.Cli.Data;
 
 /// <summary>quorate set: replaces the data of a znode.</summary>

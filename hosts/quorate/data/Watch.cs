@@ -1,5 +1,3 @@
-using System.CommandLine;
-
 namespace Quorate.Cli.Data;
 
 /// <summary>quorate watch: prints changes as they come.</summary>

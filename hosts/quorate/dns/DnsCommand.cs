@@ -1,10 +1,8 @@
-using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quorate.Cli.Data;
 using Quorate.Hosts.Http;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.NameServer;
 

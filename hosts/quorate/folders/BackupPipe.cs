@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 

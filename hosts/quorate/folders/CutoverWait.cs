@@ -1,4 +1,3 @@
-using System.CommandLine;
 using Quorate.Kernel;
 
 namespace Quorate.Cli;

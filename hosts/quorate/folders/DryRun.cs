@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using static Quorate.Hosts.Tcp.JvmOptions;
 

@@ -1,7 +1,5 @@
-using System.CommandLine;
 using System.Globalization;
 using Quorate.Cli.Operator;
-using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 
 namespace Quorate.Cli;

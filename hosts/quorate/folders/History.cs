@@ -1,9 +1,7 @@
-using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using Quorate.Cli.Data;
 using Quorate.Cli.Operator;
-using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Kernel.Machines;
 using Command = System.CommandLine.Command;

@@ -1,7 +1,5 @@
-using System.CommandLine;
 using System.Text.Json;
 using Quorate.Cli.Operator;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 

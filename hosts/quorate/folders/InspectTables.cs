@@ -1,4 +1,3 @@
-using Quorate.Hosts.Tcp;
 using Spectre.Console;
 using Spectre.Console.Rendering;
 

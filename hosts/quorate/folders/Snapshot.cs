@@ -1,6 +1,4 @@
-using System.CommandLine;
 using Quorate.Cli.Operator;
-using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 
 namespace Quorate.Cli;

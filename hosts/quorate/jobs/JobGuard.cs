@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
-using System.CommandLine;
 using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using Quorate.Cli.Data;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Jobs;
 

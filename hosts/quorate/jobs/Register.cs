@@ -1,4 +1,3 @@
-using System.CommandLine;
 using System.Threading.Channels;
 
 namespace Quorate.Cli.Jobs;

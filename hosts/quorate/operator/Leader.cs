@@ -1,5 +1,3 @@
-using System.CommandLine;
-
 namespace Quorate.Cli.Operator;
 
 /// <summary>quorate leader: moves the leadership to another member.</summary>

@@ -1,6 +1,3 @@
-using System.CommandLine;
-using Quorate.Hosts.Tcp;
-
 namespace Quorate.Cli.Operator;
 
 /// <summary>quorate log-level: changes what a running server logs.</summary>

@@ -1,6 +1,3 @@
-using System.CommandLine;
-using Quorate.Hosts.Tcp;
-
 namespace Quorate.Cli.Operator;
 
 /// <summary>Finds the data folder of the server that an operator means.</summary>

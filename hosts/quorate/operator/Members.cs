@@ -1,7 +1,5 @@
-using System.CommandLine;
 using System.Diagnostics;
 using Quorate.Cli.Data;
-using Quorate.Hosts.Tcp;
 using Quorate.Kernel.Consensus;
 
 namespace Quorate.Cli.Operator;

@@ -1,6 +1,4 @@
-using System.CommandLine;
 using Quorate.Cli.Data;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Operator;
 

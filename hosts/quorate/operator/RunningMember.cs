@@ -1,10 +1,8 @@
-using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 

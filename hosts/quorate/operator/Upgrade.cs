@@ -1,8 +1,6 @@
-using System.CommandLine;
 using System.Diagnostics;
 using System.Text.Json;
 using Quorate.Cli.Data;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Operator;
 

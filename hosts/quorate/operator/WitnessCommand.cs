@@ -1,7 +1,5 @@
-using System.CommandLine;
 using System.Threading.Channels;
 using Quorate.Cli.Data;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Operator;
 

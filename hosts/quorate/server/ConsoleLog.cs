@@ -3,7 +3,6 @@ using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Extensions.Logging;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 

@@ -1,8 +1,6 @@
-using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Quorate.Cli.Jobs;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 

@@ -1,7 +1,5 @@
-using System.CommandLine;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 

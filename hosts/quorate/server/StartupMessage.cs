@@ -1,6 +1,5 @@
 using System.Net;
 using System.Reflection;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 

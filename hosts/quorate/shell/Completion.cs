@@ -1,5 +1,3 @@
-using System.CommandLine;
-
 namespace Quorate.Cli.Shell;
 
 /// <summary>quorate completion: prints the script that lets a shell complete commands, options and paths.</summary>

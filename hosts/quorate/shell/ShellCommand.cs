@@ -1,8 +1,6 @@
-using System.CommandLine;
 using System.Text.RegularExpressions;
 using Quorate.Cli.Data;
 using Quorate.Cli.Jobs;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Shell;
 

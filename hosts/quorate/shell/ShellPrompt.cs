@@ -1,4 +1,3 @@
-using System.CommandLine;
 using PrettyPrompt;
 using PrettyPrompt.Completion;
 using PrettyPrompt.Consoles;

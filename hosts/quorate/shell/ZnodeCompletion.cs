@@ -1,6 +1,5 @@
 using System.CommandLine.Completions;
 using Quorate.Cli.Data;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli.Shell;
 

@@ -1,4 +1,3 @@
-using Quorate.Hosts.Tcp;
 using Quorate.Simulation;
 
 namespace Quorate.Cli;

@@ -1,4 +1,3 @@
-using System.CommandLine;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.IO.Compression;
@@ -6,7 +5,6 @@ using System.Net;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quorate.Hosts.Http;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Cli;
 

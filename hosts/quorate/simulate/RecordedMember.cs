@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Simulation.Incidents;
 

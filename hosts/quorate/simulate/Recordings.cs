@@ -1,4 +1,3 @@
-using Quorate.Hosts.Tcp;
 using Quorate.Simulation.Incidents;
 
 namespace Quorate.Cli;

@@ -1,5 +1,3 @@
-using System.CommandLine;
-using Quorate.Hosts.Tcp;
 using Quorate.Simulation.Incidents;
 
 namespace Quorate.Cli;

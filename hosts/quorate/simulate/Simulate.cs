@@ -1,7 +1,5 @@
-using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
-using Quorate.Hosts.Tcp;
 using Quorate.Simulation;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
