@@ -112,12 +112,12 @@ public sealed class KeyFileTests : IDisposable
         PbeParameters cipher = new(PbeEncryptionAlgorithm.TripleDes3KeyPkcs12, HashAlgorithmName.SHA1, 1);
         var secret = Replace(key.ExportEncryptedPkcs8PrivateKey(Password, cipher), TripleDes, Rc4);
         var file = _folder.Write("store", $"{own.ExportCertificatePem()}\n{PemEncoding.WriteString("ENCRYPTED PRIVATE KEY", secret)}");
-        Assert.Contains("Convert it: openssl pkcs8", Refusal(file, Password), StringComparison.Ordinal);
+        Assert.Contains("key in the file by the output of: openssl pkcs8", Refusal(file, Password), StringComparison.Ordinal);
         var store = own.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password);
         File.WriteAllBytes(file, store);
         Assert.Contains("password is wrong", Refusal(file, "wrong"), StringComparison.Ordinal);
         File.WriteAllBytes(file, Replace(store, Sha256, Sha224));
-        Assert.Contains("Convert it: openssl pkcs12", Refusal(file, Password), StringComparison.Ordinal);
+        Assert.Contains("file by the output of: openssl pkcs12", Refusal(file, Password), StringComparison.Ordinal);
 
         static byte[] Replace(byte[] bytes, string from, string to) =>
             Convert.FromHexString(Convert.ToHexString(bytes).Replace(from, to, StringComparison.Ordinal));
