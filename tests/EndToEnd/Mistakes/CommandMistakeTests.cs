@@ -199,6 +199,21 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_member_with_a_restored_backup_is_replaced()
+    {
+        var (cancel, backup) = (TestContext.Current.CancellationToken, _operator[3].Files["backup"]);
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "snapshot", "--to", backup)).Code);
+        await _operator[3].Empty();
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "restore", backup, "--to", _operator[3].Data, "--no-wait")).Code);
+        await _operator[3].Start();
+        await _operator.Reads(at: 1, "Member 3 runs with another data folder");
+        // Such a server never copies, so the command must not say that it does.
+        await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "replace", "3", "--wait", "0"))
+            .Contains("Waiting for server 3 to copy the data", StringComparison.Ordinal));
+        await _operator.Reads(at: 3, "move everything but myid");
+    }
+
+    [Fact]
     public async Task A_member_with_the_id_0_is_removed() =>
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "remove", "0"))
             .Contains("Server 0 is not a member", StringComparison.Ordinal));
