@@ -27,7 +27,10 @@ internal static class Inspect
             var place = Path.GetFullPath(parsed.GetRequiredValue(folder));
             var (path, journal) = MemberFolder.IsConfig(place) ? MemberFolder.Find(place) : (place, null);
             if (File.Exists(path = Path.GetFullPath(path)))
-                return OfBackup(path);
+                return parsed.GetValue(json) || parsed.GetValue(tree) || parsed.GetValue(records)
+                    ? throw new StartRefusedException($"{path} is a file, and --json, --tree and --records need a data folder. "
+                        + $"Make one from a backup, and inspect that: quorate restore {DataFolder.Quoted(path)} --to NEWDIR")
+                    : OfBackup(path);
             var logPath = Path.GetFullPath(parsed.GetValue(logs) ?? journal ?? path);
             using var files = new ReadOnlyFiles(path, logPath);
             return Run(path, logPath, new(path, files, parsed.GetValue(records), parsed.GetValue(tree)), parsed.GetValue(json));

@@ -163,6 +163,8 @@ public sealed class BackupTests
             StringComparison.Ordinal);
         Assert.Contains("offset ", await Command(3, "inspect", folder["damaged"]), StringComparison.Ordinal);
         Assert.Contains("Nothing is damaged.", await Command(0, "inspect", folder["backup"]), StringComparison.Ordinal);
+        foreach (var option in (string[])["--json", "--tree", "--records"])
+            Assert.Contains("need a data folder", await Command(1, "inspect", folder["backup"], option), StringComparison.Ordinal);
         await File.WriteAllBytesAsync(folder["cut"], bytes[..^1], cancel);
         Assert.Contains("offset ", await Command(1, "restore", folder["cut"], "--to", folder["new"]), StringComparison.Ordinal);
         Assert.Contains("cannot be read", await Command(1, "restore", folder["missing"], "--to", folder["new"]), StringComparison.Ordinal);
