@@ -6,7 +6,6 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Refuses keys without effect if a server would be less protected than they ask for, or would count another quorum.</summary>
 internal static class ProtectiveKeys
 {
-    private const string Group = "group.", Weight = "weight.";
     private const string OneVote = "every participant has one vote here, so the quorum would change. Remove all group and weight "
         + "lines. Make members that must not vote observers, as in server.4=host:2888:3888:observer";
 
@@ -89,13 +88,19 @@ internal static class ProtectiveKeys
             throw unequal.Refused(OneVote);
     }
 
+    /// <summary>Returns the id of the member to which a key gives a weight, or -1.</summary>
+    public static long WeightedMember(string key) => SuffixOf(key, "weight") is { } id ? Number(id) : -1;
+
+    /// <summary>Returns what follows the first dot. ZooKeeper compares only the stem, so weights.1 is weight.1 there.</summary>
+    private static string? SuffixOf(string key, string stem) =>
+        key.StartsWith(stem, StringComparison.Ordinal) && key.Split('.', 2) is [_, var suffix] ? suffix : null;
+
     private static string? OfOpenSsl(string command, ServerOptions options) => (options.Tls ?? options.Peers?.Tls) is null ? null
         : $"OpenSSL decides that here. Set {command} in the section system_default of its openssl.cnf, and remove the key";
 
     private static ConfigValue? UnequalWeight(IReadOnlyList<ConfigValue> ignored, long[] voters)
     {
-        var lines = Array.ConvertAll(voters, id => ignored.FirstOrDefault(
-            value => value.Key.StartsWith(Weight, StringComparison.Ordinal) && Number(value.Key[Weight.Length..]) == id));
+        var lines = voters.SelectMany(id => ignored.Where(value => WeightedMember(value.Key) == id).DefaultIfEmpty()).ToArray();
         var weights = Array.ConvertAll(lines, static line => line is null ? 1 : Number(line.Value));
         return weights.All(it => it > 0 && it == weights[0]) ? null : lines.First(it => it is not null && Number(it.Value) != 1);
     }
@@ -103,7 +108,7 @@ internal static class ProtectiveKeys
     /// <summary>A majority of the majorities of groups is a plain majority with one group of all, or with a group for each voter.</summary>
     private static ConfigValue? UnequalGroup(IReadOnlyList<ConfigValue> ignored, long[] voters)
     {
-        var lines = ignored.Where(static value => value.Key.StartsWith(Group, StringComparison.Ordinal)).ToArray();
+        var lines = ignored.Where(static value => SuffixOf(value.Key, "group") is not null).ToArray();
         var groups = lines.Select(line => line.Value.Split(':').Select(Number).Intersect(voters).ToArray())
             .Where(static group => group.Length > 0).ToArray();
         return groups.SelectMany(static it => it).Order().SequenceEqual(voters.Order())

@@ -232,7 +232,7 @@ public sealed class ZooConfig
             throw value.Refused($"the key is spelled {meant}. Correct it, or the server would run without this protection");
         if (unset != value.Key && (unset == DynamicFileKey || unset?.StartsWith(ServerLine.Prefix, StringComparison.Ordinal) == true))
             throw value.Refused($"the key is spelled {meant}. Correct it, or the server would count another quorum");
-        _ignored.Add(value with { Key = unset ?? value.Key });
+        _ignored.Add(unset is null || ProtectiveKeys.WeightedMember(value.Key) >= 0 ? value : value with { Key = unset });
         if ((IgnoredKeys.Reason(value.Key) ?? (meant == value.Key ? "Quorate has no such setting" : null)) is { } reason)
             _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: {reason}.");
         else
