@@ -101,6 +101,11 @@ internal static class Diagnosis
         if (fault is not null)
             throw new StartRefusedException($"With the changed configuration, the other members would refuse it: {fault}. "
                 + "Undo the change, and follow hosts/docs/operating/security.md. Or change all members, and restart them at once.");
+        // Until the first reconfig, a restart takes the host from the server line.
+        if (after.Tls is { } tls && list is { IsReconfigured: false }
+            && PeerAddress.TryParse(next.Settings.Ensemble.FirstOrDefault(it => it.Id == next.Settings.Id)?.PeerAddress ?? "", out var own)
+            && new PeerTls(tls, after.VerifyHostNames) { OwnHost = own.Host }.Problem is { } problem)
+            throw new StartRefusedException(problem);
 
         static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
     }

@@ -237,6 +237,9 @@ public sealed class OperatorCommandTests
             await File.WriteAllTextAsync(member.Config, $"{usable}\n{line}\n", cancel);
             Assert.Contains(fault, (await Run(member, "status")).Output, StringComparison.Ordinal);
         }
+        var moved = usable.Replace("=127.0.0.1:", "=127.0.0.9:", StringComparison.Ordinal);
+        await File.WriteAllTextAsync(member.Config, $"{moved}\nssl.quorum.hostnameVerification=true\n", cancel);
+        Assert.Contains("does not name 127.0.0.9", (await Run(member, "status")).Output, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 640_000)]
