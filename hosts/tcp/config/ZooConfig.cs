@@ -140,7 +140,24 @@ public sealed class ZooConfig
         var isOfCaller = path is "/dev/stdin" or "/dev/null" || Path.GetDirectoryName(path) is "/dev/fd" or "/proc/self/fd";
         using var text = new StringReader(isOfCaller ? File.ReadAllText(path) : ConfigValue.ReadText(path));
         foreach (var (key, value, line) in PropertiesFile.Read(text))
+        {
             Add(key, value, $"{path}:{line}");
+            CheckCase(_values[^1]);
+        }
+    }
+
+    /// <summary>ZooKeeper gives up these protections only for a word in lower case. With skipACL=YES it still checks every ACL.</summary>
+    private static void CheckCase(ConfigValue line)
+    {
+        var (lifts, keeps) = line.Key switch
+        {
+            "skipACL" => ("yes", "no"),
+            "forceSync" => ("no", "yes"),
+            "kerberos.removeHostFromPrincipal" or "kerberos.removeRealmFromPrincipal" => ("true", "false"),
+            _ => (line.Value, line.Value),
+        };
+        if (line.Value != lifts && line.Value.Equals(lifts, StringComparison.OrdinalIgnoreCase))
+            throw line.Refused($"ZooKeeper reads that as {keeps}. Write {keeps} to keep its behaviour, or {lifts} in lower case");
     }
 
     private void Add(string key, string value, string origin) => _values.Add(new(JvmOptions.Bare(key), value.Trim(), origin));

@@ -72,6 +72,9 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(Three + "Server.4=127.0.0.1:41:42", "spelled server.4")]
     [InlineData("dynamicconfigfile=/d", "spelled dynamicConfigFile")]
     [InlineData("closed=true", "spelled quorate.closed")]
+    [InlineData("skipACL=YES", "ZooKeeper reads that as no"), InlineData("forceSync=No", "ZooKeeper reads that as yes")]
+    [InlineData("kerberos.removeHostFromPrincipal=True", "ZooKeeper reads that as false")]
+    [InlineData("kerberos.removeRealmFromPrincipal=TRUE", "ZooKeeper reads that as false")]
     [InlineData("secureclientport=2281", "spelled secureClientPort.")]
     [InlineData("admin.serverPort=8080\nadmin.enableserver=false", "spelled admin.enableServer")]
     [InlineData("dataDir.autocreate=false", "spelled datadir.autocreate")]
@@ -104,6 +107,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("admin.needClientAuth=true\nclient.portUnification=false\ndatadir.autocreate=false")]
     [InlineData(Prometheus + "metricsProvider.httpsPort=7443\nmetricsProvider.httpPort=7000")]
     [InlineData("java.security.krb5.conf=/strict")]
+    [InlineData("skipACL=NO\nforceSync=YES\nkerberos.removeHostFromPrincipal=False")]
     public void A_harmless_value_is_accepted(string settings) => Assert.NotNull(Config(settings).Build());
 
     [Theory]
