@@ -54,6 +54,8 @@ internal static class Members
             (member, parsed, output, cancel) =>
             {
                 ServerSpec[] joining = [.. parsed.GetValue(lines)!.Select(Parse)];
+                if (joining.CountBy(static it => it.Member.Id.Value).FirstOrDefault(static it => it.Value > 1) is { Value: > 1 } repeated)
+                    throw new ArgumentException($"Several lines are for server {repeated.Key}. Give each server one line, with its id.");
                 Attempt change = default;
                 return Repeat(
                     async () =>

@@ -40,6 +40,14 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Two_lines_have_one_id()
+    {
+        var message = await _operator.Refused(at: 1, "members", "add", _operator[2].Line, "server.2=127.0.0.1:1:2;3", "--wait", "0");
+        Assert.Contains("Several lines are for server 2", message, StringComparison.Ordinal);
+        Assert.DoesNotContain((await _operator[1].Status()).Members, static member => member.PeerAddress == "127.0.0.1:1:2");
+    }
+
+    [Fact]
     public async Task A_server_is_added_before_it_runs()
     {
         await _operator.Follow(at: 1, await _operator.Refused(at: 1, "members", "add", _operator[4].Line, "--wait", "0"));
