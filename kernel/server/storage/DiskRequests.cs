@@ -78,10 +78,10 @@ internal sealed class DiskRequests(DiskTickets tickets, DiskFileKind owner)
         };
         return outcome == DiskOutcome.Full
             ? $"{request} failed: the device, the disk quota or the limit on file sizes has no space left. "
-                + "Free some space, then start the server again."
+                + $"Free some space{RecoveryText.ThenStart}"
             : outcome == DiskOutcome.Denied
-            ? $"{request} failed: permission denied. Give the data folder to the user of the server (chown -R), then start it again."
-            : $"{request} failed: the device reported an error. Check the device and the system log, then start the server again.";
+            ? $"{request} failed: permission denied. Give the data folder to the user of the server (chown -R){RecoveryText.ThenStart}"
+            : $"{request} failed: the device reported an error. Check the device and the system log{RecoveryText.ThenStart}";
     }
 
     private DiskTicket Open(EffectKind kind, DiskPlace place)

@@ -10,6 +10,8 @@ internal static class RecoveryText
     private const string Rejoin = "A member of an ensemble must rejoin as a new one. A dataLogDir counts as a part of its data folder. "
         + Replace + " For a single server, restore a backup: quorate restore.";
 
+    public const string ThenStart = ", then start the server again.";
+
     public const string SetAsideFolder = "the folder set-aside";
 
     public const string SetAsideDeleted = $"This member holds all entries of {SetAsideFolder} again, and deletes it.";

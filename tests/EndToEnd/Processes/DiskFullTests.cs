@@ -92,6 +92,33 @@ public sealed class DiskFullTests
         }
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task A_backup_without_space_for_its_snapshot_needs_space_and_no_restart()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(Settings);
+        Assert.SkipUnless(OperatingSystem.IsLinux() && await Mounts("-t", "tmpfs", "-o", "size=10m", "none", server.Data),
+            "may not mount a small device");
+        try
+        {
+            await server.Start(cancel);
+            // The session is a write, so the journal has its space.
+            using var client = await RawClient.Connect(server.Port, Timeout, cancel);
+            var filler = Path.Combine(server.Data, "filler");
+            await Run("dd", "if=/dev/zero", $"of={filler}", "bs=4096", "count=4096");
+            var (_, _, errors) = await QuorateProcess.Run(cancel, "snapshot", server.Data, "--to", "/dev/null");
+            Assert.Contains("Free some space. Do not restart the server", errors, StringComparison.Ordinal);
+
+            File.Delete(filler);
+            Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", server.Data, "--to", "/dev/null")).Code);
+        }
+        finally
+        {
+            await server.Kill();
+            await Run("umount", server.Data);
+        }
+    }
+
     /// <summary>Writes until the server closes the connection.</summary>
     private static async Task Fill(int port, CancellationToken cancel)
     {
