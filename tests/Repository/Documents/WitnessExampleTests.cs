@@ -23,6 +23,7 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
         var cancel = TestContext.Current.CancellationToken;
         Assert.SkipUnless(OperatingSystem.IsLinux(), "a witness needs Linux");
         var server = await ((IServerFixture)(isZooKeeper ? zooKeeper : quorate)).Server();
+        await CreateQueue(server.Endpoint);
         using var folder = new TempFolder();
         using var witness = new CommandProcess(
             [.. (language == "csharp" ? SidecarArguments() : UnitArguments()).Select(word => word == Folder ? folder.Path : word)]);
@@ -48,6 +49,15 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
     public void No_example_reads_the_file_that_an_emulator_makes_up() => Assert.DoesNotContain(
         File.ReadAllText(Path.Combine(DotnetCommand.Root, "hosts/docs/operating/witness.md")).Split("```"),
         static block => !block.StartsWith('\n') && block.Contains("/proc/self/stat", StringComparison.Ordinal));
+
+    /// <summary>Else an earlier example leaves containers. Kazoo fails if the server deletes one while it creates the path.</summary>
+    private static async Task CreateQueue(string endpoint)
+    {
+        await using var client = await ZooClient.ConnectAsync(endpoint, Cancel);
+        foreach (var path in (string[])["/jobs", Queue])
+            if (await client.ExistsAsync(path, Cancel) is null)
+                await client.CreateAsync(path, Array.Empty<byte>(), ZnodeKind.Persistent, cancellationToken: Cancel);
+    }
 
     private static async Task KillHolder(ProcessStartInfo command, TempFolder folder)
     {
