@@ -301,7 +301,7 @@ public sealed class Server : IReplica
         }
         _context.Senders[from.Value] = message.Sender;
         _upgrade.Follow(message.Sender, effects);
-        _nonMembers.Remember(from, message.Sender);
+        _nonMembers.Remember(from, message);
         // Other messages are ignored until both servers know their ensemble.
         if (!_bootstrap.TryProcess(from, message, effects) && _context.IsInEnsemble && message.Sender.Ensemble != 0)
             _memberMessages.Process(from, message, effects);

@@ -14,6 +14,7 @@ internal sealed class ReconfigQueue(World world)
 
     private readonly Queue<(MemberChange Change, ServerId[] Ids)> _requested = new();
     private readonly Queue<(MemberChange Change, ServerId[] Ids)> _required = new();
+    private (ServerId Id, ulong Birth) _leaving;   // the member whose disk is emptied after its removal
 
     /// <summary>Whether no changes are left.</summary>
     public bool IsEmpty => _requested.Count == 0 && _required.Count == 0;
@@ -61,8 +62,14 @@ internal sealed class ReconfigQueue(World world)
     public void Done()
     {
         world.Counts.Fired(FaultClass.MemberChange);
-        if (!_required.TryPeek(out var renewed) || renewed.Change != MemberChange.Renew)
+        if (!_required.TryPeek(out var done) || done.Change != MemberChange.Renew)
             Finished();
+        if (done.Ids is not [var id] || id != _leaving.Id)
+            return;
+        if (done.Change == MemberChange.Remove)
+            Wipe(id);
+        else if (world.Leader?.Server?.Membership.Includes(id, _leaving.Birth) == true)
+            world.Checkers.Report(Operator.Name, $"A reconfig added member {id} with a disk that was emptied before the request.");
     }
 
     private bool IsAccepted(ServerId id) =>
@@ -71,9 +78,11 @@ internal sealed class ReconfigQueue(World world)
 
     private void EmptyDisk(MemberChange change, ServerId id)
     {
-        var member = world.Members[world.NodeOf(id)];
-        member.Wipe();
-        member.AllowUp();
+        // Operators take the first two steps of a replacement in either order.
+        var birth = world.Leader!.Server!.Membership.Find(id)!.Birth;
+        _leaving = change == MemberChange.Replace && birth % 2 == 1 ? (id, birth) : default;
+        if (_leaving == default)
+            Wipe(id);
         if (change == MemberChange.Renew)
         {
             _required.Enqueue((change, [id]));
@@ -81,6 +90,12 @@ internal sealed class ReconfigQueue(World world)
         }
         _required.Enqueue((MemberChange.Remove, [id]));
         _required.Enqueue((MemberChange.Add, [id]));
+    }
+
+    private void Wipe(ServerId id)
+    {
+        world.Members[world.NodeOf(id)].Wipe();
+        world.Members[world.NodeOf(id)].AllowUp();
     }
 
     private bool MayEmptyDisk(ServerId id)

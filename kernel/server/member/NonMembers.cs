@@ -12,13 +12,17 @@ internal sealed class NonMembers(ServerContext context)
     private readonly Raft _raft = context.Raft;
     private readonly ulong[] _births = new ulong[byte.MaxValue + 1];   // birth ids that connected servers sent; 0 is unknown
     private readonly Instant[] _heardAt = new Instant[byte.MaxValue + 1];
+    private readonly bool[] _hasRunSinceChange = new bool[byte.MaxValue + 1];
     private bool _mayHaveChanged;
-    private Instant _changedAt;   // of the leader or the membership
+    private ulong _round;   // a confirmation round that began after the last change; 0 until a birth id is needed
 
     /// <summary>Records the birth id of the server that sent a frame.</summary>
-    public void Remember(ServerId from, in PeerIdentity sender)
+    public void Remember(ServerId from, in PeerMessage message)
     {
+        var sender = message.Sender;
         _heardAt[from.Value] = context.Now.Instant;
+        if (!_hasRunSinceChange[from.Value])
+            _hasRunSinceChange[from.Value] = sender.Ensemble == 0 || AnswersRound(message);
         if (!context.IsInEnsemble || _births[from.Value] == sender.Birth
             || (sender.Ensemble != 0 && sender.Ensemble != _raft.Identity.Ensemble))
             return;
@@ -26,11 +30,19 @@ internal sealed class NonMembers(ServerContext context)
         _mayHaveChanged = true;
     }
 
+    private bool AnswersRound(in PeerMessage message) =>
+        _round != 0 && message.Kind is PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer && message.Term == _raft.Term
+        && FollowerAnswer.Read(message.Body).Round >= _round;
+
     /// <summary>Forgets the birth id of a server, since its link has changed.</summary>
     public void Forget(ServerId peer) => _births[peer.Value] = 0;
 
-    /// <summary>Looks for non-members again, since the leader or the membership has changed.</summary>
-    public void Recheck() => (_mayHaveChanged, _changedAt) = (true, context.Now.Instant);
+    /// <summary>Looks for non-members again, since the leader or the membership has changed, or a reconfig has arrived.</summary>
+    public void Recheck()
+    {
+        (_mayHaveChanged, _round) = (true, 0);
+        Array.Clear(_hasRunSinceChange);
+    }
 
     /// <summary>
     /// Returns the birth id of a server that was heard from recently; otherwise 0. The link to a crashed computer stays up for a while, and
@@ -40,10 +52,15 @@ internal sealed class NonMembers(ServerContext context)
         context.Now.Instant - _heardAt[id.Value] <= 2 * _raft.ElectionTimeout ? _births[id.Value] : 0;
 
     /// <summary>
-    /// Returns the birth id of a server that was heard from since the leader or the membership changed; otherwise 0. An older frame may
-    /// come from the disk that a reconfig has just given up.
+    /// Returns the birth id of a server that is empty, or has answered a round since <see cref="Recheck"/>; otherwise 0. Requests that
+    /// round. Any other frame may come from a disk that the operator has just wiped, even if it arrives later.
     /// </summary>
-    public ulong BirthSinceChange(ServerId id) => _heardAt[id.Value] >= _changedAt ? PresentBirth(id) : 0;
+    public ulong BirthSinceChange(ServerId id)
+    {
+        if (_round == 0)
+            _round = _raft.RequestReadIndex();
+        return _hasRunSinceChange[id.Value] ? PresentBirth(id) : 0;
+    }
 
     /// <summary>
     /// Adds connected non-members to the replication. Waits for a pending membership change: if the removal of a member were undone, its id

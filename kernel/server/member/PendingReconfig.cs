@@ -18,6 +18,9 @@ internal sealed class PendingReconfig(Settings settings)
     /// <summary>Whether nothing else is appended until the log is applied, because the decision must follow all earlier entries.</summary>
     public bool StopsProposals { get; set; }
 
+    /// <summary>Whether the leader has not looked at the servers of the request yet.</summary>
+    public bool IsNew { get; set; }
+
     /// <summary>The confirmation round that the voters must answer before the change begins; 0 until the leader has requested it.</summary>
     public ulong Round { get; private set; }
 
@@ -27,7 +30,7 @@ internal sealed class PendingReconfig(Settings settings)
 
     /// <summary>Begins to wait for a decision.</summary>
     public void Begin(ReadOnlySpan<byte> command, Instant now) =>
-        (Command, Round, _joinersHold, _waitsUntil) = (command.ToArray(), 0, 0, now + JoinTimeout);
+        (Command, IsNew, Round, _joinersHold, _waitsUntil) = (command.ToArray(), true, 0, 0, now + JoinTimeout);
 
     /// <summary>Begins to wait for the answers to a confirmation round.</summary>
     public void AwaitRound(ulong round, Instant until) => (Round, _roundUntil) = (round, until);

@@ -208,6 +208,9 @@ internal sealed class Reconfigurer(
             _refusal = wanted.Refusal;
             return wrong;
         }
+        if (pending.IsNew)
+            nonMembers.Recheck();
+        pending.IsNew = false;
         next = wanted.With(server => BirthOf(server.Member, wanted.HasNewDisk(server.Member.Id)));
         // ZooKeeper's clients may add a voter that is down. An operator who does so has usually made a mistake.
         var canTakeOver = CanTakeOver(next) && !(new Identities(command.Identities).IsLocalOperator && AddsMissingVoter(next));
