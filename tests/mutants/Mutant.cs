@@ -748,6 +748,8 @@ internal enum Mutants
     DamageStopsMember,
     [Planted("Reconfigurations", 3, "A reconfig changes the data of /zookeeper/config, and keeps its mzxid.")]
     ReconfigKeepsConfigZxid,
+    [Planted("Replaced disks", 3, "A reconfig adds a server with the birth id of its last frame, and waits for no answer.")]
+    JoinerKeepsWipedDisk,
 }
 
 /// <summary>The description of a planted bug.</summary>

@@ -18,8 +18,8 @@ public class WipedJoinerTests
     [Theory]
     [InlineData("participant", 0)]
     [InlineData("participant", 1)]
-    [InlineData("participant", 10)]
     [InlineData("observer", 1)]
+    [InlineData("observer", 10)]   // it is added without a birth id, which a local operator cannot do with a voter
     public void The_new_disk_becomes_the_member(string role, int electionTimeoutsOfLateFrames)
     {
         _world.Wait(_world.Settings.HeartbeatInterval);
@@ -55,7 +55,7 @@ public class WipedJoinerTests
     public void A_server_that_was_down_and_keeps_its_disk_becomes_the_member()
     {
         _world.End(3, keeps: null);
-        _world.Client("operator").Reconfig(ReconfigHelpers.Line(3), null);
+        _world.Client("operator").Reconfig(ReconfigHelpers.Line(3, "observer"), null);
         _world.Run(5 * _world.Settings.ElectionTimeout);
         Assert.Equal(0ul, _world[1].Server.Membership.Find(new(3))!.Birth);
 
