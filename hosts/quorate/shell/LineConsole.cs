@@ -8,16 +8,31 @@ internal sealed class LineConsole : SystemConsole, IConsole
 {
     private static readonly ConsoleKeyInfo Enter = new('\r', ConsoleKey.Enter, shift: false, alt: false, control: false);
 
-    private ConsoleKeyInfo? _next;
+    private readonly List<ConsoleKeyInfo> _keys = [];
     private bool _hasEntered;
 
-    bool IConsole.KeyAvailable => !_hasEntered && (_next ??= KeyAvailable ? ReadKey(intercept: true) : null) is { } key && !EndsLine(key);
+    bool IConsole.KeyAvailable => !_hasEntered && ReadAvailable() && !EndsLine(_keys[0]);
 
     ConsoleKeyInfo IConsole.ReadKey(bool intercept)
     {
-        var key = _next ?? ReadKey(intercept);
-        (_next, _hasEntered) = (null, EndsLine(key));
+        while (!ReadAvailable())
+            _keys.Add(ReadKey(intercept));
+        var key = _keys[0];
+        _keys.RemoveAt(0);
+        _hasEntered = EndsLine(key);
         return _hasEntered ? Enter : key;
+    }
+
+    /// <summary>Returns whether a key waits. Drops the marks around a paste, which an earlier program may have left switched on.</summary>
+    private bool ReadAvailable()
+    {
+        while (KeyAvailable && (_keys is [] || !EndsLine(_keys[^1])))
+        {
+            _keys.Add(ReadKey(intercept: true));
+            if (string.Concat(_keys.TakeLast(6).Select(static key => key.KeyChar)) is "\e[200~" or "\e[201~")
+                _keys.RemoveRange(_keys.Count - 6, 6);
+        }
+        return _keys.Count > 0;
     }
 
     private static bool EndsLine(ConsoleKeyInfo key) => key.KeyChar is '\r' or '\n';

@@ -103,7 +103,8 @@ public sealed class DataCommandTests : IAsyncLifetime
     [Theory(Timeout = 300_000)]
     [InlineData("\r")]
     [InlineData("\n")]
-    public async Task The_shell_runs_each_line_that_is_pasted_into_its_terminal(string lineEnd)
+    [InlineData("\r", "\e[200~", "\e[201~")]
+    public async Task The_shell_runs_each_line_that_is_pasted_into_its_terminal(string lineEnd, string begin = "", string end = "")
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedShell("sh");
@@ -114,7 +115,7 @@ public sealed class DataCommandTests : IAsyncLifetime
             RedirectStandardOutput = true,
             Environment = { ["TERM"] = "xterm" },
         })!;
-        using var end = cancel.Register(() => terminal.Kill(entireProcessTree: true));
+        using var kill = cancel.Register(() => terminal.Kill(entireProcessTree: true));
         var (shown, next, isPasted) = ("", new char[1], false);
         while (await terminal.StandardOutput.ReadAsync(next, cancel) > 0)
         {
@@ -122,7 +123,8 @@ public sealed class DataCommandTests : IAsyncLifetime
             if (shown.EndsWith("\e[6n", StringComparison.Ordinal))
                 await terminal.StandardInput.WriteAsync("\e[1;1R");   // where the cursor is
             if (!isPasted && (isPasted = shown.EndsWith("quorate>", StringComparison.Ordinal)))
-                await terminal.StandardInput.WriteAsync("create /a one;create /a/b two;;set /a/b three;quit;".Replace(";", lineEnd));
+                await terminal.StandardInput.WriteAsync(
+                    $"{begin}create /a one;create /a/b two;;set /a/b three{end};quit;".Replace(";", lineEnd));
         }
         Assert.Equal((0, "three"), await Run(cancel, "get", "/a/b"));
     }
