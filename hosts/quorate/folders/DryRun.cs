@@ -22,7 +22,7 @@ internal static class DryRun
         foreach (var (key, value) in inJvm)
             if (ConfigKeys.Find(Bare(key)) is not null
                 && !inFile.Exists(pair => Bare(pair.Key) == Bare(key) && (pair.Value == value || key == Prefix + pair.Key)))
-                problems.Add($"Only the JVM has this value of {key}. Set in {config}: {key}={new ConfigValue(key, value, "").Shown}");
+                problems.Add($"Only the JVM has this value of {key}. Set in {config}: {Bare(key)}={new ConfigValue(key, value, "").Shown}");
         if (inFile.Exists(static pair => pair.Key == "localSessionsEnabled" && bool.TryParse(pair.Value, out var isOn) && isOn))
             problems.Add("Local sessions are in no file, so they would expire. To keep all sessions, set localSessionsEnabled=false, "
                 + "and restart the ZooKeeper members one by one.");

@@ -8,7 +8,8 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="Key">The key as ZooKeeper spells it, without the prefix zookeeper.</param>
 /// <param name="Value">The text of the value.</param>
 /// <param name="Origin">The source: a file with the line number, an environment variable, or an option.</param>
-internal sealed record ConfigValue(string Key, string Value, string Origin)
+/// <param name="Flaw">What keeps ZooKeeper from applying this line of a zoo.cfg; null for nothing.</param>
+internal sealed record ConfigValue(string Key, string Value, string Origin, string? Flaw = null)
 {
     /// <summary>Reads a date, with or without a time. Without an offset it is in UTC.</summary>
     public WallTime Time() => DateTimeOffset.TryParseExact(

@@ -47,6 +47,13 @@ internal static partial class JvmOptions
         + "autopurge)")]
     public static partial Regex Harmless();
 
+    /// <summary>Whether a KEY=VALUE protects less than the default does, or names members.</summary>
+    [GeneratedRegex(@"(?i)^(skipACL=yes|forceSync=no|ssl\.clientAuth=(none|want)|ssl\.(quorum\.)?hostnameVerification=false|clientPort="
+        + @"|(allowSaslFailedClients|reconfigEnabled|(client\.)?portUnification|quorumListenOnAllIPs|readonlymode\.enabled)=true"
+        + @"|kerberos\.remove\w+=true|(\w+\.)?super(User|Digest)|security\.auth_to_local=(?!DEFAULT$)|sasl\.serverconfig=(?!Server$)"
+        + @"|4lw\.commands\.whitelist=(?!srvr$)|maxClientCnxns=(?!([1-5]?[1-9]|[1-6]0)$)|server\.\d|dynamicConfig|standalone\w+=false)")]
+    public static partial Regex Lifts();
+
     [GeneratedRegex("""-D["']?([\w.-]+)=["']?([^\s"']*)""")]
     private static partial Regex Property();
 

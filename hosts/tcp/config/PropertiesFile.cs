@@ -30,7 +30,7 @@ internal static partial class PropertiesFile
                 line += next.TrimStart(' ', '\t', '\f');
             }
             var pair = Pair().Match(line).Groups;
-            pairs.Add((Unescape(pair["key"].Value, begun), Unescape(pair["value"].Value, begun).Trim(), begun));
+            pairs.Add((Unescape(pair["key"].Value, begun), Unescape(pair["value"].Value, begun).Trim(' ', '\t', '\f', '\r', '\n'), begun));
         }
         return pairs;
     }

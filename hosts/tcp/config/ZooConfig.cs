@@ -107,9 +107,13 @@ public sealed class ZooConfig
         foreach (var value in _values.Where(value => ReferenceEquals(last[value.Key], value)))
             Apply(value);
         var pasted = _ignored.SelectMany(static line => JvmOptions.In($"{line.Key}={line.Value}", line.Origin)).ToArray();
-        foreach (var value in pasted.Concat(_variables is null ? [] : JvmOptions.Find(_variables, _builder.File)))
+        var ofJvm = pasted.Concat(_variables is null ? [] : JvmOptions.Find(_variables, _builder.File)).ToArray();
+        if (last.Values.FirstOrDefault(it => it.Flaw is not null && (JvmOptions.Lifts().IsMatch($"{it.Key}={it.Value}")
+            || _values.Concat(ofJvm).Any(other => other.Key == it.Key && other.Flaw is null && other.Value != it.Value))) is { } flawed)
+            throw flawed.Refused($"ZooKeeper does not apply a line with {flawed.Flaw} in it. Remove the line, or write it without that");
+        foreach (var value in ofJvm)
             if (!last.ContainsKey(value.Key))   // as in ZooKeeper, the zoo.cfg overrides the JVM
-                CheckUnread(value, "Quorate takes no settings from options for a JVM. Move it into the zoo.cfg, without -D");
+                CheckUnread(value, "Quorate takes no settings from options for a JVM. Move it into the zoo.cfg, without -D and the prefix");
         foreach (var name in _variables is null ? [] : ImageVariables(_variables))
             CheckImageVariable(name, _variables![name] as string ?? "");
         var options = _builder.Build();
@@ -141,7 +145,8 @@ public sealed class ZooConfig
         using var text = new StringReader(isOfCaller ? File.ReadAllText(path) : ConfigValue.ReadText(path));
         foreach (var (key, value, line) in PropertiesFile.Read(text))
         {
-            Add(key, value, $"{path}:{line}");
+            var flaw = key != JvmOptions.Bare(key) ? "the prefix zookeeper." : value != value.Trim() ? "an invisible space" : null;
+            _values.Add(new(JvmOptions.Bare(key), value.Trim(), $"{path}:{line}", flaw));
             CheckCase(_values[^1]);
         }
     }

@@ -27,7 +27,7 @@ public sealed class JvmOptionTests : IDisposable
         var refusal = Assert.Throws<StartRefusedException>(() => Read("", variables)).Message;
         Assert.Contains($"{source}: {JvmOptions.Bare(setting)} is not allowed", refusal, StringComparison.Ordinal);
         Assert.Contains("Move it into the zoo.cfg, without -D", refusal, StringComparison.Ordinal);
-        Assert.NotNull(Read(setting, variables));
+        Assert.NotNull(Read(JvmOptions.Bare(setting), variables));
     }
 
     [Fact]

@@ -75,6 +75,10 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("skipACL=YES", "ZooKeeper reads that as no"), InlineData("forceSync=No", "ZooKeeper reads that as yes")]
     [InlineData("kerberos.removeHostFromPrincipal=True", "ZooKeeper reads that as false")]
     [InlineData("kerberos.removeRealmFromPrincipal=TRUE", "ZooKeeper reads that as false")]
+    [InlineData("allowSaslFailedClients=true\u00a0", "an invisible space"), InlineData("skipACL=\u2003yes", "an invisible space")]
+    [InlineData("audit.enable=true\nzookeeper.audit.enable=false", "the prefix zookeeper.")]
+    [InlineData("-Dzookeeper.audit.enable=true\nzookeeper.audit.enable=false", "the prefix zookeeper.")]
+    [InlineData(MemberTls + "zookeeper.sslQuorum=false", "the prefix zookeeper.")]
     [InlineData("secureclientport=2281", "spelled secureClientPort.")]
     [InlineData("admin.serverPort=8080\nadmin.enableserver=false", "spelled admin.enableServer")]
     [InlineData("dataDir.autocreate=false", "spelled datadir.autocreate")]
@@ -107,8 +111,27 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("admin.needClientAuth=true\nclient.portUnification=false\ndatadir.autocreate=false")]
     [InlineData(Prometheus + "metricsProvider.httpsPort=7443\nmetricsProvider.httpPort=7000")]
     [InlineData("java.security.krb5.conf=/strict")]
+    [InlineData("zookeeper.skipACL=no\nzookeeper.ssl.clientAuth=need\nzookeeper.maxClientCnxns=60\nzookeeper.audit.enable=true")]
+    [InlineData("zookeeper.skipACL=yes\nskipACL=no\naudit.enable=true\nzookeeper.audit.enable=true\ntickTime=2000\u00a0")]
     [InlineData("skipACL=NO\nforceSync=YES\nkerberos.removeHostFromPrincipal=False")]
     public void A_harmless_value_is_accepted(string settings) => Assert.NotNull(Config(settings).Build());
+
+    [Theory]
+    [InlineData("skipACL=yes"), InlineData("forceSync=no"), InlineData("ssl.clientAuth=NONE"), InlineData("ssl.clientAuth=want")]
+    [InlineData("ssl.hostnameVerification=false"), InlineData("ssl.quorum.hostnameVerification=false")]
+    [InlineData("allowSaslFailedClients=true"), InlineData("reconfigEnabled=true"), InlineData("readonlymode.enabled=true")]
+    [InlineData("portUnification=true"), InlineData("client.portUnification=true"), InlineData("quorumListenOnAllIPs=true")]
+    [InlineData("kerberos.removeHostFromPrincipal=true"), InlineData("kerberos.removeRealmFromPrincipal=true")]
+    [InlineData("security.auth_to_local=RULE:[1:$1]"), InlineData("sasl.serverconfig=Other"), InlineData("superUser.2=bob")]
+    [InlineData("DigestAuthenticationProvider.superDigest=super:abc="), InlineData("X509AuthenticationProvider.superUser=CN=a")]
+    [InlineData("4lw.commands.whitelist=*"), InlineData("maxClientCnxns=0"), InlineData("maxClientCnxns=600")]
+    [InlineData("clientPort=2181"), InlineData("server.1=127.0.0.1:11:12"), InlineData("standaloneEnabled=false")]
+    public void A_line_that_ZooKeeper_ignores_for_its_prefix_lifts_no_protection(string line)
+    {
+        var refusal = Assert.Throws<StartRefusedException>(() => Config($"{Tls}zookeeper.{line}").Build());
+        Assert.Contains("the prefix zookeeper.", refusal.Message, StringComparison.Ordinal);
+        Assert.NotNull(Config(Tls + line).Build());
+    }
 
     [Theory]
     [InlineData(Tls, ""), InlineData(Tls, "="), InlineData(MemberTls, "file:")]
