@@ -97,7 +97,7 @@ internal static class IgnoredKeys
         ("com.sun.net.ssl.checkRevocation", "ssl.crl and ssl.quorum.crl replace it"),
         ("javax.net.ssl.trustStore", "ssl.trustStore.location and ssl.quorum.trustStore.location replace it"),
         ("jdk.tls.namedGroups", "the configuration of the system's OpenSSL decides that"),
-        ("jdk.tls.server.*", "the keys that begin with ssl. replace it"),
+        ("jdk.tls.*", "the keys that begin with ssl. replace it"),
         ("java.security.properties", "the keys that begin with ssl. and the configuration of the system's OpenSSL replace it"),
         ("java.security.krb5.conf", "the environment variable KRB5_CONFIG names that file"),
         ("audit.impl.*", "the audit log is part of the log"),

@@ -40,6 +40,9 @@ internal static class ProtectiveKeys
         ["jdk.tls.server.cipherSuites"] = static (_, _, options) =>
             options.Tls is { CipherSuites: null } || options.Peers?.Tls is { CipherSuites: null }
                 ? "set ssl.ciphersuites for clients, and ssl.quorum.ciphersuites for members" : null,
+        ["jdk.tls.client.protocols"] = static (value, _, options) => !value.Value.Contains("TLSv1.2", StringComparison.Ordinal)
+            && options.Peers?.Tls is { Protocols: not SslProtocols.Tls13 } ? "set ssl.quorum.protocol=TLSv1.3 for members" : null,
+        ["jdk.tls.client.SignatureSchemes"] = static (_, _, options) => OfOpenSsl("SignatureAlgorithms", options with { Tls = null }),
         ["jdk.tls.namedGroups"] = static (_, _, options) => OfOpenSsl("Groups", options),
         ["jdk.tls.server.SignatureSchemes"] = static (_, _, options) => OfOpenSsl("SignatureAlgorithms", options),
         ["java.security.properties"] = static (value, _, options) => (options.Tls ?? options.Peers?.Tls) is not null
