@@ -23,6 +23,8 @@ internal static class ProtectiveKeys
         ["ssl.quorum.context.supplier.class"] = static (_, _, options) => options.Peers?.Tls is null ? null : Supplier("ssl.quorum"),
         ["ssl.authProvider"] = static (value, _, options) =>
             options.Tls is null || value.Value == "x509" ? null : "x509. Java classes cannot check certificates here",
+        ["serverCnxnFactory"] = static (value, _, _) => OwnClass(value, "may refuse clients that Quorate would serve"),
+        ["audit.impl.class"] = static (value, _, options) => options.AuditsRequests ? OwnClass(value, "would get no audit events") : null,
         ["ssl.revocationEnabled"] = static (value, _, options) =>
             Is(value, "true") && options.Tls is { CheckRevocation: false } ? "set ssl.crl=true instead" : null,
         ["ssl.quorum.revocationEnabled"] = static (value, _, options) =>
@@ -121,6 +123,9 @@ internal static class ProtectiveKeys
     private static string? MemberSasl(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options) =>
         Is(value, "true") && options.Peers is { Secret: null } and not { Tls.UnifiesPort: false, VerifyHostNames: true }
             ? "members do not use SASL here. Let them authenticate with quorate.peerSecretFile=FILE, the same on all of them" : null;
+
+    private static string? OwnClass(ConfigValue value, string risk) => value.Value.Split('.') is [""] or ["org", "apache", "zookeeper", ..]
+        ? null : $"Java classes cannot run here, and this one {risk}. Remove the key if that is safe";
 
     private static string Supplier(string prefix) =>
         $"Java classes cannot supply keys here. Remove the key, and set {prefix}.keyStore.location and {prefix}.trustStore.location";
