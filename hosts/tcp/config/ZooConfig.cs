@@ -126,7 +126,7 @@ public sealed class ZooConfig
     /// </summary>
     private void AddDynamicFile(ConfigValue named)
     {
-        if (_values.Find(static value => value.Key.StartsWith(ServerLine.Prefix, StringComparison.Ordinal)) is { } line)
+        if (_values.Find(IsServerLine) is { } line)
             throw named.Refused($"{line.Key} is set outside of that file ({line.Origin}). Keep all server lines in one place");
         try
         {
@@ -176,7 +176,7 @@ public sealed class ZooConfig
         const string Why = "Quorate takes no settings from the variables of ZooKeeper's images";
         if (((name == "ZOO_SERVERS" && text.Replace(',', ' ').Trim().Any(char.IsWhiteSpace))
                 || (name == "ZOOKEEPER_SERVERS" && text.Trim(';', ' ').Contains(';', StringComparison.Ordinal)))
-            && !_values.Exists(static line => line.Key.StartsWith(ServerLine.Prefix, StringComparison.Ordinal)))
+            && !_values.Exists(IsServerLine))
             throw new StartRefusedException($"{name} names an ensemble, but this server would serve alone: {Why}. Set a line for each "
                 + "member, as in QUORATE_SERVER_1=host1:2888:3888;2181. If the variable is not meant for this server, remove it.");
         var settings = (name, text.ToUpperInvariant() is "YES" or "TRUE" or "1") switch
@@ -215,6 +215,9 @@ public sealed class ZooConfig
             throw value.Refused($"the server would run without it, because {advice}. If it is not meant for this server, remove it");
     }
 
+    private static bool IsServerLine(ConfigValue value) =>
+        value.Key.StartsWith(ServerLine.Prefix, StringComparison.Ordinal) && value.Key is not ("server.principal" or "server.realm");
+
     private static string NameOf(ConfigValue value) =>
         value.Key.StartsWith(SuperUserKey + ".", StringComparison.Ordinal) ? SuperUserKey : value.Key;
 
@@ -237,7 +240,7 @@ public sealed class ZooConfig
             _builder.Note(note.Level, note.Text);
         if (ConfigKeys.Find(NameOf(value)) is { } key)
             key.Apply(_builder, value);
-        else if (value.Key.StartsWith(ServerLine.Prefix, StringComparison.Ordinal))
+        else if (IsServerLine(value))
             _builder.Ensemble.Add(value);
         else if (value.Key.StartsWith(ProviderKey, StringComparison.Ordinal))
             NoteProvider(value);

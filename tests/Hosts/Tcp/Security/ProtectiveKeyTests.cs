@@ -115,6 +115,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("admin.needClientAuth=true\nclient.portUnification=false\ndatadir.autocreate=false")]
     [InlineData(Prometheus + "metricsProvider.httpsPort=7443\nmetricsProvider.httpPort=7000")]
     [InlineData("java.security.krb5.conf=/strict")]
+    [InlineData("zookeeper.server.principal=zookeeper/one\nzookeeper.server.realm=EXAMPLE.COM")]
     [InlineData("audit.enable=true\naudit.impl.class=org.apache.zookeeper.audit.Slf4jAuditLogger")]
     [InlineData(Tls + "-Djdk.tls.client.protocols=TLSv1.3\n-Djdk.tls.client.SignatureSchemes=ed25519")]
     [InlineData(MemberTls + "-Djdk.tls.client.protocols=TLSv1.3\nssl.quorum.protocol=TLSv1.3")]
