@@ -32,10 +32,6 @@ internal static class ProtectiveKeys
         ["com.sun.net.ssl.checkRevocation"] = static (value, _, options) =>
             Is(value, "true") && (options.Tls is { CheckRevocation: false } || options.Peers?.Tls is { CheckRevocation: false })
                 ? "set ssl.crl=true for clients, and ssl.quorum.crl=true for members" : null,
-        ["javax.net.ssl.trustStore"] = static (_, _, options) =>
-            options.Tls is { TrustStore: null, Clients: not ClientCertificates.None } || options.Peers?.Tls is { TrustStore: null }
-                ? "every authority of this machine would be trusted. Set ssl.trustStore.location for clients, and "
-                    + "ssl.quorum.trustStore.location for members" : null,
         ["jdk.tls.server.protocols"] = static (value, _, options) => !value.Value.Contains("TLSv1.2", StringComparison.Ordinal)
             && (options.Tls is { Protocols: not SslProtocols.Tls13 } || options.Peers?.Tls is { Protocols: not SslProtocols.Tls13 })
                 ? "set ssl.protocol=TLSv1.3 for clients, and ssl.quorum.protocol=TLSv1.3 for members" : null,

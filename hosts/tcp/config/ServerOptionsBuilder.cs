@@ -77,13 +77,8 @@ internal sealed class ServerOptionsBuilder
             throw Refused($"{missing} does not exist, and datadir.autocreate is false. Mount its device, or create the folder. "
                 + "If it is there, let this user enter the folders above it");
 
-        var hasTls = secure is not null || Tls.UnifiesPort;
-        if (IsClosed && hasTls && Tls is { Options.TrustStore: null, ClientCertificates: not ClientCertificates.None })
-            throw Refused(
-                "quorate.closed is true, but ssl.trustStore.location is not set, so a certificate of any public authority would open the "
-                + "ensemble. Name the file with your own authority");
-
         // ZooKeeper enables the scheme x509 if there is a secure port, or if it is configured.
+        var hasTls = secure is not null || Tls.UnifiesPort;
         settings = settings with { X509Enabled = X509Scheme || hasTls };
         var options = new ServerOptions
         {
@@ -246,11 +241,10 @@ internal sealed class ServerOptionsBuilder
 
     private TlsOptions BuildTls()
     {
-        if (Tls.Options.TrustStore is null && Tls.ClientCertificates != ClientCertificates.None)
-            Note(
-                LogLevel.Warning,
-                "ssl.trustStore.location is not set: client certificates from every authority that this machine trusts are accepted.");
-        return Tls.Build(SecureClientPort > 0 ? "secureClientPort is set" : "client.portUnification=true");
+        var tls = Tls.Build(SecureClientPort > 0 ? "secureClientPort is set" : "client.portUnification=true");
+        return tls is not { TrustStore: null, Clients: not ClientCertificates.None } ? tls : throw Refused(
+            "ssl.trustStore.location is not set, so a client with a certificate of any public authority would be admitted. "
+            + "Name the file with your own authority. If clients have no certificates, set ssl.clientAuth=none");
     }
 
     private SaslOptions? BuildSasl()

@@ -81,7 +81,7 @@ public sealed class FollowerTests : IAsyncDisposable
     [Theory(Timeout = 300_000)]
     [InlineData("localSessionsEnabled=TRUE", "Local sessions")]
     [InlineData("java.security.auth.login.config=missing.conf", "missing.conf")]
-    [InlineData("secureClientPort=2281\nssl.keyStore.location=missing.jks", "missing.jks")]
+    [InlineData("secureClientPort=2281\nssl.clientAuth=none\nssl.keyStore.location=missing.jks", "missing.jks")]
     public async Task A_dry_run_finds_what_the_start_would_refuse_or_lose(string lines, string problem)
     {
         File.AppendAllLines(_member.Config, [lines]);

@@ -51,10 +51,11 @@ public sealed class DisagreementTests : IAsyncDisposable
     [Fact]
     public async Task One_member_has_neither_TLS_nor_SASL_for_clients()
     {
+        var pem = Certificates.SelfSignedPem(days: 365);
         foreach (var machine in Three.Take(2))
         {
             machine.Settings["secureClientPort"] = $"{ServerProcess.FreePort()}";
-            machine.Settings["ssl.keyStore.location"] = machine.Files.Write("key", Certificates.SelfSignedPem(days: 365));
+            machine.Settings["ssl.trustStore.location"] = machine.Settings["ssl.keyStore.location"] = machine.Files.Write("key", pem);
             machine.Settings["java.security.auth.login.config"] =
                 machine.Files.Write("jaas", "Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_bob=\"pw\"; };");
         }
@@ -151,6 +152,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         var machine = _operator[1];
         machine.Settings["secureClientPort"] = $"{ServerProcess.FreePort()}";
         machine.Settings["ssl.keyStore.location"] = machine.Files.Write("key", Certificates.SelfSignedPem(days: 365));
+        machine.Settings["ssl.clientAuth"] = "none";
         await machine.Start();
         machine.Files.Write("key", "no certificate");
         Assert.Contains((await machine.Status()).Problems, static it => it.Contains("former content", StringComparison.Ordinal));
@@ -177,6 +179,7 @@ public sealed class DisagreementTests : IAsyncDisposable
             clientPort=2181
             secureClientPort=2182
             ssl.keyStore.location=key
+            ssl.trustStore.location=trust
             java.security.auth.login.config=jaas
             {lines}
             """)).Build();

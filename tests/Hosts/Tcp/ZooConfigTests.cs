@@ -435,7 +435,8 @@ public class ZooConfigTests
         using var folder = new TempFolder();
         var secret = folder.Write("secret", "p w\n");
         var options = Read(Least
-            + $"secureClientPort=1\nssl.keyStore.location=/k\nssl.keyStore.passwordPath={secret}\nssl.trustStore.passwordPath={secret}\n");
+            + "secureClientPort=1\nssl.keyStore.location=/k\nssl.trustStore.location=/t\n"
+            + $"ssl.keyStore.passwordPath={secret}\nssl.trustStore.passwordPath={secret}\n");
         Assert.Equal(("p w", "p w"), (options.Tls!.KeyStorePassword, options.Tls.TrustStorePassword));
     }
 
@@ -542,7 +543,7 @@ public class ZooConfigTests
     private static ServerOptions Read(string key, string value)
     {
         var needs = key.StartsWith("ssl.", StringComparison.Ordinal) || key.StartsWith("secure", StringComparison.Ordinal)
-            ? "secureClientPort=2281\nssl.keyStore.location=/k\n" : "";
+            ? "secureClientPort=2281\nssl.keyStore.location=/k\nssl.trustStore.location=/t\n" : "";
         return Read(Least + needs + $"{key}={value}\n");
     }
 

@@ -39,11 +39,10 @@ public sealed class JvmOptionTests : IDisposable
 
     [Theory]
     [InlineData("com.sun.net.ssl.checkRevocation=true", "ssl.crl", "true")]
-    [InlineData("javax.net.ssl.trustStore=/t", "ssl.trustStore.location", "/t")]
     [InlineData("jdk.tls.server.protocols=TLSv1.3", "ssl.protocol", "TLSv1.3")]
     public void A_protection_of_Javas_own_TLS_is_refused_until_a_key_replaces_it(string option, string key, string value)
     {
-        const string Tls = "secureClientPort=2281\nssl.keyStore.location=/k\n";
+        const string Tls = "secureClientPort=2281\nssl.keyStore.location=/k\nssl.trustStore.location=/t\n";
         var variables = new Dictionary<string, string> { ["SERVER_JVMFLAGS"] = $"-D{option}" };
         Assert.Contains(key, Assert.Throws<StartRefusedException>(() => Read(Tls, variables)).Message, StringComparison.Ordinal);
         Assert.NotNull(Read($"{Tls}{key}={value}", variables));

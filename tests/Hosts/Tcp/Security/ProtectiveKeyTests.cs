@@ -9,7 +9,7 @@ public sealed class ProtectiveKeyTests : IDisposable
 {
     private const string Three = "server.1=127.0.0.1:11:12\nserver.2=127.0.0.1:21:22\nserver.3=127.0.0.1:31:32\n";
     private const string Far = "server.1=one:2888:3888\nserver.2=two:2888:3888\nserver.3=three:2888:3888\n";
-    private const string Tls = "secureClientPort=2281\nssl.keyStore.location=/k\n";
+    private const string Tls = "secureClientPort=2281\nssl.keyStore.location=/k\nssl.trustStore.location=/t\n";
     private const string MemberTls = Three + "sslQuorum=true\nssl.quorum.keyStore.location=/k\n";
     private const string Prometheus = "metricsProvider.className=x.PrometheusMetricsProvider\n";
 
@@ -42,6 +42,9 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(Three + "portUnification=true", "ssl.quorum.keyStore.location is not set")]
     [InlineData("client.portUnification=true", "ssl.keyStore.location is not set")]
     [InlineData("client.portUnification=true\nssl.keyStore.location=/k\nquorate.closed=true", "ssl.trustStore.location is not set")]
+    [InlineData("secureClientPort=1\nssl.keyStore.location=/k", "ssl.trustStore.location is not set")]
+    [InlineData("secureClientPort=1\nssl.keyStore.location=/k\nssl.clientAuth=want", "ssl.trustStore.location is not set")]
+    [InlineData("secureClientPort=1\nssl.keyStore.location=/k\njavax.net.ssl.trustStore=/t", "ssl.trustStore.location is not set")]
     [InlineData(Tls + "ssl.protocol=TLSv1.2\nssl.ciphersuites=TLS_AES_256_GCM_SHA384", "at least one suite")]
     [InlineData(Tls + "ssl.enabledProtocols=TLSv1.1,TLSv1", "TLSv1.2, TLSv1.3 or TLS")]
     [InlineData(Tls + "ssl.authProvider=mine", "Java classes cannot check certificates")]
@@ -53,7 +56,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("java.security.auth.login.config=/j\n-Djava.security.krb5.conf=/strict", "KRB5_CONFIG")]
     [InlineData("authProvider.1=com.example.Ldap", "Remove the line")]
     [InlineData("authProvider.1=com.example.X509AuthenticationProvider", "Remove the line")]
-    [InlineData(Tls + "ssl.truststore.location=/t", "spelled ssl.trustStore.location")]
+    [InlineData("ssl.truststore.location=/t", "spelled ssl.trustStore.location")]
     [InlineData(MemberTls + "ssl.quorum.cipherSuites=TLS_AES_256_GCM_SHA384", "spelled ssl.quorum.ciphersuites")]
     [InlineData(Three + "sslquorum=true", "spelled sslQuorum")]
     [InlineData("clientportaddress=127.0.0.1", "spelled clientPortAddress")]

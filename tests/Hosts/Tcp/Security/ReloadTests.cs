@@ -334,6 +334,7 @@ public sealed class ReloadTests : IDisposable
             clientPort=0
             secureClientPort=2182
             ssl.keyStore.location=/k.pem
+            ssl.clientAuth=none
             client.certReload={value}
             server.1=one:2888:3888
             server.2=two:2888:3888
