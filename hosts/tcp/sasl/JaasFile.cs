@@ -104,7 +104,8 @@ internal sealed partial class JaasFile(string text)
     private FormatException Fault(string what) => new($"line {1 + text.AsSpan(0, _at).Count('\n')}: {what}");
 
     [GeneratedRegex("""
-        \G( \s | //[^\n]* | /\*.*?(\*/|\z) )*                # space and comments
+        \G( \s | /\*.*?(\*/|\z)                              # space and comments
+        | (// | (?<!=[ \t]*)/) [^\r\n]* )*                   # as in Java, one slash is enough; but a value may be a path
         ( " (?<quoted>(\\. | [^"\r\n])*) (?<closed>")?       # a quoted word
         | (?<plain>[{};=] | ((?!//|/\*)[^\s{};="])*) )       # a mark, a word, or the end
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.Singleline)]

@@ -35,6 +35,16 @@ public sealed class SaslAccountsTests : IDisposable
         "\a\b\f\n\r\t\vq", Read("""Server { Digest required user_bob="\a\b\f\n\r\t\v\q"; };""").Passwords["bob"]);
 
     [Theory]
+    [InlineData("// a remark\r")]
+    [InlineData("/ a remark\n")]
+    [InlineData("/ user_eve=\"gone\"\r\n")]
+    public void A_comment_begins_and_ends_where_it_does_in_Java(string comment)
+    {
+        var user = Assert.Single(Read("Server { Digest required " + comment + "user_bob = /pw; };").Passwords);
+        Assert.Equal(("bob", "/pw"), (user.Key, user.Value));
+    }
+
+    [Theory]
     [InlineData("", "there is no section Server (sasl.serverconfig)")]
     [InlineData("Client { x.DigestLoginModule required user_a=\"secret\"; };", "there is no section Server (sasl.serverconfig)")]
     [InlineData("Server { };", "the section Server has neither a user, as in user_bob=\"password\", nor a Krb5LoginModule")]
