@@ -39,7 +39,7 @@ public class WipedJoinerTests
         }
         _world.Restart(3);
 
-        _world.Run(2 * _world.Settings.ElectionTimeout);
+        _world.Run(3 * _world.Settings.ElectionTimeout);   // one hello supplies the birth id, and the next one finds it in the membership
         AssertMemberServes();
     }
 
