@@ -56,7 +56,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("java.security.auth.login.config=/j\n-Djava.security.krb5.conf=/strict", "KRB5_CONFIG")]
     [InlineData("authProvider.1=com.example.Ldap", "Remove the line")]
     [InlineData("authProvider.1=com.example.X509AuthenticationProvider", "Remove the line")]
-    [InlineData("ssl.truststore.location=/t", "spelled ssl.trustStore.location")]
+    [InlineData("secureClientPort=1\nssl.keyStore.location=/k\nssl.truststore.location=/t", "spelled ssl.trustStore.location")]
     [InlineData(MemberTls + "ssl.quorum.cipherSuites=TLS_AES_256_GCM_SHA384", "spelled ssl.quorum.ciphersuites")]
     [InlineData(Three + "sslquorum=true", "spelled sslQuorum")]
     [InlineData("clientportaddress=127.0.0.1", "spelled clientPortAddress")]
