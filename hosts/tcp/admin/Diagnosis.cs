@@ -84,13 +84,19 @@ internal static class Diagnosis
     public static string LacksLines(string folder) =>
         $"{folder} belongs to an ensemble with other members, which the configuration does not name. Add the server lines of all members.";
 
-    /// <summary>Checks that the changed configuration of a running server fits its member list, and its links if it has some.</summary>
+    /// <summary>Checks that the changed configuration of a running server fits its machine, its member list and its links.</summary>
     /// <exception cref="StartRefusedException">A start with <paramref name="next"/> would be refused.</exception>
     public static void CheckRestart(ServerOptions now, ServerOptions next, MemberList? list, PeerLinks? links)
     {
         if (next.Peers is null && next.DataDir == now.DataDir
             && list?.Members.Any(it => !it.IsObserver && it.Id != now.Settings.Id) == true)
             throw new StartRefusedException(LacksLines(now.DataDir));
+        if ((next.DataDir, next.DataLogDir) != (now.DataDir, now.DataLogDir)
+            && JournalLocation.FindMissing(next.DataDir, next.DataLogDir ?? next.DataDir) is { } missing)
+            throw new StartRefusedException($"{missing} Undo the change. To move files, stop the server before you change the key.");
+        // Of a port that this server holds, only the host can be tried.
+        foreach (var address in AddressesOf(next).Where(it => !AddressesOf(now).Any(it.IsSameAs)))
+            (AddressesOf(now).Any(it => it.Port == address.Port) ? address with { Port = 0 } : address).Bind(backlog: 1).Dispose();
         if (links is null || now.Peers is not { } before || next.Peers is not { } after)
             return;
         var had = links.Files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(before.Secret);
@@ -106,6 +112,12 @@ internal static class Diagnosis
             && PeerAddress.TryParse(next.Settings.Ensemble.FirstOrDefault(it => it.Id == next.Settings.Id)?.PeerAddress ?? "", out var own)
             && new PeerTls(tls, after.VerifyHostNames) { OwnHost = own.Host }.Problem is { } problem)
             throw new StartRefusedException(problem);
+
+        IEnumerable<ListenAddress> AddressesOf(ServerOptions it) => new[]
+        {
+            MemberListPorts.Clients(it, list), it.SecureClients, it.Peers is null ? null : MemberListPorts.Peers(it, list),
+            it.Http?.Admin, it.Http?.Metrics,
+        }.OfType<ListenAddress>();
 
         static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
     }

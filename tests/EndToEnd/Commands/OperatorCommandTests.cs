@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using Quorate.Tests.Hosts;
 
@@ -184,14 +186,21 @@ public sealed class OperatorCommandTests
         await using var server = new QuorateProcess(new Dictionary<string, string>());
         await server.Start(cancel);
         var usable = await File.ReadAllTextAsync(server.Config, cancel);
-        foreach (var line in (string[])["tickTime=soon", "quorate.digestFile=missing"])
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        var port = ((IPEndPoint)taken.LocalEndpoint).Port;
+        foreach (var line in (string[])
+            [
+                "tickTime=soon", "quorate.digestFile=missing", $"clientPort={port}", $"admin.serverPort={port}",
+                "clientPortAddress=192.0.2.1", $"dataDir={server.Data}/other", $"dataLogDir={server.Data}/other",
+            ])
         {
             await File.WriteAllTextAsync(server.Config, usable + line, cancel);
             var (code, output) = await Run(server, "status");
             Assert.Equal(1, code);
             Assert.Contains("A restart of this server would fail", output, StringComparison.Ordinal);
         }
-        await File.WriteAllTextAsync(server.Config, usable + "tickTime=1000", cancel);
+        await File.WriteAllTextAsync(server.Config, usable + $"tickTime=1000\nclientPortAddress=0.0.0.0\nadmin.serverPort={ServerProcess.FreePort()}", cancel);
         Assert.Equal(0, (await Run(server, "status")).Code);
     }
 
