@@ -1,2 +1,4 @@
 global using System.CommandLine;
+global using System.Globalization;
+global using System.Text;
 global using Quorate.Hosts.Tcp;

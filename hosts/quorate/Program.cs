@@ -1,5 +1,4 @@
 using System.CommandLine.Help;
-using System.Globalization;
 using Quorate.Cli;
 using Quorate.Cli.Data;
 using Quorate.Cli.Jobs;

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Cli;
 
 /// <summary>Prints the result of a command: one name and value per line.</summary>

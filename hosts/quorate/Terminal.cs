@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Quorate.Cli;
 
 /// <summary>The standard output and error streams. All text that a command writes to <see cref="Console"/> is escaped.</summary>

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Quorate.Cli.Data;
 
 /// <summary>The data for a znode: from the command line, from a file or from the standard input.</summary>

@@ -1,6 +1,3 @@
-using System.Globalization;
-using System.Text;
-
 namespace Quorate.Cli.Data;
 
 /// <summary>quorate quota: shows, sets or removes the quota of a subtree.</summary>

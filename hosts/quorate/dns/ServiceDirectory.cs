@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Quorate.Cli.NameServer;
 
 /// <summary>All services of a registry, and the leaders of some elections. Names are case-insensitive, as in DNS.</summary>

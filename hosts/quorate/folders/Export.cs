@@ -1,4 +1,3 @@
-using System.Globalization;
 using Quorate.Cli.Operator;
 using Quorate.Kernel;
 

@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using Quorate.Cli.Data;
 using Quorate.Cli.Operator;
 using Quorate.Kernel;

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Cli.Jobs;
 
 /// <summary>Job control as if the guard, which is the program's parent, had stayed in the holder's process group.</summary>

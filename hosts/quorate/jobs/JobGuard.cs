@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
 using System.ComponentModel;
-using System.Globalization;
-using System.Text;
 using Quorate.Cli.Data;
 
 namespace Quorate.Cli.Jobs;

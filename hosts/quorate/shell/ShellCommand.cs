@@ -74,7 +74,7 @@ internal static partial class ShellCommand
     {
         try
         {
-            await client.AddAuthAsync(scheme, System.Text.Encoding.UTF8.GetBytes(credential));
+            await client.AddAuthAsync(scheme, Encoding.UTF8.GetBytes(credential));
         }
         catch (ZooException e)
         {

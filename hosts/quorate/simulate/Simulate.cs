@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using Quorate.Simulation;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
