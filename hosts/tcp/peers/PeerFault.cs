@@ -70,7 +70,8 @@ internal static class PeerFaults
     public static string Remedy(PeerFault fault, ServerId member, ServerId found) => fault switch
     {
         PeerFault.WrongMember =>
-            $"The server there has the id {found}. Write {member} into its myid and restart it, or correct the line server.{member}.",
+            $"The server there has the id {found}. Write {member} into its myid and restart it, or correct the line server.{member}. "
+            + "But if two members have each other's ids, stop both, and exchange their data folders, with myid.",
         PeerFault.SecretMissing or PeerFault.SecretMismatch =>
             "Give all members the same secret (quorate.peerSecretFile), and restart those that had another one.",
         PeerFault.AlreadyLinked => "If the myid of this server is wrong, correct it and restart. Otherwise stop the other process.",

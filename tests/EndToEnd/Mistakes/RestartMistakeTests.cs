@@ -157,6 +157,26 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Two_members_have_the_data_of_each_other()
+    {
+        await Exchange();
+        await _operator.Reads(at: 2, "empty no folder: stop both, and exchange their data folders");
+        await Exchange();
+        await _operator.Recovers(at: 1);
+
+        async Task Exchange()
+        {
+            var (second, third) = (_operator[2], _operator[3]);
+            await second.Stop();
+            await third.Stop();
+            (second.Data, third.Data) = (third.Data, second.Data);
+            (second.MyId, third.MyId) = ("2", "3");
+            await second.Start();
+            await third.Start();
+        }
+    }
+
+    [Fact]
     public async Task The_data_folder_of_another_member_is_copied()
     {
         await CopyToThird(_operator[2]);
