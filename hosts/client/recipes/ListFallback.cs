@@ -102,8 +102,8 @@ internal sealed class ListFallback : IDisposable
             if (!File.Exists(_file) || new FileInfo(_file) is not { LinkTarget: null, Length: > 0 })   // a pipe has no length
                 return null;
             var saved = JsonSerializer.Deserialize(File.ReadAllBytes(_file), SavedLists.Default.SavedList);
-            if (saved is null || saved.Children.ContainsValue(null!))
-                throw new JsonException("It contains null.");
+            if (saved is null || saved.Children.Any(static child => child.Value is null || ZnodePath.NameFault(child.Key) is not null))
+                throw new JsonException("It contains null, or a name that no znode can have.");
             return (Time.GetUtcNow() - saved.CurrentAt).Duration() <= _registry.CacheMaxAge ? saved.Children : null;
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException or JsonException)

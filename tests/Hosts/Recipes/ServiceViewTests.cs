@@ -131,13 +131,17 @@ public sealed class ServiceViewTests
         Assert.Equal(["orders"], await registry.KnownNames(Cancel));
         Assert.Equal(("1 2", false, false), (Ids(view.Instances), view.IsCurrent, unknown.IsKnown));
 
-        foreach (var file in Directory.GetFiles(folder.Path))
-            await File.WriteAllTextAsync(file, "{}", Cancel);
-        var failed = new TaskCompletionSource<string>();
-        await using var damaged = new ServiceRegistry(callers) { CacheDirectory = folder.Path, CacheFailed = failed.SetResult }
-            .GetView("orders");
-        Assert.Contains(folder.Path, await failed.Task.WaitAsync(Cancel), StringComparison.Ordinal);
-        Assert.False(damaged.IsKnown);
+        string[] contents = ["{}", """{"currentAt":"2026-01-01T00:00:00Z","children":{"a/b":""}}"""];
+        foreach (var content in contents)
+        {
+            foreach (var file in Directory.GetFiles(folder.Path))
+                await File.WriteAllTextAsync(file, content, Cancel);
+            var failed = new TaskCompletionSource<string>();
+            await using var damaged = new ServiceRegistry(callers) { CacheDirectory = folder.Path, CacheFailed = failed.SetResult }
+                .GetView("orders");
+            Assert.Contains(folder.Path, await failed.Task.WaitAsync(Cancel), StringComparison.Ordinal);
+            Assert.False(damaged.IsKnown);
+        }
     }
 
     [Fact]
