@@ -200,7 +200,8 @@ public sealed class OperatorCommandTests
             Assert.Equal(1, code);
             Assert.Contains("A restart of this server would fail", output, StringComparison.Ordinal);
         }
-        await File.WriteAllTextAsync(server.Config, usable + $"tickTime=1000\nclientPortAddress=0.0.0.0\nadmin.serverPort={ServerProcess.FreePort()}", cancel);
+        var harmless = $"tickTime=1000\nclientPortAddress=0.0.0.0\nadmin.serverPort={ServerProcess.FreePort()}";
+        await File.WriteAllTextAsync(server.Config, usable + harmless, cancel);
         Assert.Equal(0, (await Run(server, "status")).Code);
     }
 

@@ -2,7 +2,7 @@ using Quorate.Tests.Scripts;
 
 namespace Quorate.Tests.Ensembles;
 
-/// <summary>Member 3 is removed, wiped and added again. The leader still has a link with its former process, and gets late frames.</summary>
+/// <summary>Member 3 is removed, wiped and added again. The leader keeps a link with its former process, and gets late frames.</summary>
 public class WipedJoinerTests
 {
     private readonly ServerWorld _world = new(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
