@@ -73,8 +73,8 @@ internal sealed class HostReporter(
         }
         if ((FolderAccess.FindObstacle(folder.Path) ?? FolderAccess.FindObstacle(folder.LogPath)) is { } obstacle)
             return obstacle;
-        var lockFile = Path.Combine(folder.Path, DataFolder.LockName);
-        if ((disk.FindLost() ?? (File.Exists(lockFile) ? null : lockFile)) is { } path)
+        string[] needed = [Path.Combine(folder.Path, DataFolder.LockName), Path.Combine(folder.LogPath, JournalLocation.IdFile)];
+        if ((disk.FindLost() ?? needed.FirstOrDefault(static it => !File.Exists(it))) is { } path)
             return $"{path} was deleted or moved while the server uses it. If it was moved, move it back. Otherwise make a backup "
                 + "(quorate snapshot), restart this server before any other, and do what its log and quorate status say.";
         var (id, file) = (options.Settings.Id, DataFolder.Quoted(Path.Combine(folder.Path, "myid")));

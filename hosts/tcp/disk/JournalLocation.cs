@@ -15,7 +15,7 @@ internal static class JournalLocation
     private const string LocationFile = "quorate.journal-folder";
 
     /// <summary>The file beside the journal with its id. The previous id follows, in case dataDir does not have the new one yet.</summary>
-    private const string IdFile = "quorate.journal-id";
+    public const string IdFile = "quorate.journal-id";
 
     /// <summary>Represents dataDir itself, so that the folder can be moved.</summary>
     private const string Here = ".";

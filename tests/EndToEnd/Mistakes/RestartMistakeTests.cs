@@ -35,6 +35,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     [InlineData("superblock")]
     [InlineData("journal-*")]
     [InlineData("quorate.lock")]
+    [InlineData("quorate.journal-id")]
     public async Task A_file_of_a_running_member_is_moved(string name)
     {
         var (path, elsewhere) = (Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!, _operator[3].Files["moved"]);
