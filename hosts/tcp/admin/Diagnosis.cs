@@ -173,7 +173,8 @@ internal static class Diagnosis
             { IsConnected: false } => $"is not connected{(member.Unreached is { } why ? $" ({why})" : "")}. "
                 + "Start it. If it runs, check its address and the firewall."
                 + (replace is null ? "" : $" If its disk is lost, start it with an empty data folder and run{replace}"),
-            { SendsOlderFormat: true } => "has not followed the committed upgrade, and cannot take part. Restart it with the new release.",
+            { SendsOlderFormat: true } => "has not followed the committed upgrade, or has not joined, and cannot take part. "
+                + "If its release is older, restart it with the new one. Otherwise run quorate status on its machine.",
             { Mode: null } => "is connected, but does not answer: it stands still or is overloaded, or the network loses packets. "
                 + "If that lasts, run quorate status on its machine. If it answers there, check the network and its MTU; else restart it.",
             _ => null,

@@ -218,6 +218,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         // Such a server never copies, so the command must not say that it does.
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "replace", "3", "--wait", "0"))
             .Contains("Waiting for server 3 to copy the data", StringComparison.Ordinal));
+        await _operator.Reads(at: 1, "Otherwise run quorate status on its machine");
         await _operator.Reads(at: 3, "move everything but myid");
     }
 
