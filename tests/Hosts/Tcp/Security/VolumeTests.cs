@@ -198,7 +198,7 @@ public sealed class VolumeTests : IDisposable
     [InlineData("serve planted/zoo.cfg", "planted is a link"), InlineData("serve --dataDir planted/data", "planted is a link")]
     [InlineData("export planted --to home/copy", "planted is a link"), InlineData("set /a --file planted/key", "planted is a link")]
     [InlineData("serve --quorate.recordingBytes 20000000 --quorate.recordingDir planted", "planted is a link")]
-    [InlineData("serve --secureClientPort 1 --ssl.keyStore.location planted/key", "planted is a link")]
+    [InlineData("serve --secureClientPort 1 --ssl.clientAuth none --ssl.keyStore.location planted/key", "planted is a link")]
     [InlineData("snapshot home --to home/copy", "zoo.cfg belongs to another user than its dataDir")]
     public async Task A_command_follows_nothing_that_another_user_has_planted(string line, string refusal)
     {
