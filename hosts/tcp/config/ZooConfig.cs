@@ -9,9 +9,10 @@ namespace Quorate.Hosts.Tcp;
 /// appsettings.json, environment variables with the prefix QUORATE_, and the command line. Later sources override earlier ones.
 /// </summary>
 /// <remarks>
-/// Keys that ZooKeeper reads as system properties can have the prefix zookeeper. in any source. Names of environment variables cannot
-/// contain dots, so case and punctuation are ignored there: QUORATE_CLIENT_PORT is clientPort, and QUORATE_SERVER_1 is server.1. The first
-/// word of Quorate's own keys can be omitted: QUORATE_PEER_SECRET is quorate.peerSecret.
+/// Keys that ZooKeeper reads as system properties can have the prefix zookeeper. ZooKeeper ignores such a line in a zoo.cfg, so it is
+/// refused there if it lifts a protection. Names of environment variables cannot contain dots, so case and punctuation are ignored there:
+/// QUORATE_CLIENT_PORT is clientPort, and QUORATE_SERVER_1 is server.1. The first word of Quorate's own keys can be omitted:
+/// QUORATE_PEER_SECRET is quorate.peerSecret.
 /// </remarks>
 public sealed class ZooConfig
 {
