@@ -104,6 +104,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _mailbox = new(MailboxInputs, Math.Min(options.Limits.QueuedRequestBytes, MemoryBasedLimits.Available / 32), poller);
         _connectionLimiter = new(options.Limits.ConnectionsPerAddress, options.Limits.Connections);
         _links = options.Peers is null ? null : new(options.Peers, settings, options.Limits, Limits.PeerFrameBytesMax, _mailbox, log);
+        _links?.Configure(settings.Ensemble);
         var sasl = options.Sasl is null ? null : new SaslExchanges(options.Sasl, options.Limits.SaslExchanges, _mailbox, _clientLog);
         var digests = options.DigestFile is null ? null : DigestFile.Read(options.DigestFile, settings.DigestAlgorithm);
         _files = new([.. ((Reloadable?[])[tls?.Certificates, sasl?.Accounts, digests]).OfType<Reloadable>(), .. _links?.Files ?? []], log);
@@ -145,7 +146,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         Operators = new(Queries, _mailbox, _folder, host, options, _listeners, _links, _files);
         _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);
         _listeners.AcceptPeers();
-        _links?.Start(settings.Ensemble);
+        _links?.Start();
         _listeners.AcceptClients();
         _files.Start();
         _ = Watch(_kernel);

@@ -7,7 +7,10 @@ namespace Quorate.Cli.Operator;
 /// <summary>quorate members: lists, adds, removes and replaces the members of an ensemble.</summary>
 internal static class Members
 {
-    private const int AddSeconds = 15, ReplaceSeconds = 600;
+    private const int ChangeSeconds = 15, ReplaceSeconds = 600;
+    private const string TooFewVoters =
+        "Nothing was changed: too few of the remaining voters work. First correct what quorate status reports.";
+
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(200);
 
     public static Command Command() => new(
@@ -43,7 +46,7 @@ internal static class Members
             Description = "The server line of the new member, in quotes, as in \"server.4=host4:2888:3888;2181\"",
             Arity = ArgumentArity.OneOrMore,
         };
-        var wait = RunningMember.Wait("How long to wait until the new server answers and has the data.", AddSeconds);
+        var wait = RunningMember.Wait("How long to wait until the new server answers and has the data.", ChangeSeconds);
         return OperatorCommand.Create(
             "add", """
             Adds members, or changes the address or the role of a member.
@@ -88,7 +91,9 @@ internal static class Members
         var done = lines.Select(static line => $"Server {line.Id} is a member. Put {line} into the configuration of all members.");
         return await TryChange(member, new() { Joining = lines }, cancel)
             ? new(string.Join('\n', done), IsDone: true)
-            : new("A new voter is not connected or still copies the data, or too few voters work. Run quorate status on its machine.");
+            : joining.Any(server => !server.IsObserver && !status.Members.Any(it => it.Id == server.Member.Id.Value && !it.IsObserver))
+            ? new("A new voter is not connected or still copies the data, or too few voters work. Run quorate status on its machine.")
+            : new(TooFewVoters);
     }
 
     /// <summary>Checks the members after the change, because only then does a running member open a new address.</summary>
@@ -100,7 +105,8 @@ internal static class Members
                 return new($"Member {server.Id} has the address {server.PeerAddress} now, but cannot be reached there: {why}. "
                     + "If it is down, start it. Check its line before you restart a member.");
         foreach (var listed in status.Members.Where(it => Array.Exists(joining, server => server.Member.Id.Value == it.Id)))
-            if (listed is { IsConnected: false } or { HasOtherDisk: true } or { HasOtherEnsemble: true } or { NotConnectedTo: [_, ..] })
+            if (listed is { IsConnected: false } or { HasOtherDisk: true } or { HasOtherEnsemble: true } or { NotConnectedTo: [_, ..] }
+                or { NotReachedBy: [_, ..] })
                 return new($"The member list has the line of server {listed.Id} now. {Diagnosis.ProblemOf(listed, status)}");
         // The member itself tells where it listens: a firewall may close its client port to this machine.
         foreach (var server in joining.Select(static it => it.Member))
@@ -114,21 +120,21 @@ internal static class Members
     private static Command Remove()
     {
         var ids = new Argument<int[]>("ID") { Description = "The ids of the members.", Arity = ArgumentArity.OneOrMore };
+        var wait = RunningMember.Wait("How long to wait until enough of the remaining voters work.", ChangeSeconds);
         return OperatorCommand.Create(
-            "remove", "Removes members. Stop their servers afterwards.", [ids],
-            async (member, parsed, output, cancel) =>
-            {
-                var leaving = parsed.GetValue(ids)!;
-                var status = await Changeable(member, cancel);
-                if (Array.FindAll(leaving, id => status.Members.All(listed => listed.Id != id)) is [var unknown, ..])
-                    return await OperatorCommand.Refuse($"Server {unknown} is not a member.");
-                if (!await TryChange(member, new() { Leaving = leaving }, cancel))
-                    return await OperatorCommand.Refuse(
-                        "Nothing was changed: too few of the remaining voters work. First correct what this reports: quorate status");
-                foreach (var id in leaving)
-                    output.Line($"Server {id} is no longer a member. Stop it, and remove its line from the configuration of all members.");
-                return 0;
-            });
+            "remove", "Removes members. Stop their servers afterwards.", [ids, wait],
+            (member, parsed, output, cancel) =>
+                Repeat(() => TryRemove(member, parsed.GetValue(ids)!, cancel), parsed.GetValue(wait), output, cancel));
+    }
+
+    private static async Task<Attempt> TryRemove(RunningMember member, int[] leaving, CancellationToken cancel)
+    {
+        var status = await Changeable(member, cancel);
+        if (Array.FindAll(leaving, id => status.Members.All(listed => listed.Id != id)) is [var unknown, ..])
+            throw new ArgumentException($"Server {unknown} is not a member.");
+        var done = leaving.Select(static id =>
+            $"Server {id} is no longer a member. Stop it, and remove its line from the configuration of all members.");
+        return await TryChange(member, new() { Leaving = leaving }, cancel) ? new(string.Join('\n', done), true) : new(TooFewVoters);
     }
 
     private static Command Replace()

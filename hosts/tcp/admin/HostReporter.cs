@@ -38,9 +38,8 @@ internal sealed class HostReporter(
             var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
             var unusable = ports.Select(static port => port.Problem ?? port.FindLostAddress())
                 .Prepend(FolderProblem()).Append(links?.Tls?.Problem);
-            return new(_free, files.FirstExpiry,
-                [.. unusable.OfType<string>(), .. links?.Problems ?? [], .. setAside, .. files.Warnings()],
-                options.Settings.Priority, SharedSettings.Of(options, files.Values), listeners.BoundClients);
+            return new(_free, files.FirstExpiry, [.. unusable.OfType<string>(), .. setAside, .. files.Warnings()],
+                options.Settings.Priority, SharedSettings.Of(options, files.Values), listeners.BoundClients, links?.TrustedContacts());
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -102,7 +102,8 @@ internal sealed class OperatorQueries(
         ];
         return status with
         {
-            Members = [.. status.Members.Select(static it => it with { Host = it.Host is null ? null : it.Host with { Settings = null } })],
+            Members = [.. status.Members.Select(static it =>
+                it with { Host = it.Host is null ? null : it.Host with { Settings = null, Contacts = null } })],
             Problems = [.. problems.Distinct()],
         };
     }
@@ -133,6 +134,8 @@ internal sealed class OperatorQueries(
 
     private ServerStatus Read(EnsembleReport report, HostStatus own)
     {
+        var hosts = report.Members.ToDictionary(
+            static it => it.Member.Id, it => it.Member.Id == report.Id ? own : HostReporter.Parse(it.HostReport.Span));
         var newest = report.Members.FirstOrDefault(member => member.Member.Id == report.Leader)?.State?.Applied.Value;
         return new()
         {
@@ -159,7 +162,11 @@ internal sealed class OperatorQueries(
                 HasOtherEnsemble = member.HasOtherEnsemble,
                 IsBehind = member.IsBehind,
                 NotConnectedTo = member.State is null ? null : [.. member.NotConnectedTo.Select(static id => (int)id.Value)],
-                Host = member.Member.Id == report.Id ? own : HostReporter.Parse(member.HostReport.Span),
+                NotReachedBy = !PeerAddress.TryParse(member.Member.PeerAddress, out var address) ? null : [.. hosts
+                    .Where(it => it.Key != member.Member.Id
+                        && it.Value?.Contacts?.Contains(HostStatus.Contact(member.Member.Id, address)) == false)
+                    .Select(static it => (int)it.Key.Value)],
+                Host = hosts[member.Member.Id],
                 SendsOlderFormat = member.SendsOlderFormat,
                 Mode = member.State?.Mode,
                 // The answers are not from the same moment, so a member can seem to be ahead of the leader.

@@ -104,6 +104,9 @@ internal sealed record MemberStatus
     /// <summary>Whether it did not answer, and sends frames in a format version older than the committed version.</summary>
     public bool SendsOlderFormat { get; init; }
 
+    /// <summary>The members that have answered, and have not reached it at the address that a reconfig gave it.</summary>
+    public IReadOnlyList<int>? NotReachedBy { get; init; }
+
     // What the member says about itself; null if it did not answer.
 
     /// <summary>The mode, as in srvr; empty if it serves no clients.</summary>
@@ -132,9 +135,14 @@ internal sealed record MemberStatus
 /// <param name="Priority">Its priority for the leadership.</param>
 /// <param name="Settings">Its <see cref="SharedSettings"/>. They contain hashes of secrets, so only members get them.</param>
 /// <param name="Clients">Its <see cref="ServerListeners.BoundClients"/>.</param>
+/// <param name="Contacts">Its <see cref="PeerLinks.TrustedContacts"/>. A report from before a reconfig lacks the new address.</param>
 internal sealed record HostStatus(
     long FreeBytes, DateTimeOffset? CertificateExpires, IReadOnlyList<string>? Problems, int Priority = 0,
-    Dictionary<string, string>? Settings = null, string? Clients = null);
+    Dictionary<string, string>? Settings = null, string? Clients = null, IReadOnlyList<string>? Contacts = null)
+{
+    /// <summary>Formats an element of <see cref="Contacts"/>.</summary>
+    public static string Contact(ServerId id, PeerAddress address) => $"{id}={address}";
+}
 
 /// <summary>The requests of a server's clients in a short time.</summary>
 /// <remarks>It lists the clients and the znodes with the most requests. For znodes, requests in transactions do not count.</remarks>

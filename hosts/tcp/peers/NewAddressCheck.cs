@@ -40,13 +40,11 @@ internal sealed class NewAddressCheck(PeerSlot slot, PeerAddress address, PeerSe
                 break;
             else if (!isReported && SystemClock.Instant() - begun >= WarningDelay)
             {
-                (slot.WrongAddress, isReported) = (address, true);
+                isReported = true;
                 HostLog.NewAddressUnreached(services.Log, slot.Id, address.ToString(), problem.Why);
             }
             await Task.Delay(isReported ? WarningDelay : Interval);
         }
-        if (slot.WrongAddress == address)
-            slot.WrongAddress = null;
     }
 
     /// <summary>Tries once, as <see cref="FindProblem"/>. Another process than the linked one does not count as the member.</summary>

@@ -25,7 +25,7 @@ internal sealed class PeerLinks : IDisposable
     private readonly PeerServices _services;
     private readonly PeerSlot?[] _slots = new PeerSlot?[byte.MaxValue + 1];
     private readonly CancellationTokenSource?[] _dialers = new CancellationTokenSource?[byte.MaxValue + 1];
-    private IReadOnlyList<EnsembleMember>? _members;
+    private IReadOnlyList<EnsembleMember> _members = [];
     private bool _started;
     private bool _disposed;
 
@@ -58,30 +58,26 @@ internal sealed class PeerLinks : IDisposable
     /// <summary>The TLS of the links; null if they have none.</summary>
     public PeerTls? Tls => _services.Tls;
 
-    /// <summary>Says which linked members have got an address at which they cannot be reached, and what to do.</summary>
-    public IEnumerable<string> Problems =>
-        from slot in _slots.OfType<PeerSlot>()
-        let address = slot.WrongAddress
-        where address is not null && slot.LinkedAddress is not null && slot.Addresses.Contains(address)
-        select $"Member {slot.Id} cannot be reached at its new address {address}, and may be cut off by the next restart. If the address "
-            + $"is wrong, correct it: quorate members add \"server.{slot.Id}=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"";
-
     /// <summary>Binds a port for other members.</summary>
     /// <exception cref="StartRefusedException">The port cannot be bound. The message says what to change.</exception>
     public IListener Listen(ListenAddress address) => new PeerListener(address, _services, SlotOf);
 
+    /// <summary>Takes the members of the configuration. Any other address is checked after each start, not only when it is new.</summary>
+    public void Configure(IReadOnlyList<EnsembleMember> members)
+    {
+        foreach (var member in members)
+            if (member.Id != _services.Self.Id && PeerAddress.TryParse(member.PeerAddress, out var address))
+                SlotOf(member.Id).Addresses = [address];
+        _members = members;
+    }
+
     /// <summary>Begins to connect.</summary>
-    /// <param name="members">The members, unless a newer list is known already.</param>
-    public void Start(IReadOnlyList<EnsembleMember> members)
+    public void Start()
     {
         lock (_gate)
         {
             _started = true;
-            // So an address that differs from the configured one is checked after each start, and not only when it is new.
-            foreach (var member in members)
-                if (member.Id != _services.Self.Id && PeerAddress.TryParse(member.PeerAddress, out var address))
-                    SlotOf(member.Id).Addresses = [address];
-            UpdateMembers(_members ?? members);
+            UpdateMembers(_members);
         }
     }
 
@@ -101,16 +97,27 @@ internal sealed class PeerLinks : IDisposable
                 if (addresses[new((byte)id)].OfType<PeerAddress>().Distinct().ToArray() is { Length: > 0 } known)
                 {
                     var slot = SlotOf(new((byte)id));
-                    var added = slot is { LinkedAddress: null, Addresses: [] } ? [] : known.Except(slot.Addresses).ToArray();
-                    slot.Addresses = known;
+                    var added = known.Except(slot.Addresses).ToArray();
+                    (slot.Addresses, slot.Checks) = (known, slot.Checks.Where(it => known.Contains(it.Key)).ToDictionary());
                     foreach (var address in added)
-                        _ = Task.Run(new NewAddressCheck(slot, address, _services).Run);
+                        slot.Checks[address] = Task.Run(new NewAddressCheck(slot, address, _services).Run);
                     if (_dialers[id] is null)
                         Dial(new((byte)id));
                 }
                 else
                     Forget(id);
         }
+    }
+
+    /// <summary>Returns the addresses of the configuration, and those of reconfigs at which their member has answered.</summary>
+    /// <returns>Texts of <see cref="HostStatus.Contact"/>.</returns>
+    public string[] TrustedContacts()
+    {
+        lock (_gate)
+            return [.. from slot in _slots.OfType<PeerSlot>()
+                       from address in slot.Addresses
+                       where slot.Checks.GetValueOrDefault(address)?.IsCompleted != false
+                       select HostStatus.Contact(slot.Id, address)];
     }
 
     public bool IsLinked(ServerId id) => SlotOf(id).LinkedAddress is not null;

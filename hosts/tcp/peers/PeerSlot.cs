@@ -38,8 +38,8 @@ internal sealed class PeerSlot(ServerId id)
     /// <summary>Why the last attempt to connect failed; null if there was a link since.</summary>
     public LinkFailure? Failure { get; set; }
 
-    /// <summary>The address from a reconfig at which the linked member does not answer; null if there is none.</summary>
-    public PeerAddress? WrongAddress { get; set; }
+    /// <summary>The checks of the addresses from reconfigs. One ends when the member has answered there, or has lost the address.</summary>
+    public Dictionary<PeerAddress, Task> Checks { get; set; } = [];
 
     /// <summary>Completes when there is no link.</summary>
     public Task LinkEnded => _link?.Ended ?? Task.CompletedTask;

@@ -1,9 +1,15 @@
+using System.Net;
+using System.Net.Sockets;
+using Quorate.Hosts.Tcp;
+
 namespace Quorate.Tests.Mistakes;
 
 /// <summary>Mistakes with quorate members. The advice leads to a healthy ensemble.</summary>
 [Slow]
 public sealed class CommandMistakeTests : IAsyncLifetime
 {
+    private const string NotReached = "Member 3 has not been reached at its new address";
+
     private readonly LiteralOperator _operator = new();
 
     public async ValueTask InitializeAsync() => await _operator.SetUp();
@@ -58,7 +64,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     [Fact]
     public async Task A_server_that_stands_still_is_added()
     {
-        using var silent = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
         await IsNotAdded(at: 1, $"server.4={silent.LocalEndpoint}:2;3", "it does not answer");
     }
@@ -83,9 +89,43 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         var line = $"server.3=192.0.2.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[at], "members", "add", line, "--wait", "0")).Errors
             .Contains("cannot be reached there", StringComparison.Ordinal));
-        await _operator.Reads(at: 3, "Member 3 cannot be reached at its new address");
+        Assert.NotEmpty((await _operator[at].Status()).Problems);
+        await _operator.Reads(at: 3, NotReached);
         Assert.Equal(0, (await LiteralOperator.Run(_operator[at], "members", "add", _operator[3].Line, "--wait", "120")).Code);
         await _operator.Recovers(at: 1);
+    }
+
+    /// <summary>Like localhost, or the address of a Docker bridge. Here a relay refuses the callers that are not the member itself.</summary>
+    [Fact]
+    public async Task A_member_gives_itself_an_address_that_only_its_own_machine_reaches()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var relay = new TcpListener(IPAddress.Loopback, 0);
+        relay.Start();
+        _ = Task.Run(Relay, cancel);
+        var line = $"server.3={relay.LocalEndpoint}:2;127.0.0.1:{_operator[3].ClientPort}";
+        await _operator.Until(async () => (await _operator.Refused(at: 3, "members", "add", line, "--wait", "0"))
+            .Contains($"{NotReached} {relay.LocalEndpoint}:2 by member 1, 2", StringComparison.Ordinal));
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[3], "members", "add", _operator[3].Line, "--wait", "120")).Code);
+        await _operator.Recovers(at: 1);
+
+        async Task Relay()
+        {
+            while (true)
+                _ = Pass(await relay.AcceptTcpClientAsync(cancel));
+        }
+
+        async Task Pass(TcpClient accepted)
+        {
+            using TcpClient caller = accepted, member = new();
+            var hello = new byte[HandshakeRecord.Length];
+            await caller.GetStream().ReadExactlyAsync(hello, cancel);
+            if (new HandshakeRecord(hello).From.Value != 3)
+                return;
+            await member.ConnectAsync(IPEndPoint.Parse(_operator[3].Address[.._operator[3].Address.LastIndexOf(':')]), cancel);
+            await member.GetStream().WriteAsync(hello, cancel);
+            await member.GetStream().CopyToAsync(caller.GetStream(), cancel);
+        }
     }
 
     [Fact]
@@ -132,7 +172,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator[3].Stop();
         await _operator.Reads(at: 1, "Member 3 is not connected");
         await _operator[3].Start();
-        await _operator.Reads(at: 1, "Member 3 cannot be reached at its new address");
+        await _operator.Reads(at: 1, NotReached);
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[3].Line, "--wait", "120")).Code);
         await _operator.Recovers(at: 1);
     }
@@ -146,10 +186,8 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator[1].Start();
         await _operator[2].Start();
         await _operator.Until(async () => await _operator[1].Status() is var status
-            && status.Members.Count(static member => member.Host?.Problems?.Any(IsReport) == true) == 2
-            && status.Problems.Count(IsReport) == 1);
-
-        static bool IsReport(string problem) => problem.Contains("Member 3 cannot be reached at its new address", StringComparison.Ordinal);
+            && status.Members is [_, _, { NotReachedBy: [1, 2] }]
+            && status.Problems.Count(static problem => problem.Contains(NotReached, StringComparison.Ordinal)) == 1);
     }
 
     [Fact]
@@ -228,11 +266,14 @@ public sealed class CommandMistakeTests : IAsyncLifetime
             .Contains("Server 0 is not a member", StringComparison.Ordinal));
 
     [Fact]
-    public async Task A_working_member_is_removed_while_another_is_down()
+    public async Task A_working_member_is_removed_or_demoted_while_another_is_down()
     {
         await _operator[3].Stop();
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
-        Assert.Contains("quorate status", await _operator.Refused(at: 1, "members", "remove", "2"), StringComparison.Ordinal);
+        foreach (var change in (string[][])[["remove", "2"], ["add", $"server.2={_operator[2].Address}:observer;{_operator[2].ClientPort}"]])
+            Assert.Contains(
+                "too few of the remaining voters work. First correct what quorate status reports",
+                await _operator.Refused(at: 1, ["members", .. change, "--wait", "0"]), StringComparison.Ordinal);
         await _operator.Recovers(at: 1, "start");
     }
 

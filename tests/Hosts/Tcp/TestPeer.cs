@@ -61,7 +61,8 @@ internal sealed class TestPeer : IDisposable
     public void StartAt(params (byte Id, int Port)[] others)
     {
         _ = _listener.Run();
-        _links.Start([.. others.Select(other => new EnsembleMember(new(other.Id), $"localhost:{other.Port}:1"))]);
+        _links.Configure([.. others.Select(other => new EnsembleMember(new(other.Id), $"localhost:{other.Port}:1"))]);
+        _links.Start();
     }
 
     public void Send(TestPeer to, params byte[][] frames)
