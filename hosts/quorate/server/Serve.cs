@@ -127,6 +127,8 @@ internal static class Serve
                 var next = Configure(file, given, ignoresJvm);
                 // Reading a JAAS file would replace the Kerberos keys of this process.
                 DryRun.ReadSecurityFiles(next with { Sasl = null });
+                if (next.Sasl is { } sasl)
+                    SaslAccounts.Check(sasl);
                 check(next);
                 return null;
             }

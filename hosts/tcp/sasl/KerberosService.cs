@@ -36,15 +36,16 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
             : client;
 
     /// <summary>Makes the Kerberos library use the present keys of the service. It has one key file for the whole process.</summary>
+    /// <param name="isDryRun">Whether the file is only checked.</param>
     /// <exception cref="FormatException">The file cannot be used, or the library is missing.</exception>
-    public void UseKeyTab()
+    public void UseKeyTab(bool isDryRun = false)
     {
         try
         {
             var keys = KeysOfService(ConfigValue.ReadBytes(_keyTab));
             lock (Gate)
             {
-                if (keys.AsSpan().SequenceEqual(_registered))
+                if (isDryRun || keys.AsSpan().SequenceEqual(_registered))
                     return;
                 if (_registered.Length == 0 && Environment.GetEnvironmentVariable("KRB5RCACHEDIR") is null)
                     _ = SetVariable("KRB5RCACHENAME", "file2:" + InMemory([]), overwrites: 0);

@@ -12,7 +12,11 @@ internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Password
     public static Reloadable<SaslAccounts> Read(SaslOptions options) =>
         new($"java.security.auth.login.config={options.JaasFile}", [options.JaasFile], isWatched: true, () => Parse(options));
 
-    private static SaslAccounts Parse(SaslOptions options)
+    /// <summary>Checks the file and its key file. The Kerberos keys of this process stay as they are.</summary>
+    /// <exception cref="StartRefusedException">The file cannot be used. The message has no passwords.</exception>
+    public static void Check(SaslOptions options) => Parse(options, isDryRun: true);
+
+    private static SaslAccounts Parse(SaslOptions options, bool isDryRun = false)
     {
         try
         {
@@ -27,7 +31,7 @@ internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Password
                 if (module.EndsWith(".Krb5LoginModule", StringComparison.Ordinal))   // ZooKeeper is the service of the first one
                     kerberos ??= new(moduleOptions.GetValueOrDefault(keyTab), moduleOptions.GetValueOrDefault("principal"), options);
             }
-            kerberos?.UseKeyTab();
+            kerberos?.UseKeyTab(isDryRun);
             return passwords.Count > 0 || kerberos is not null ? new(passwords, kerberos) : throw new FormatException(
                 $"the section {options.Section} has neither a user, as in user_bob=\"password\", nor a Krb5LoginModule");
         }
