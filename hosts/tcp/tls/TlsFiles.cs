@@ -13,6 +13,8 @@ namespace Quorate.Hosts.Tcp;
 /// </summary>
 internal static partial class TlsFiles
 {
+    private const int LineEndBytesMax = 8;
+
     /// <summary>Reads the server's own certificate with its key, and the intermediate certificates.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used. The message names it and says what to do.</exception>
     public static (X509Certificate2 Own, X509Certificate2Collection Others) Identity(
@@ -58,13 +60,13 @@ internal static partial class TlsFiles
         var blocks = PemBlock().Matches(text)
             .Select(static it => (Label: it.Groups[1].Value.ToUpperInvariant(), Body: it.Groups[2].Value)).ToArray();
         X509Certificate2Collection all = [.. blocks.Where(static block => block.Label.EndsWith("CERTIFICATE", StringComparison.Ordinal))
-            .Select(static block => X509CertificateLoader.LoadCertificate(Convert.FromBase64String(block.Body)))];
+            .Select(static block => X509CertificateLoader.LoadCertificate(FromBase64(block.Body)))];
         var (label, body) = blocks.FirstOrDefault(static block => block.Label.EndsWith("PRIVATE KEY", StringComparison.Ordinal));
         if (!wantsKey || label is null || all.Count == 0)
             return all;
         if (body.Contains("DEK-Info", StringComparison.Ordinal))
             throw new FormatException("the private key has OpenSSL's legacy encryption. Convert it: openssl pkcs8 -topk8 -in FILE");
-        var secret = Convert.FromBase64String(body);
+        var secret = FromBase64(body);
         if (secret is not [0x30, ..] || !AsnDecoder.TryReadEncodedValue(secret, AsnEncodingRules.BER, out _, out _, out _, out _))
             throw new FormatException(FaultOfKeyType(all[0]) ?? "the private key is damaged, or is not PKCS#8, PKCS#1 or SEC 1");
 
@@ -78,6 +80,10 @@ internal static partial class TlsFiles
             throw new FormatException(fault);
         return WithKey(all, PemEncoding.WriteString(label, secret), isEncrypted ? password : null, key);
     }
+
+    /// <summary>Decodes as Java does, which needs no padding.</summary>
+    private static byte[] FromBase64(string text) =>
+        Convert.FromBase64String(text + new string('=', -text.Count(static it => !char.IsWhiteSpace(it)) & 3));
 
     /// <summary>Gives a key in PEM to the certificate that it belongs to.</summary>
     private static X509Certificate2Collection WithKey(X509Certificate2Collection all, string pem, string? password, string key)
@@ -123,6 +129,11 @@ internal static partial class TlsFiles
             return WithKey(
                 [.. store.GetCertificateChain(own).Select(static it => X509CertificateLoader.LoadCertificate(it.GetEncoded()))],
                 PemEncoding.WriteString("PRIVATE KEY", secret.GetEncoded()), null, key);
+        }
+        catch (IOException) when (bytes.AsSpan().TrimEnd("\r\n"u8).Length is var end && bytes.Length - end is > 0 and <= LineEndBytesMax)
+        {
+            // Java ignores a line end that a tool has appended. The checksum itself can end in such bytes, so they go one by one.
+            return Jks(bytes[..^1], password, key, wantsKey);
         }
         catch (Exception e) when (e is IOException or OutOfMemoryException or ArgumentException)   // the reader believes any length
         {

@@ -36,6 +36,8 @@ public sealed class KeyFileTests : IDisposable
         Assert.Single(TlsFiles.Trusted(store, null, Key));
         foreach (var wrong in (string?[])["wrong", null])
             Assert.Contains("password is wrong for this JKS file", Refusal(store, wrong), StringComparison.Ordinal);
+        await File.AppendAllTextAsync(store, "\r\n", cancel);
+        Assert.True(TlsFiles.Identity(store, Password, Key).Own.HasPrivateKey);
     }
 
     [Fact]
@@ -61,6 +63,7 @@ public sealed class KeyFileTests : IDisposable
         string[] texts =
         [
             root + own, $"\uFEFFBag Attributes\r\n{own.ReplaceLineEndings("\r\n")}{root}",
+            (own + root).Replace("=", "", StringComparison.Ordinal),
             (own + root).Replace(" CERTIFICATE", " X509 CERTIFICATE", StringComparison.Ordinal),
             (own + root).Replace("-BEGIN ", "-begin ", StringComparison.Ordinal).Replace("-END ", "-End ", StringComparison.Ordinal)
                 .Replace(" CERTIFICATE", " Certificate", StringComparison.Ordinal).Replace(" KEY", " key", StringComparison.Ordinal),
