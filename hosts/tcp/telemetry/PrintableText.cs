@@ -8,9 +8,10 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Text for terminals and logs. Clients and files choose parts of it, and must not control a terminal or forge a line.</summary>
 internal static class PrintableText
 {
-    /// <summary>The control characters, the separators of lines, and the characters that change the direction of writing.</summary>
-    private static readonly SearchValues<char> Controls = SearchValues.Create(
-        [.. Range(0, 0x1F), .. Range(0x7F, 0x9F), '\u061C', .. Range(0x200E, 0x200F), .. Range(0x2028, 0x202E), .. Range(0x2066, 0x2069)]);
+    /// <summary>Control characters, separators of lines, spaces without a width, and changes of the direction of writing.</summary>
+    private static readonly SearchValues<char> Controls = SearchValues.Create([
+        .. Range(0, 0x1F), .. Range(0x7F, 0x9F), '\u061C', '\u200B', .. Range(0x200E, 0x200F), .. Range(0x2028, 0x202E),
+        .. Range(0x2060, 0x2069), '\uFEFF']);
 
     /// <summary>Replaces control characters by their escape sequences in JSON, such as \u001b.</summary>
     /// <param name="text">The text.</param>
