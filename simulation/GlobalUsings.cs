@@ -1,2 +1,5 @@
+global using System.Globalization;
+global using System.Text;
 global using Quorate.Kernel;
+global using Quorate.Simulation.Histories;
 global using Quorate.Simulation.Times;

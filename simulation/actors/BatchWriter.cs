@@ -1,5 +1,3 @@
-using Quorate.Simulation.Histories;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>A client that sends three writes at short intervals and waits for all. No later write reveals the loss of the last.</summary>

@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using Quorate.Kernel.Clients;
 using Quorate.Kernel.Discovery;
 using Quorate.Kernel.Wire;

@@ -1,4 +1,3 @@
-using System.Text;
 using Quorate.Kernel.Clients;
 using Quorate.Kernel.Wire;
 using Fate = Quorate.Kernel.Clients.RequestOutcome;

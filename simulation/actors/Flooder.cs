@@ -1,5 +1,3 @@
-using Quorate.Simulation.Histories;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>A client that keeps as many small writes outstanding during the storm as a server accepts from a connection.</summary>

@@ -1,4 +1,3 @@
-using System.Text;
 using Quorate.Kernel.Recipes;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Resources;

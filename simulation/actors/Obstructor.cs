@@ -1,6 +1,5 @@
 using Quorate.Kernel.Clients;
 using Quorate.Simulation.Checking;
-using Quorate.Simulation.Histories;
 using static Quorate.Simulation.Actors.RequestGenerator;
 using Request = Quorate.Simulation.Histories.Request;
 

@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Simulation.Actors;

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using Quorate.Kernel.Ground;
 using Quorate.Kernel.Wire;
-using Quorate.Simulation.Histories;
 using Quorate.Simulation.Net;
 using static Quorate.Simulation.Actors.RequestGenerator;
 

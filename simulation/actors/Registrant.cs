@@ -1,9 +1,7 @@
-using System.Text;
 using Quorate.Kernel.Clients;
 using Quorate.Kernel.Recipes;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Checking;
-using Quorate.Simulation.Histories;
 using Fate = Quorate.Kernel.Clients.RequestOutcome;
 using Request = Quorate.Simulation.Histories.Request;
 

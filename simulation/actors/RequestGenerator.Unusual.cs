@@ -1,7 +1,5 @@
-using System.Text;
 using Quorate.Kernel.Ground;
 using Quorate.Simulation.Checking;
-using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Actors;
 

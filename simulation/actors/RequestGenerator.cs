@@ -1,7 +1,5 @@
-using System.Text;
 using Quorate.Kernel.Ground;
 using Quorate.Kernel.Wire;
-using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Actors;
 

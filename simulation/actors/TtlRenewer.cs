@@ -1,5 +1,3 @@
-using Quorate.Simulation.Histories;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>A client that renews a TTL znode just too late, so that its writes race with the leader's deletion.</summary>

@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Shrinking;

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Quorate.Simulation.Resources;
 using Quorate.Simulation.Timelines;
 

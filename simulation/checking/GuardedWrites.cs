@@ -1,4 +1,3 @@
-using Quorate.Simulation.Histories;
 using Quorate.Simulation.Resources;
 
 namespace Quorate.Simulation.Checking;

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using Quorate.Kernel.Machines;
-using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Checking;
 

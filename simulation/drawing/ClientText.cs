@@ -1,5 +1,4 @@
 using Quorate.Kernel.Wire;
-using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Drawing;
 

@@ -1,11 +1,8 @@
 using System.Buffers.Binary;
-using System.Globalization;
-using System.Text;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Machines;
 using Quorate.Kernel.Members;
-using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Drawing;
 

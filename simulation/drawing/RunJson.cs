@@ -1,6 +1,4 @@
-using System.Globalization;
 using System.Text.Json;
-using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Drawing;
 

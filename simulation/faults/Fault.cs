@@ -1,4 +1,3 @@
-using System.Globalization;
 using Quorate.Kernel.Consensus;
 using Quorate.Simulation.Disks;
 

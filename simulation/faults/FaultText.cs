@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using Quorate.Kernel.Consensus;
 using Quorate.Simulation.Disks;
 

@@ -1,6 +1,4 @@
-using System.Globalization;
 using Quorate.Kernel.Wire;
-using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Actors;
 

@@ -1,6 +1,5 @@
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Wire;
-using Quorate.Simulation.Histories;
 using Request = Quorate.Simulation.Histories.Request;
 
 namespace Quorate.Simulation.Incidents;

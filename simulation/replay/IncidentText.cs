@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Simulation.Incidents;
 
 /// <summary>Times and durations in the text of an incident. Times are microseconds since 1970.</summary>

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Quorate.Kernel.Machines;
 using Quorate.Kernel.Wire;
 using Quorate.Simulation.Drawing;

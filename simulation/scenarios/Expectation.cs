@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Simulation;
 
 /// <summary>Events that are counted in a run, beside faults and answered requests.</summary>

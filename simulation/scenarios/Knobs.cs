@@ -1,4 +1,3 @@
-using System.Globalization;
 using Quorate.Simulation.Disks;
 using Quorate.Simulation.Net;
 

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Simulation;
 
 /// <summary>Prints and parses numbers and time spans in scenarios: 12.5s, 200us, 500ppm, x20, c3.</summary>

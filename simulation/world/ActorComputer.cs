@@ -1,6 +1,5 @@
 using Quorate.Kernel.Ground;
 using Quorate.Simulation.Actors;
-using Quorate.Simulation.Histories;
 using Quorate.Simulation.Net;
 
 namespace Quorate.Simulation;

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Text;
 using Quorate.Kernel.Importing;
 using Quorate.Kernel.Machines;
 using Quorate.Simulation.Checking;

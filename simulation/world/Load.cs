@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Simulation;
 
 /// <summary>What all members together have done. The counts follow from the scenario, and do not depend on the machine.</summary>

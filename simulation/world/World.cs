@@ -1,7 +1,6 @@
 using Quorate.Simulation.Actors;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
-using Quorate.Simulation.Histories;
 using Quorate.Simulation.Net;
 
 namespace Quorate.Simulation;

@@ -1,6 +1,3 @@
-using System.Globalization;
-using System.Text;
-
 namespace Quorate.Simulation.Resources;
 
 /// <summary>A write to the znode beside a queue, guarded by the lock of its holder.</summary>

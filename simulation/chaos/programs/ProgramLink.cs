@@ -1,4 +1,3 @@
-using Quorate.Simulation.Histories;
 using Quorate.Simulation.Net;
 
 namespace Quorate.Simulation.Programs;

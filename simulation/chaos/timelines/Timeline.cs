@@ -1,4 +1,3 @@
-using System.Globalization;
 using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Programs;
 

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Quorate.Simulation.Histories;
 
 /// <summary>An entry of an access control list.</summary>

@@ -1,6 +1,5 @@
 using Quorate.Kernel.Machines;
 using Quorate.Kernel.Wire;
-using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Checking;
 

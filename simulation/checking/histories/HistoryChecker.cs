@@ -1,5 +1,3 @@
-using Quorate.Simulation.Histories;
-
 namespace Quorate.Simulation.Checking;
 
 /// <summary>

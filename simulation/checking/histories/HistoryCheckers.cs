@@ -1,5 +1,3 @@
-using Quorate.Simulation.Histories;
-
 namespace Quorate.Simulation.Checking;
 
 /// <summary>The facts about the ensemble that the checkers of histories need.</summary>

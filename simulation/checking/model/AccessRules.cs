@@ -1,10 +1,7 @@
-using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
-using System.Text;
 using System.Text.RegularExpressions;
 using Quorate.Kernel.Machines;
-using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Checking;
 

@@ -1,5 +1,3 @@
-using System.Text;
-using Quorate.Simulation.Histories;
 using Quorate.Simulation.Net;
 
 namespace Quorate.Simulation.Checking;

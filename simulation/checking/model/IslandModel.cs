@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Runtime.InteropServices;
 using Quorate.Kernel.Ground;
-using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Checking;
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Checking;
 

@@ -1,5 +1,3 @@
-using Quorate.Simulation.Histories;
-
 namespace Quorate.Simulation.Checking;
 
 /// <summary>Reads at any zxid. The checks have the same order as in ZooKeeper (kernel/docs/semantics.md#order-of-checks).</summary>

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Quorate.Kernel.Machines;
-using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Checking;
 

@@ -5,7 +5,6 @@ using Quorate.Kernel.Wire;
 using Quorate.Simulation.Actors;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
-using Quorate.Simulation.Histories;
 
 namespace Quorate.Simulation.Live;
 

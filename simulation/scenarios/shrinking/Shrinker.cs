@@ -1,4 +1,3 @@
-using System.Globalization;
 using Quorate.Simulation.Checking;
 
 namespace Quorate.Simulation.Shrinking;
