@@ -13,10 +13,12 @@ internal static class Export
 
     public static Command Command()
     {
-        var source = new Argument<string>("SOURCE")
+        var source = new Argument<string?>("SOURCE")
         {
             Description = "The data folder of a member on this machine, stopped or running; or a backup made by quorate snapshot.",
+            Arity = ArgumentArity.ZeroOrOne,
         };
+        var dir = MemberFolder.Option();
         var to = ValueOption.To("DIR", "The dataDir to create for ZooKeeper. It must be empty, except for a myid.");
         var logs = ValueOption.Journal();
         var wait = RunningMember.Wait();
@@ -34,20 +36,20 @@ internal static class Export
             clients may act on their locks for a session timeout, so the command waits for the longest one, and at least 4 s.
 
             Exit code 0: done. 1: refused, nothing was written. 2: the folder could not be written.
-            """) { source, to, logs, stopWrites, wait, noWait };
+            """) { source, dir, to, logs, stopWrites, wait, noWait };
         command.SetAction((parsed, cancel) => Run(
-            Path.GetFullPath(parsed.GetRequiredValue(source)), parsed.GetValue(logs), parsed.GetRequiredValue(to),
+            MemberFolder.Either(parsed.GetValue(dir), parsed.GetValue(source)), parsed.GetValue(logs), parsed.GetRequiredValue(to),
             TimeSpan.FromSeconds(parsed.GetValue(wait)), parsed.GetValue(noWait), parsed.GetValue(stopWrites), cancel));
         return command;
     }
 
     private static async Task<int> Run(
-        string source, string? logs, string to, TimeSpan waitMax, bool noWait, bool stopWrites, CancellationToken cancel)
+        string? place, string? logs, string to, TimeSpan waitMax, bool noWait, bool stopWrites, CancellationToken cancel)
     {
         try
         {
-            if (MemberFolder.IsConfig(source) && MemberFolder.Find(source) is var (data, journal))
-                (source, logs) = (Path.GetFullPath(data), logs ?? journal);
+            var (source, journal) = MemberFolder.FindData(place);
+            (source, logs) = (Path.GetFullPath(source), logs ?? journal);
             var target = new ZooKeeperDataDir(to);
             var isRunning = ReadOnlyFiles.FolderExists(source) && DataFolder.HolderOf(source) is not null;
             var isStopped = Directory.Exists(source) && !isRunning;

@@ -10,7 +10,8 @@ internal static class Inspect
 
     public static Command Command()
     {
-        var folder = new Argument<string>("DIR") { Description = "The data folder, its zoo.cfg, or a backup file." };
+        var folder = new Argument<string?>("DIR") { Description = "The same as --dir, or a backup file.", Arity = ArgumentArity.ZeroOrOne };
+        var dir = MemberFolder.Option();
         var logs = ValueOption.Journal();
         var json = new Option<bool>("--json") { Description = "Print JSON." };
         var tree = new Option<bool>("--tree") { Description = "Print every znode with its Stat." };
@@ -21,11 +22,10 @@ internal static class Inspect
             whether the file is intact.
 
             Exit code 0: intact. 1: refused, because the folder holds no data or a server uses it. 3: damaged.
-            """) { folder, logs, json, tree, records };
+            """) { folder, dir, logs, json, tree, records };
         command.SetAction(parsed =>
         {
-            var place = Path.GetFullPath(parsed.GetRequiredValue(folder));
-            var (path, journal) = MemberFolder.IsConfig(place) ? MemberFolder.Find(place) : (place, null);
+            var (path, journal) = MemberFolder.FindData(MemberFolder.Either(parsed.GetValue(dir), parsed.GetValue(folder)));
             if (File.Exists(path = Path.GetFullPath(path)))
                 return parsed.GetValue(json) || parsed.GetValue(tree) || parsed.GetValue(records)
                     ? throw new StartRefusedException($"{path} is a file, and --json, --tree and --records need a data folder. "

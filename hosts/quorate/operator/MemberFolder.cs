@@ -52,6 +52,10 @@ internal static class MemberFolder
                 $"{config} belongs to another user than its dataDir, {data}. If you mean that folder, name it instead.");
     }
 
+    /// <summary>As <see cref="Find"/>, but another file is a backup, and a folder may be a copy whose zoo.cfg names the original.</summary>
+    public static (string Path, string? DataLogDir) FindData(string? place) =>
+        place is null or "" || IsConfig(place) ? Find(place) : (place, null);
+
     /// <summary>Whether a path is a configuration, for commands that also take a backup file.</summary>
     public static bool IsConfig(string path) => Path.GetExtension(path) is ".cfg" or ".properties" && File.Exists(path);
 

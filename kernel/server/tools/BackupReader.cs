@@ -85,7 +85,7 @@ internal sealed class BackupReader
                 RefuseNewer(SealedBlock.VersionOf(bytes));
                 break;
             default:
-                Say("the file is not a backup, or its beginning is damaged. If it is compressed, unpack it. Otherwise use another backup.");
+                Say("the file is not a backup, or is cut off or damaged. If it is compressed, unpack it. Otherwise use another backup.");
                 break;
         }
     }

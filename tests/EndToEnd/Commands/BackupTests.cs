@@ -157,6 +157,9 @@ public sealed class BackupTests
             "already holds the data of a Quorate server", await Command(1, "restore", folder["backup"], "--to", server.Data),
             StringComparison.Ordinal);
 
+        await Command(0, "inspect", "--dir", server.Config);
+        await Command(0, "export", "--dir", server.Data, "--to", folder["exported"], "--no-wait");
+
         bytes[5000] ^= 1;
         await File.WriteAllBytesAsync(folder["damaged"], bytes, cancel);
         Assert.Contains($"{folder["damaged"]}, offset ", await Command(1, "restore", folder["damaged"], "--to", folder["new"]),
