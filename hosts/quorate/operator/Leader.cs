@@ -37,6 +37,8 @@ internal static class Leader
                     return await OperatorCommand.Refuse(
                         (to == Anyone ? "No other member can lead." : $"Member {to} cannot lead.")
                         + " A leader must be a voter, and answer. See: quorate status");
+                if (status.Members.FirstOrDefault(one => one.Id == to) is { NotConnectedTo: [_, ..] } cut)
+                    return await OperatorCommand.Refuse($"The leadership stays. {Diagnosis.ProblemOf(cut, status)}");
                 var nextRequest = TimeSpan.Zero;
                 for (var waited = TimeSpan.Zero; waited < Timeout; waited += LookEvery)
                 {

@@ -141,6 +141,10 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator.Until(async () => await _operator[1].Status() is { Members: [_, _, { NotConnectedTo: [2] }] });
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", _operator[3].Line, "--wait", "0"))
             .Contains("The member list has the line of server 3 now.", StringComparison.Ordinal));
+        // As the leader, member 2 or 3 would leave the other one without service.
+        await _operator.Until(async () => (await _operator[1].Status()).Leader is { } leader
+            && (await LiteralOperator.Run(_operator[1], "leader", "move", leader == 3 ? "2" : "3")).Errors
+                .Contains("The leadership stays.", StringComparison.Ordinal));
     }
 
     [Fact]
