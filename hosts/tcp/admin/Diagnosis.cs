@@ -94,9 +94,11 @@ internal static class Diagnosis
         if ((next.DataDir, next.DataLogDir) != (now.DataDir, now.DataLogDir)
             && JournalLocation.FindMissing(next.DataDir, next.DataLogDir ?? next.DataDir) is { } missing)
             throw new StartRefusedException($"{missing} Undo the change. To move files, stop the server before you change the key.");
+        var (held, wanted) = (MemberListPorts.All(now, list), MemberListPorts.All(next, list));
+        ListenAddress.RefuseShared(wanted);
         // Of a port that this server holds, only the host can be tried.
-        foreach (var address in AddressesOf(next).Where(it => !AddressesOf(now).Any(it.IsSameAs)))
-            (AddressesOf(now).Any(it => it.Port == address.Port) ? address with { Port = 0 } : address).Bind(backlog: 1).Dispose();
+        foreach (var address in wanted.Where(it => !held.Any(it.IsSameAs)))
+            (held.Any(it => it.Port == address.Port) ? address with { Port = 0 } : address).Bind(backlog: 1).Dispose();
         if (links is null || now.Peers is not { } before || next.Peers is not { } after)
             return;
         var had = links.Files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(before.Secret);
@@ -112,12 +114,6 @@ internal static class Diagnosis
             && PeerAddress.TryParse(next.Settings.Ensemble.FirstOrDefault(it => it.Id == next.Settings.Id)?.PeerAddress ?? "", out var own)
             && new PeerTls(tls, after.VerifyHostNames) { OwnHost = own.Host }.Problem is { } problem)
             throw new StartRefusedException(problem);
-
-        IEnumerable<ListenAddress> AddressesOf(ServerOptions it) => new[]
-        {
-            MemberListPorts.Clients(it, list), it.SecureClients, it.Peers is null ? null : MemberListPorts.Peers(it, list),
-            it.Http?.Admin, it.Http?.Metrics,
-        }.OfType<ListenAddress>();
 
         static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
     }

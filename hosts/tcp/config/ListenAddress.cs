@@ -32,6 +32,16 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     internal bool IsSameAs(ListenAddress? other) =>
         other is not null && Port == other.Port && string.Equals(Host, other.Host, StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>Refuses addresses of which two need the same port. The system would say that another process has it.</summary>
+    internal static void RefuseShared(ListenAddress[] all)
+    {
+        foreach (var (index, one) in all.Index())
+            if (one.Port != 0 && Array.Find(all[..index], it => it.Port == one.Port
+                && (it.IsSameAs(one) || ServerLine.IsAny(it.Host ?? "::") || ServerLine.IsAny(one.Host ?? "::"))) is { } first)
+                throw new StartRefusedException($"Port {one.Port} is set twice: for {first.Name} and for {one.Name}. "
+                    + $"Choose another port: {one.AnotherPort}.");
+    }
+
     /// <summary>Returns host:port, with * for all addresses.</summary>
     public override string ToString() => new PeerAddress(Host ?? "*", Port).ToString();
 
@@ -81,13 +91,15 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         }
     }
 
+    private string Name => Line is null ? Key : $"the {Key} of {Line}";
+
     /// <summary>A wrong myid selects the line of another member, which must not be changed.</summary>
     private string OtherId => Line is null || IsListed ? ""
         : $" If {Line} is the line of another server, correct myid and restart this one. Otherwise:";
 
     private string AnotherPort => Line is null
         ? $"--{Key} PORT, or {Key}=PORT in the configuration"
-        : IsListed ? $"the {Key} of {Line}, with quorate members add" : $"the {Key} of {Line}, in the configuration of every member";
+        : IsListed ? $"{Name}, with quorate members add" : $"{Name}, in the configuration of every member";
 
     private string AnotherHost => Line is null
         ? $"Set {HostKey} to an address of this machine, or remove it to listen on all"

@@ -22,6 +22,11 @@ internal static class MemberListPorts
                 : configured.Restriction, address.Port, own)
             : options.Clients;
 
+    /// <summary>Returns all addresses on which a server listens.</summary>
+    public static ListenAddress[] All(ServerOptions options, MemberList? list) => [.. ((ListenAddress?[])[
+        options.Peers is null ? null : Peers(options, list), Clients(options, list), options.SecureClients,
+        options.Http?.Admin, options.Http?.Metrics]).OfType<ListenAddress>()];
+
     /// <summary>Whether <see cref="ServerListeners.BoundClients"/> is the client address of a server line.</summary>
     public static bool IsBoundAt(string bound, string listed) =>
         !PeerAddress.TryParse(listed, out var address) || IsSame(bound, address.ToString())

@@ -45,6 +45,9 @@ internal sealed class ServerListeners(
     {
         // A name server may be slow, and the kernel thread takes the lock.
         var list = Volatile.Read(ref _list);
+        // Only a running member learns a corrected list, and after a takeover it is the only service.
+        if (options.BeforeServing is null)
+            ListenAddress.RefuseShared(Array.FindAll(MemberListPorts.All(options, list), static it => !it.IsListed));
         Bind(_clients, MemberListPorts.Clients(options, list));
         Bind(_secureClients, options.SecureClients);
         // Last, because a running ZooKeeper has its peer port only while it leads.

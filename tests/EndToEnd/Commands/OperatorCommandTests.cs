@@ -194,6 +194,7 @@ public sealed class OperatorCommandTests
                 "tickTime=soon", "quorate.digestFile=missing", $"clientPort={port}", $"admin.serverPort={port}",
                 "clientPortAddress=192.0.2.1", $"dataDir={server.Data}/other", $"dataLogDir={server.Data}/other",
                 $"java.security.auth.login.config={server.Config}",
+                $"admin.serverAddress=0.0.0.0\nadmin.serverPort={server.Port}",
             ])
         {
             await File.WriteAllTextAsync(server.Config, usable + line, cancel);

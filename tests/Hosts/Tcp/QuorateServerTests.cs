@@ -109,6 +109,16 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     [Fact]
+    public async Task A_port_that_is_set_twice_is_not_blamed_on_another_process()
+    {
+        _folder.Write("myid", "2");
+        var config = new ZooConfig().AddFile(_folder.Write(
+            "zoo.cfg", $"dataDir={_folder.Path}\nserver.1=127.0.0.1:1:2;2181\nserver.2=127.0.0.1:2182:2;2182\n"));
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(_folder.Path, Cancel, _ => config.Build()));
+        Assert.StartsWith("Port 2182 is set twice: for the peer port of server.2 and for ", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_peer_port_in_use_is_named_with_the_server_line_that_sets_it()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
