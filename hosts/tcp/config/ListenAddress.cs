@@ -102,7 +102,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         : IsListed ? $"{Name}, with quorate members add" : $"{Name}, in the configuration of every member";
 
     private string AnotherHost => Line is null
-        ? $"Set {HostKey} to an address of this machine, or remove it to listen on all"
+        ? $"Set {HostKey} to an address of this machine, or to 0.0.0.0 to listen on all"
         : IsListed ? $"Correct {Line} with quorate members add"
         : $"Correct {Line}; if only other machines use this address, set quorumListenOnAllIPs=true";
 

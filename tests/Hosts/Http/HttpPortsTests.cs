@@ -160,6 +160,13 @@ public sealed class HttpPortsTests : IDisposable
             refusal.Message);
     }
 
+    /// <summary>Without its key, an HTTP port is open for this machine alone.</summary>
+    [Fact]
+    public void The_advice_for_a_foreign_address_names_the_one_that_stands_for_all() => Assert.EndsWith(
+        "or to 0.0.0.0 to listen on all.",
+        Assert.Throws<StartRefusedException>(() => new ListenAddress("192.0.2.1", 0, "admin.serverPort").Bind(backlog: 1)).Message,
+        StringComparison.Ordinal);
+
     /// <summary>ZooKeeper's AdminServer is asked the same. Its fields must be there, with values of the same kind.</summary>
     /// <remarks>Zxids and session ids are the exception: ZooKeeper has numbers, which doubles cannot hold.</remarks>
     [Fact]
