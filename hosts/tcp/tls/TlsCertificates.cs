@@ -13,14 +13,14 @@ internal sealed class TlsCertificates
     /// <summary>Begins the <see cref="Authority"/> of a certificate that is in the trust store itself.</summary>
     public const string Pinned = "the certificate ";
 
-    private const string ServerUsage = "1.3.6.1.5.5.7.3.1", ClientUsage = "1.3.6.1.5.5.7.3.2";
+    private const string ServerUsage = "1.3.6.1.5.5.7.3.1", ClientUsage = "1.3.6.1.5.5.7.3.2", AnyUsage = "2.5.29.37.0";
     private const string Guide = "hosts/docs/operating/security.md, Replace certificates and secrets";
 
     private static readonly TimeSpan WarnBefore = TimeSpan.FromDays(30), RevocationPatience = TimeSpan.FromSeconds(2);
 
     private readonly X509Certificate2[] _chain;
     private readonly X509Certificate2 _firstToExpire;
-    private readonly bool _trustEndsFirst;
+    private readonly bool _trustEndsFirst, _isRefusedByClients;
 
     private TlsCertificates(TlsOptions options, string prefix)
     {
@@ -28,6 +28,9 @@ internal sealed class TlsCertificates
             TlsFiles.Identity(options.KeyStore, PasswordOf(options.KeyStorePassword, options.KeyStorePasswordFile), prefix + "keyStore");
         _chain = [own, .. others];
         TrustKey = prefix + "trustStore.location";
+        _isRefusedByClients = TrustKey != PeerTls.TrustStoreKey && ((own.Subject != own.Issuer && !MaySign(own)) || own.Extensions
+            .OfType<X509EnhancedKeyUsageExtension>()
+            .Any(static it => !it.EnhancedKeyUsages.OfType<Oid>().Any(static usage => usage.Value is ServerUsage or AnyUsage)));
         Own = SslStreamCertificateContext.Create(own, others, offline: true);
         // Downloads of .NET block the thread. Peers send their intermediate certificates, and Revocation asks the authorities.
         Policy = new() { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
@@ -125,11 +128,13 @@ internal sealed class TlsCertificates
     public string? FaultOfSuccessor(TlsCertificates next, string[] hosts) =>
         next.FaultAfter(this, isMember: true, hosts) ?? Describe(Verify(next._chain) & ~Verify(_chain));
 
-    /// <summary>Says what expires and what to do, if that is soon or has happened; otherwise null.</summary>
+    /// <summary>Says what to do if something expires soon or has expired, or if clients refuse the certificate; otherwise null.</summary>
     public string? DescribeExpiry(DateTimeOffset now)
     {
         var when = FormattableString.Invariant($"{(Expires <= now ? "has expired" : "expires")} on {Expires.UtcDateTime:yyyy-MM-dd}");
         return _chain[0].NotBefore > now ? "the certificate is not valid yet. Check the clock, or replace the file."
+            : _isRefusedByClients ? "the certificate lacks the key usage serverAuth or digitalSignature, so clients refuse it. "
+                + "Replace the file; the server reads it again."
             : Expires > now + WarnBefore ? null
             : _trustEndsFirst ? $"the last authority in {TrustKey}, {_firstToExpire.Subject}, {when}. After that date, no certificate "
                 + "is accepted. Add a new authority to that file, and issue new certificates with it."

@@ -81,6 +81,16 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Fact]
+    public void A_certificate_that_clients_refuse_is_reported_also_after_a_start_with_it()
+    {
+        _authority.Extensions.Add(new X509EnhancedKeyUsageExtension([new("1.3.6.1.5.5.7.3.2")], critical: false));
+        using var own = _authority.Issue("CN=own");
+        var certificates = TlsCertificates.Read(new() { KeyStore = _folder.Write("key", Certificates.Pem(own)) }, "ssl.");
+        using var files = new FileReloader([certificates], _log);
+        Assert.Contains(files.Warnings(), static it => it.Contains("so clients refuse it", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void A_secret_that_cannot_be_read_names_the_user_who_must_read_it() => Assert.Contains(
         $"the user {Environment.UserName} may read", Assert.Throws<StartRefusedException>(() => PeerSecrets.Read(_folder.Path)).Message,
         StringComparison.Ordinal);
