@@ -12,6 +12,7 @@ internal sealed class OperatorQueries(
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(5);
 
     private readonly Lock _gate = new();
@@ -27,7 +28,8 @@ internal sealed class OperatorQueries(
 
     /// <summary>Returns why no server with an id can be reached at a peer address; null if one can.</summary>
     public async Task<string?> Probe(ServerId id, string address) =>
-        links is not null && PeerAddress.TryParse(address, out var it) ? (await links.Probe(id, it))?.Why : "that is no peer address";
+        links is null || !PeerAddress.TryParse(address, out var it) ? "that is no peer address"
+        : links.Probe(id, it) is var probe && await EndsInTime(probe) ? (await probe)?.Why : "it or its name server is silent";
 
     /// <summary>Requests the end of all writes. Returns whether this member has applied it.</summary>
     public Task<bool> StopWrites()
@@ -61,6 +63,9 @@ internal sealed class OperatorQueries(
         }
     }
 
+    /// <summary>Waits for work that may look up a name, but not so long that a command takes this server for frozen.</summary>
+    private static async Task<bool> EndsInTime(Task work) => await Task.WhenAny(work, Task.Delay(LookupTimeout)) == work;
+
     /// <summary>Asks all members for their state, and waits for the answers, up to a timeout.</summary>
     private async Task AskMembers()
     {
@@ -90,13 +95,16 @@ internal sealed class OperatorQueries(
             .Select(line => WithLink(new() { Id = line.Id.Value, PeerAddress = line.PeerAddress, ClientAddress = line.ClientAddress })));
         // The change of a member that is cut off may be its repair.
         var linked = status.Members.Any(it => it.Id != status.Id && it.IsConnected) ? links : null;
+        // A file that is in use and has changed for the worse is among the own problems, with better advice.
+        var restart = HostConnector.OnOwnThread(
+            () => own.Problems is [] ? options.FindRefusal?.Invoke(next => Diagnosis.CheckRestart(options, next, list, linked)) : null);
+        var refusal = await EndsInTime(restart) ? await restart
+            : "The configuration could not be checked in time. Before a restart, check the name servers, and the disks of its files.";
         string[] problems =
         [
             .. Diagnosis.SetupProblems(status, options, list, listeners.Peers),
             .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
-            // A file that is in use and has changed for the worse is among the own problems, with better advice.
-            .. own.Problems is [] && options.FindRefusal?.Invoke(next => Diagnosis.CheckRestart(options, next, list, linked))
-                is { } refusal ? new[] { refusal } : own.Problems!,
+            .. refusal is not null ? new[] { refusal } : own.Problems!,
             .. SharedSettings.Differences(status.Members),
             .. isStopped ? [WritesStopped] : Array.Empty<string>(),
         ];

@@ -118,6 +118,19 @@ public sealed class QuorateServerTests : IDisposable
         Assert.StartsWith("Port 2182 is set twice: for the peer port of server.2 and for ", refusal.Message, StringComparison.Ordinal);
     }
 
+    /// <summary>The check looks up new names, and each dead name server takes 10 s.</summary>
+    [Fact(Timeout = 120_000)]
+    public async Task The_status_does_not_wait_for_a_check_of_the_configuration_that_hangs()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var answer = new TaskCompletionSource<string?>();
+        await using var server = await RunningServer.Start(
+            _folder["data"], cancel, options => options with { FindRefusal = _ => answer.Task.GetAwaiter().GetResult() });
+        var status = await server.Server.Operators!.Status().WaitAsync(cancel);
+        answer.SetResult(null);
+        Assert.Contains(status.Problems, static it => it.Contains("check the name servers", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task A_peer_port_in_use_is_named_with_the_server_line_that_sets_it()
     {
