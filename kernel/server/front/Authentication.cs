@@ -46,7 +46,10 @@ internal sealed class Authentication(
             if (IsThisEnsemble(request.Credentials))
                 Reply(connection, xid, ErrorCode.Ok, effects);
             else
+            {
+                audit.Authenticated(connection, connection.Identities, request.Scheme, ErrorCode.AuthFailed);
                 connections.Refuse(connection, "it asked for another ensemble", effects);
+            }
             return;
         }
         _proven.Clear();
@@ -179,13 +182,13 @@ internal sealed class Authentication(
     private void SaslFailed(Connection connection, in SaslStep step, Effects effects)
     {
         statistics.AuthFailures++;
-        audit.Authenticated(connection, connection.Identities, Schemes.Sasl, ErrorCode.AuthFailed);
         var fault = step.Fault.IsEmpty ? "the client has begun another exchange" : Encoding.UTF8.GetString(step.Fault);
         if (!_toleratesFailedSasl || connection.IsSaslOver)   // a second failure is not tolerated: kazoo would go on without end
         {
             RefuseSasl(connection, step.Xid, $"SASL failed: {fault}", effects);
             return;
         }
+        audit.Authenticated(connection, connection.Identities, Schemes.Sasl, ErrorCode.AuthFailed);
         var client = Encoding.UTF8.GetString(connection.Endpoint);
         connections.Report(connection, $"SASL failed for {client}, which is served all the same (allowSaslFailedClients): {fault}.");
         ReplyToken(connection, step.Xid, ErrorCode.Ok, default, effects);
@@ -204,6 +207,7 @@ internal sealed class Authentication(
 
     private void RefuseSasl(Connection connection, int xid, string fault, Effects effects)
     {
+        audit.Authenticated(connection, connection.Identities, Schemes.Sasl, ErrorCode.AuthFailed);
         ReplyToken(connection, xid, _requiresSasl ? ErrorCode.SessionClosedRequireSaslAuth : ErrorCode.AuthFailed, default, effects);
         connections.Refuse(connection, fault, effects);
     }

@@ -80,6 +80,24 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
+    public async Task A_login_for_another_ensemble_or_with_SASL_that_is_not_configured_has_a_line()
+    {
+        await using var server = await RunningServer.Start(_folder["data"], Cancel, static options => options with
+        {
+            AuditsRequests = true,
+            Settings = options.Settings with { EnsembleNames = ["ours"] },
+        }, _log);
+        using var stray = await RawClient.Connect(server.Port, 40_000, Cancel);
+        await stray.Post(100, new JuteBytes().Int(0).Text("ensemble").Text("theirs"), Cancel, xid: -4);
+        await _log.Has("operation=auth znode=ensemble result=failure error=AuthFailed", Cancel);
+        using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+        await client.Call(102, new JuteBytes().Text(""), Cancel);
+        await client.Post(102, new JuteBytes().Text(""), Cancel);
+        await _log.Has("operation=auth znode=sasl result=failure error=AuthFailed", Cancel);
+        Assert.Equal(2, Audited.Count());
+    }
+
+    [Fact]
     public async Task A_path_cannot_forge_a_result_or_a_line()
     {
         await using var server = await Start();
