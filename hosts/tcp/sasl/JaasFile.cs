@@ -104,10 +104,11 @@ internal sealed partial class JaasFile(string text)
     private FormatException Fault(string what) => new($"line {1 + text.AsSpan(0, _at).Count('\n')}: {what}");
 
     [GeneratedRegex("""
-        \G( \s | /\*.*?(\*/|\z)                              # space and comments
+        \G( [\s\x00-\x1F] | /\*.*?(\*/|\z)                   # space, control characters and comments
         | (// | (?<!=[ \t]*)/) [^\r\n]* )*                   # as in Java, one slash is enough; but a value may be a path
         ( " (?<quoted>(\\. | [^"\r\n])*) (?<closed>")?       # a quoted word
-        | (?<plain>[{};=] | ((?!//|/\*)[^\s{};="])*) )       # a mark, a word, or the end
+        | (?<plain>[{};=]                                    # a mark,
+        | ((?!//|/\*)[^\s\x00-\x1F{};="])*) )                # a word, or the end
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.Singleline)]
     private static partial Regex Token();
 
