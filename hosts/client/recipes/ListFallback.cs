@@ -137,7 +137,8 @@ internal sealed class ListFallback : IDisposable
         var temporary = $"{_file}.{Guid.NewGuid():n}";   // several processes may share the directory
         try
         {
-            Directory.CreateDirectory(_registry.CacheDirectory!);
+            _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(_registry.CacheDirectory!) : Directory.CreateDirectory(
+                _registry.CacheDirectory!, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
             var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
             if (!OperatingSystem.IsWindows())
                 options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;   // an ACL may protect the znodes

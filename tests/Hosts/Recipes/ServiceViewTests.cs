@@ -145,6 +145,23 @@ public sealed class ServiceViewTests
     }
 
     [Fact]
+    public async Task A_new_cache_directory_is_closed_to_other_users()
+    {
+        using var folder = new TempFolder();
+        using var ensemble = MemoryEnsemble.Start();
+        await using var client = Connect(ensemble);
+        await Register(new(client), 1, 2);
+        var cache = folder["cache"];
+        await using var view = await new ServiceRegistry(client) { CacheDirectory = cache }.DiscoverAsync("orders", Cancel);
+        while (!Directory.Exists(cache))
+            await Task.Delay(5, Cancel);
+        while (Directory.GetFiles(cache, "*.json").Length == 0)
+            await Task.Delay(5, Cancel);
+        if (!OperatingSystem.IsWindows())
+            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(cache));
+    }
+
+    [Fact]
     public void The_reason_for_an_unreadable_instance_does_not_quote_its_data() => Assert.Equal(
         "Its JSON is malformed.",
         ServiceEntry.Decode(ServiceLayout.Curator, "orders", "1", "{\"a\":tru\e]0;title\a\nforged}"u8.ToArray()).Fault);
