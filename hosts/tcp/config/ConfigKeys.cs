@@ -156,7 +156,8 @@ internal static class ConfigKeys
         new("fsync.warningthresholdms", "duration in milliseconds from which a flush is logged as slow (1000)",
             static (d, v) => d.SlowFlush = v.Number(0, int.MaxValue, "milliseconds")),
         Setting("4lw.commands.whitelist", "four-letter words that are answered, separated by commas; * for all (srvr)",
-            static (s, v) => s with { FourLetterWordsAllowed = v.List() }),
+            // As in ZooKeeper, where zkServer.sh needs srvr.
+            static (s, v) => s with { FourLetterWordsAllowed = v.List() is [_, ..] words ? [.. words.Union(["srvr"])] : [] }),
         new("admin.enableServer", "true: opens the HTTP port admin.serverPort for operators (false, or true if that port is set)",
             static (d, v) => d.Http.EnableServer = v.Boolean()),
         new("admin.serverPort", "HTTP port for commands, metrics and health (8080 if enabled); 0 for none",
