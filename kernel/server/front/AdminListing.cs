@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 
 namespace Quorate.Kernel.Fronts;
@@ -119,8 +120,8 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
         for (int at; (at = path.IndexOfAnyExceptInRange((byte)0, (byte)0x7F)) >= 0;)
         {
             _ = Rune.DecodeFromUtf8(path[at..], out var rune, out var length);
-            if (rune.Value is 0x061C or 0x200E or 0x200F or (>= 0x2028 and <= 0x202E) or (>= 0x2066 and <= 0x2069))
-                text.Add(path[..at]).Add(rune.Value < 0x1000 ? @"\u0"u8 : @"\u"u8).Hex(rune.Value);
+            if (Rune.GetUnicodeCategory(rune) is UnicodeCategory.Format || rune.Value is 0x2028 or 0x2029)
+                text.Add(path[..at]).Add(rune.Value switch { < 0x100 => @"\u00"u8, < 0x1000 => @"\u0"u8, _ => @"\u"u8 }).Hex(rune.Value);
             else
                 text.Add(path[..(at + length)]);
             path = path[(at + length)..];

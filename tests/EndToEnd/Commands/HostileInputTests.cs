@@ -13,8 +13,8 @@ namespace Quorate.Tests.Processes;
 public sealed class HostileInputTests : IDisposable
 {
     private const int Operations = 10_000;
-    private const string Hostile = "\e]0;title\a\u009b2J\u202e\ufeff\r";
-    private const string Escaped = @"\u001b]0;title\u0007\u009b2J\u202e\ufeff\u000d";
+    private const string Hostile = "\e]0;title\a\u009b2J\u202e\ufeff\U000E0041\r";
+    private const string Escaped = @"\u001b]0;title\u0007\u009b2J\u202e\ufeff\udb40\udc41\u000d";
 
     private readonly TempFolder _folder = new();
 

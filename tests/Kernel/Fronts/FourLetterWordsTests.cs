@@ -269,6 +269,7 @@ public class FourLetterWordsTests
     [Theory]
     [InlineData("/a\u202Eb\u2028", @"/a\u202eb\u2028")]
     [InlineData("/\u061C\u2066", @"/\u061c\u2066")]
+    [InlineData("/\u00AD\u200B", @"/\u00ad\u200b")]
     [InlineData("/größe/锁…", "/größe/锁…")]
     public void A_listed_path_neither_breaks_a_line_nor_turns_the_direction_of_writing(string path, string shown)
     {
