@@ -41,8 +41,15 @@ internal static class Revocation
         X509Certificate2[] chain, int issued, TimeSpan ageMax, bool isDoubtEnough, CancellationToken cancel)
     {
         for (var i = 0; i < issued; i++)
-            if (await Check(chain[i], chain[i + 1], ageMax, cancel) is var (fault, isRevoked) && (isRevoked || isDoubtEnough))
-                return i == 0 ? fault : $"is from {chain[i].Subject}, which {fault}";
+            try
+            {
+                if (await Check(chain[i], chain[i + 1], ageMax, cancel) is var (fault, isRevoked) && (isRevoked || isDoubtEnough))
+                    return i == 0 ? fault : $"is from {chain[i].Subject}, which {fault}";
+            }
+            catch (Exception e) when (e is CryptographicException or ArgumentException or IOException or InvalidOperationException)
+            {
+                return $"may be revoked: the addresses of the authority in {chain[i].Subject} are malformed";
+            }
         return null;
     }
 

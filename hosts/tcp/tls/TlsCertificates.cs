@@ -14,6 +14,7 @@ internal sealed class TlsCertificates
     public const string Pinned = "the certificate ";
 
     private const string ServerUsage = "1.3.6.1.5.5.7.3.1", ClientUsage = "1.3.6.1.5.5.7.3.2", AnyUsage = "2.5.29.37.0";
+    private const string NetscapeType = "2.16.840.1.113730.1.1";
     private const string Guide = "hosts/docs/operating/security.md, Replace certificates and secrets";
 
     private static readonly TimeSpan WarnBefore = TimeSpan.FromDays(30), RevocationPatience = TimeSpan.FromSeconds(2);
@@ -104,7 +105,10 @@ internal sealed class TlsCertificates
     public static (X509ChainStatusFlags Faults, int Length) VerifySigner(X509Chain chain)
     {
         var (faults, length) = TrustAnchors.Verify(chain);
-        var isMisused = length > 1 && !MaySign(chain.ChainElements[0].Certificate);
+        var own = chain.ChainElements[0].Certificate;
+        // The first bit of Netscape's type permits the use by a TLS client.
+        var isMisused = length > 1 && (!MaySign(own) || (chain.ChainPolicy.ApplicationPolicy[ClientUsage] is not null
+            && own.Extensions[NetscapeType]?.RawData is [_, _, _, < 0x80, ..]));
         return (isMisused ? faults | X509ChainStatusFlags.NotValidForUsage : faults, length);
     }
 
@@ -115,7 +119,7 @@ internal sealed class TlsCertificates
         _ when (faults & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0 =>
             $"is not from a trusted authority ({TrustKey})",
         _ when faults.HasFlag(X509ChainStatusFlags.NotTimeValid) => "has expired, or is not valid yet",
-        _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) => "is not valid for this use (keyUsage or extendedKeyUsage)",
+        _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) => "is not valid for this use (keyUsage, extendedKeyUsage or nsCertType)",
         _ when faults.HasFlag(X509ChainStatusFlags.HasWeakSignature) => "depends on MD5, or on RSA below 1024 bits. Issue a new one",
         _ => $"is not valid: {faults}",
     };

@@ -49,9 +49,9 @@ internal static partial class TlsFiles
             };
             return all.Count > 0 ? all : throw new FormatException("the file has no certificate");
         }
-        catch (Exception e)   // the readers of JKS and ASN.1 throw many types for a damaged file
+        catch (Exception e)   // the readers of JKS and ASN.1 throw many types for a damaged file, some with a stack trace
         {
-            throw new StartRefusedException($"{key}.location={path}: {e.Message.TrimEnd('.')}.", e);
+            throw new StartRefusedException($"{key}.location={path}: {e.Message.Split('\n')[0].TrimEnd('.')}.", e);
         }
     }
 

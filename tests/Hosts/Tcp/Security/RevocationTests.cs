@@ -84,6 +84,9 @@ public sealed class RevocationTests : IAsyncDisposable
             Assert.False(await _port.Serves(TlsPort.As(certificate)));
             await _port.Log.Has($"{certificate.Subject} may be revoked: {reason}", Cancel);
         }
+        _port.Authority.Extensions.Add(new X509Extension("1.3.6.1.5.5.7.1.1", [0x30, 0x02, 0x05, 0x00], critical: false));
+        Assert.False(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=odd"))));
+        await _port.Log.Has("the addresses of the authority in CN=odd are malformed", Cancel);
     }
 
     [Fact]

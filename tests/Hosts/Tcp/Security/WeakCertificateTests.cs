@@ -63,6 +63,16 @@ public sealed class WeakCertificateTests
         Assert.Equal(isAccepted, certificates.Current.Verify([client]) == X509ChainStatusFlags.NoError);
     }
 
+    [Theory]
+    [InlineData(0x40, false), InlineData(0x80, true), InlineData(0xC0, true)]
+    public async Task A_client_is_refused_if_its_Netscape_type_is_only_for_servers(byte type, bool isServed)
+    {
+        await using var port = new TlsPort();
+        await port.Start();
+        port.Authority.Extensions.Add(new X509Extension("2.16.840.1.113730.1.1", [0x03, 0x02, 0x06, type], critical: false));
+        Assert.Equal(isServed, await port.Serves(TlsPort.As(port.Authority.Issue("CN=client"))));
+    }
+
     /// <summary>The generator of .NET does not sign with MD5.</summary>
     private sealed class RsaSigner(RSA key) : X509SignatureGenerator
     {
