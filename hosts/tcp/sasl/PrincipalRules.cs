@@ -6,7 +6,8 @@ namespace Quorate.Hosts.Tcp;
 internal sealed partial class PrincipalRules
 {
     /// <summary>What the rules must be, for error messages.</summary>
-    public const string Expected = "DEFAULT or rules such as RULE:[2:$1@$0](nn@EXAMPLE.COM)s/.*/hdfs/, separated by spaces";
+    public const string Expected = "DEFAULT or rules such as RULE:[2:$1@$0](nn@EXAMPLE.COM)s/.*/hdfs/, separated by spaces. "
+        + @"Their patterns are those of .NET: write [a-z] for \p{Lower}, and + for ++";
 
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
 
