@@ -11,7 +11,7 @@ internal static class Members
     private const string TooFewVoters =
         "Nothing was changed: too few of the remaining voters work. First correct what quorate status reports.";
 
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(200), QuietFor = TimeSpan.FromSeconds(2);
 
     public static Command Command() => new(
         "members", "Lists or changes the members of an ensemble. Run it on the machine of any member; reconfigEnabled need not be set.")
@@ -187,7 +187,8 @@ internal static class Members
             var (text, isDone) = await attempt();
             if (!isDone && waited.Elapsed.TotalSeconds >= seconds)
                 return await OperatorCommand.Refuse($"Not done after {seconds} s (--wait). {text} Then repeat or correct this command.");
-            if (text != last)
+            // Most changes are done within a second, and advice would only alarm.
+            if (text != last && (isDone || waited.Elapsed >= QuietFor))
                 Array.ForEach((last = text).Split('\n'), output.Line);
             if (isDone)
                 return 0;
