@@ -472,7 +472,7 @@ public class ZooConfigTests
         }).Build().GetSection("Quorate");
         var options = new ZooConfig().AddSection(section).Build();
         Assert.Equal("/d", options.DataDir);
-        Assert.Equal(["stat"], options.Settings.FourLetterWordsAllowed);
+        Assert.Equal(["stat", "srvr"], options.Settings.FourLetterWordsAllowed);
         Assert.Equal(TimeSpan.FromMilliseconds(5), options.Settings.ContainerCheckInterval);
     }
 
