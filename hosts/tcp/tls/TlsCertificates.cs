@@ -119,7 +119,8 @@ internal sealed class TlsCertificates
         _ when (faults & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0 =>
             $"is not from a trusted authority ({TrustKey})",
         _ when faults.HasFlag(X509ChainStatusFlags.NotTimeValid) => "has expired, or is not valid yet",
-        _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) => "is not valid for this use (keyUsage, extendedKeyUsage or nsCertType)",
+        _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) =>
+            "is not valid for this use (keyUsage, extendedKeyUsage or nsCertType)",
         _ when faults.HasFlag(X509ChainStatusFlags.HasWeakSignature) => "depends on MD5, or on RSA below 1024 bits. Issue a new one",
         _ => $"is not valid: {faults}",
     };

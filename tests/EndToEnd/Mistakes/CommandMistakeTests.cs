@@ -95,7 +95,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1);
     }
 
-    /// <summary>Like localhost, or the address of a Docker bridge. Here a relay refuses the callers that are not the member itself.</summary>
+    /// <summary>Like localhost, or the address of a Docker bridge. Here a relay refuses all callers but the member itself.</summary>
     [Fact]
     public async Task A_member_gives_itself_an_address_that_only_its_own_machine_reaches()
     {
@@ -274,7 +274,8 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     {
         await _operator[3].Stop();
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
-        foreach (var change in (string[][])[["remove", "2"], ["add", $"server.2={_operator[2].Address}:observer;{_operator[2].ClientPort}"]])
+        var observer = $"server.2={_operator[2].Address}:observer;{_operator[2].ClientPort}";
+        foreach (var change in (string[][])[["remove", "2"], ["add", observer]])
             Assert.Contains(
                 "too few of the remaining voters work. First correct what quorate status reports",
                 await _operator.Refused(at: 1, ["members", .. change, "--wait", "0"]), StringComparison.Ordinal);

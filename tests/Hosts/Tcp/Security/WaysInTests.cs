@@ -32,6 +32,7 @@ public sealed class WaysInTests : IDisposable
 
     [Theory]
     [InlineData("open", "*"), InlineData("open", "ruok"), InlineData("closed", "*"), InlineData("enforced", "*"), InlineData("tls", "*")]
+    [InlineData("open", "")]
     public async Task A_stranger_gets_what_the_table_says(string kind, string whitelist)
     {
         await StoreZnodes();
@@ -69,7 +70,7 @@ public sealed class WaysInTests : IDisposable
                     "yes" => true,
                     "no" => false,
                     "open" => kind == "open",
-                    "word" => whitelist == "*" && kind != "tls",
+                    "word" => (whitelist == "*" || (whitelist != "" && what == "health, counters")) && kind != "tls",
                     _ => throw new FormatException(cell),
                 });
                 Assert.True(isPromised == Regex.IsMatch(answer, signs[what]), $"{way}, {what}: the table says {cell}.\n{answer}");
