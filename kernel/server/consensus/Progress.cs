@@ -40,6 +40,9 @@ internal sealed class Progress(Member member, Limits limits)
     /// </summary>
     public bool IsPaused { get; set; }
 
+    /// <summary>Whether the server on the present link has answered from another disk than the member's.</summary>
+    public bool HasOtherDisk { get; set; }
+
     public Inflights Inflights { get; } = new(limits);
 
     /// <summary>

@@ -56,6 +56,7 @@ internal sealed partial class Raft
     {
         _linked[peer.Value] = up;
         _warned[peer.Value] = false;
+        _progress[peer.Value]?.HasOtherDisk = false;
         if (Role == Role.Leader)
             LinkedAsLeader(peer, up, now);
         else if (!up && peer == Leader)

@@ -58,6 +58,8 @@ internal sealed partial class Raft
         _resumeAt = Instant.Never;
         foreach (var peer in _peers)
         {
+            if (peer.HasOtherDisk)
+                continue;   // with a leader, a replaced disk would accept clients whose requests are never answered
             var requests = peer is { State: ProgressState.Probe, IsPaused: false };
             SendEntries(peer, now, effects);
             if ((hasHeartbeats && !requests) || NeedsHeartbeat(peer))

@@ -166,6 +166,7 @@ internal sealed partial class Raft
             return peer;
         if (peer?.Member.Birth == 0)
             return null;   // the leader is about to append its birth id
+        peer?.HasOtherDisk = true;
         if (!_warned[from.Value])
             trace.Note(NoteLevel.Warning, 0, peer is null
                 ? $"Server {from} is not a member of the ensemble. Its votes and acknowledgements are ignored."

@@ -99,6 +99,25 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_volume_that_was_replaced_is_mounted_again()
+    {
+        await _operator[3].Stop();
+        var (present, former) = (_operator[3].Data, _operator[3].Files["former"]);
+        Directory.Move(present, former);
+        Directory.CreateDirectory(present);
+        _operator[3].MyId = "3";
+        await _operator[3].Empty();
+        await _operator[3].Start();
+        await _operator.Recovers(at: 1, "replace");
+
+        _operator[3].Data = former;
+        await _operator[3].Start();
+        await _operator.Until(async () => await _operator[3].Status() is { Leader: null, Self.Mode: "" } status
+            && status.Members.Any(static member => member is { Mode: "leader", IsConnected: true }));
+        await _operator.Recovers(at: 3, "replace", "mount");
+    }
+
+    [Fact]
     public async Task The_superblock_is_deleted()
     {
         await _operator[3].Stop();
