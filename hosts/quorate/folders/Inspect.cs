@@ -26,7 +26,7 @@ internal static class Inspect
         command.SetAction(parsed =>
         {
             var (path, journal) = MemberFolder.FindData(MemberFolder.Either(parsed.GetValue(dir), parsed.GetValue(folder)));
-            if (File.Exists(path = Path.GetFullPath(path)))
+            if (path == BackupPipe.Standard || File.Exists(path = Path.GetFullPath(path)))
                 return parsed.GetValue(json) || parsed.GetValue(tree) || parsed.GetValue(records)
                     ? throw new StartRefusedException($"{path} is a file, and --json, --tree and --records need a data folder. "
                         + $"Make one from a backup, and inspect that: quorate restore {DataFolder.Quoted(path)} --to NEWDIR")

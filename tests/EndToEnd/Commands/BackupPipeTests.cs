@@ -24,6 +24,7 @@ public sealed class BackupPipeTests
             ln -s /dev/stdout output; quorate snapshot data --to output --force > redirected
             test -L output
             quorate inspect /dev/stdin < <(cat redirected)
+            quorate inspect - < redirected
 
             { quorate snapshot data --to -; echo end; } > shared
             quorate snapshot data --to /dev/fd/3 3>> shared
