@@ -141,8 +141,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         }
         await TakePorts(runner, cancellationToken);
         var host = new HostReporter(_folder, files, _files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners);
-        if (_links is not null)
-            _ = host.Run(_kernel.Ended);
+        _ = host.Run(_kernel.Ended);
         Operators = new(Queries, _mailbox, _folder, host, options, _listeners, _links, _files);
         _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);
         _listeners.AcceptPeers();

@@ -24,6 +24,9 @@ internal sealed class EnsembleReport
     /// </summary>
     public int? FailuresSurvived { get; internal init; }
 
+    /// <summary>The limits on all data and sessions of which 99 % are in use, with their configuration keys.</summary>
+    public IReadOnlyList<(string Key, long Used, long Limit)> ReachedLimits { get; internal init; } = [];
+
     /// <summary>The members by ascending id; none while the server belongs to no ensemble.</summary>
     public IReadOnlyList<MemberReport> Members { get; internal init; } = [];
 

@@ -18,7 +18,7 @@ internal static class Status
         static async (member, parsed, output, cancel) =>
         {
             var (status, keys) = (await member.Status(cancel), parsed.GetValue<string[]>("--changing") ?? []);
-            status = status with { Problems = [.. status.Problems.Where(problem => !SharedSettings.IsDifferenceIn(problem, keys))] };
+            status = status with { Problems = [.. status.Problems.Where(problem => !SharedSettings.IsAbout(problem, keys))] };
             if (output.IsJson)
                 output.Line(JsonSerializer.Serialize(status, ControlJson.Default.ServerStatus));
             else

@@ -148,6 +148,8 @@ internal static class Diagnosis
         : status.Missing is { } missing
             ? $"{missing} It takes no writes until it reaches enough of them. If they run, check the network. If their data folders are "
                 + $"lost for good: {LostMajority}."
+        : status.Leader is null && status.Members.FirstOrDefault(static member => member.Mode is "leader") is { } leader
+            ? $"This member does not follow the leader. Run quorate status on the machine of member {leader.Id}."
         : self.Mode is "" && !self.HasOtherDisk
             ? "This member serves no clients: it has no leader, or has to catch up. If that lasts, its log says why."
         : self.Mode is "read-only" ? "This member has no leader, and serves only reads."
@@ -179,6 +181,7 @@ internal static class Diagnosis
 
     private static string? Weakness(MemberStatus member, int self) => member switch
     {
+        { Host.CannotWrite: true } => "cannot write to its disk: a test write has failed, or hangs. Check the device and the system log.",
         { Mode: "" or "read-only" } when member.Id == self => null,   // OwnProblem has said it
         { Mode: "" or "read-only" } => "has no leader, or has to catch up. If that lasts, run quorate status on its machine.",
         { NotConnectedTo: [_, ..] others } =>

@@ -8,10 +8,13 @@ internal sealed class HostReporter(
     ServerOptions options, ServerListeners listeners)
 {
     private const long MiB = 1 << 20;
+    private const int RoundsPerWrite = 3;
 
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1), DiskTimeout = TimeSpan.FromSeconds(5);
 
     private long _free;   // in whole MiB, when the folders could last be examined
+    private volatile bool _cannotWrite;
+    private byte[] _described = [];
 
     /// <summary>Parses the report of another member; null if there is none, or it is malformed.</summary>
     public static HostStatus? Parse(ReadOnlySpan<byte> report)
@@ -39,7 +42,8 @@ internal sealed class HostReporter(
             var unusable = ports.Select(static port => port.Problem ?? port.FindLostAddress())
                 .Prepend(FolderProblem()).Append(links?.Tls?.Problem);
             return new(_free, files.FirstExpiry, [.. unusable.OfType<string>(), .. setAside, .. files.Warnings()],
-                options.Settings.Priority, SharedSettings.Of(options, files.Values), listeners.BoundClients, links?.TrustedContacts());
+                options.Settings.Priority, SharedSettings.Of(options, files.Values), listeners.BoundClients, links?.TrustedContacts(),
+                _cannotWrite);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -47,15 +51,39 @@ internal sealed class HostReporter(
         }
     }
 
-    /// <summary>Gives the kernel a report at once, and then each time it changes, until the kernel has ended.</summary>
+    /// <summary>Tests the disks until the kernel has ended. Gives a member's kernel a report at once, and each time it changes.</summary>
     public async Task Run(Task kernelEnded)
     {
-        for (byte[] last = []; !kernelEnded.IsCompleted; await Task.Delay(Interval))
+        var status = ExamineMember();
+        for (var round = 1; !kernelEnded.IsCompleted; round++)
         {
-            var report = JsonSerializer.SerializeToUtf8Bytes(Examine(), ControlJson.Default.HostStatus);
-            if (!report.AsSpan().SequenceEqual(last))
-                mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.DescribeHost, new ReadOnlySpan<byte>(last = report)));
+            Describe(status);
+            await Task.Delay(Interval);
+            // An idle ensemble writes nothing else, and would not notice a disk that hangs.
+            var writes = round % RoundsPerWrite == 0 || _cannotWrite;
+            var work = HostConnector.OnOwnThread(() =>
+            {
+                _cannotWrite = writes && !folder.TryWrite();
+                return ExamineMember();
+            });
+            if (await Task.WhenAny(work, Task.Delay(DiskTimeout)) != work)
+            {
+                _cannotWrite = true;
+                Describe(status is null ? null : status with { CannotWrite = true });
+            }
+            status = await work;
         }
+
+        HostStatus? ExamineMember() => links is null ? null : Examine();
+    }
+
+    private void Describe(HostStatus? status)
+    {
+        if (status is null)
+            return;
+        var report = JsonSerializer.SerializeToUtf8Bytes(status, ControlJson.Default.HostStatus);
+        if (!report.AsSpan().SequenceEqual(_described))
+            mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.DescribeHost, new ReadOnlySpan<byte>(_described = report)));
     }
 
     /// <summary>Finds what a server with open files does not notice until it needs a new file, or starts again.</summary>

@@ -106,6 +106,8 @@ internal sealed class OperatorQueries(
             .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
             .. refusal is not null ? new[] { refusal } : own.Problems!,
             .. SharedSettings.Differences(status.Members),
+            .. report.ReachedLimits.Select(static it => $"{it.Key} is {it.Limit}, and {it.Used} are in use. Requests that need more fail. "
+                + $"Remove what is not needed, or raise the limit. Between the restarts for that: quorate status --changing {it.Key}"),
             .. isStopped ? [WritesStopped] : Array.Empty<string>(),
         ];
         return status with
@@ -144,6 +146,9 @@ internal sealed class OperatorQueries(
     {
         var hosts = report.Members.ToDictionary(
             static it => it.Member.Id, it => it.Member.Id == report.Id ? own : HostReporter.Parse(it.HostReport.Span));
+        // The kernel counts a voter whose disk hangs until a write shows that.
+        var stuck = report.Members.Count(it => it is { Member.IsObserver: false, IsBehind: false, State.Mode.Length: > 0 }
+            && hosts[it.Member.Id] is { CannotWrite: true });
         var newest = report.Members.FirstOrDefault(member => member.Member.Id == report.Leader)?.State?.Applied.Value;
         return new()
         {
@@ -153,7 +158,7 @@ internal sealed class OperatorQueries(
             ProbationUntil = DateTimeOffset.FromUnixTimeMilliseconds(options.Settings.ProbationEnd.Milliseconds) is var end
                 && end > DateTimeOffset.UtcNow ? end : null,
             Missing = report.Missing,
-            FailuresSurvived = report.FailuresSurvived,
+            FailuresSurvived = report.FailuresSurvived - stuck is >= 0 and var survived ? survived : null,
             DataDir = folder.Path,
             DataLogDir = folder.LogPath == folder.Path ? null : folder.LogPath,
             UsedBytes = DiskSpace.OfFolders(folder.Path, folder.LogPath),

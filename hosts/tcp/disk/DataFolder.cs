@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -25,7 +26,10 @@ internal sealed class DataFolder : IDisposable
     private static readonly string[] OwnNames = [LockName, "quorate.journal-", "quorate.following", "quorate.taken-over",
         "superblock", "tailmark", "journal-", "snapshot-", "set-aside", "recording"];
 
+    private static readonly byte[] ProcessId = Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
+
     private readonly List<IDisposable> _locks = [];
+    private readonly List<(SafeFileHandle File, string Path)> _holderFiles = [];
 
     /// <summary>Opens and locks the folders.</summary>
     /// <param name="dataDir">The folder of the superblock and the snapshots; created if it does not exist.</param>
@@ -121,6 +125,24 @@ internal sealed class DataFolder : IDisposable
     /// <summary>Notes about the folders, such as permissions that were too wide.</summary>
     public IReadOnlyList<ConfigNote> Notes { get; } = [];
 
+    /// <summary>Tests the device of each folder: writes the process id again, and flushes it. It may block for ever.</summary>
+    public bool TryWrite()
+    {
+        try
+        {
+            foreach (var (file, path) in _holderFiles)
+            {
+                RandomAccess.Write(file, ProcessId, 0);
+                FileSync.Flush(file, path);
+            }
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Releases the lock.</summary>
     public void Dispose()
     {
@@ -204,9 +226,11 @@ internal sealed class DataFolder : IDisposable
                 _locks.Add(new FolderLock(folder, isShared: false));
             _locks.Add(PrivateFiles.Open(lockFile, FileMode.OpenOrCreate, FileShare.None));
             FolderAccess.Inherit(lockFile);
-            using var file = PrivateFiles.Replace(System.IO.Path.Combine(folder, HolderName), FileShare.Read);
+            var file = PrivateFiles.Replace(System.IO.Path.Combine(folder, HolderName), FileShare.Read);
+            _locks.Add(file);
+            _holderFiles.Add((file.SafeFileHandle, file.Name));
             FolderAccess.Inherit(file.Name);
-            file.Write(Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture)));
+            file.Write(ProcessId);
         }
         catch (UnauthorizedAccessException e)
         {

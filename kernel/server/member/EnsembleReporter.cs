@@ -128,12 +128,24 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             Missing = admin.Missing,
             JoinObstacle = bootstrap.Obstacle,
             FailuresSurvived = leader is null ? null : FailuresSurvived(members),
+            ReachedLimits = ReachedLimits(),
             Members = members,
             IsComplete = isComplete,
             Format = context.HardState.DurableFormat,
             NewestFormat = newest,
             UpgradeObstacles = UpgradeObstacles(members, newest),
         };
+    }
+
+    private List<(string Key, long Used, long Limit)> ReachedLimits()
+    {
+        var (tree, limits) = (context.Machine.Tree, context.Machine.Limits);
+        List<(string Key, long Used, long Limit)> all =
+        [
+            ("quorate.maxZnodes", tree.Count, limits.Znodes), ("quorate.maxSessions", context.Machine.Sessions.Count, limits.Sessions),
+            ("quorate.maxDataBytes", tree.Bytes, limits.DataBytes), ("quorate.maxAclBytes", tree.Acls.Bytes, limits.AclBytes),
+        ];
+        return all.FindAll(static it => it.Limit > 0 && it.Used >= it.Limit - it.Limit / 100);
     }
 
     private int? FailuresSurvived(List<MemberReport> members)

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Quorate.Hosts.Tcp;
 using Quorate.Tests.Hosts;
+using Quorate.Tests.Processes;
 
 namespace Quorate.Tests.Mistakes;
 
@@ -26,6 +27,21 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.Reads(at: 3, ".superDigest: variant 1 at member 1, 2; variant 2 at member 3.");
         Assert.All((await _operator[1].Status()).Members, static member => Assert.Null(member.Host?.Settings));
         await _operator.Recovers(at: 1, "same setting");
+    }
+
+    [Theory]
+    [InlineData("quorate.maxZnodes", 16), InlineData("quorate.maxSessions", 1)]
+    public async Task A_limit_that_is_reached_is_a_problem_unless_it_is_being_changed(string key, int limit)
+    {
+        foreach (var machine in Three)
+            machine.Settings[key] = $"{limit}";
+        await _operator.StartThree();
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status")).Code == 0);
+        using var client = await RawClient.Connect(_operator[1].ClientPort, 40_000, TestContext.Current.CancellationToken);
+        for (var i = 0; i < limit; i++)
+            await client.Create($"/{i}", [], 0, TestContext.Current.CancellationToken);
+        await _operator.Reads(at: 2, $"{key} is {limit}, and {limit} are in use");
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[2], "status", "--changing", key)).Code == 0);
     }
 
     [Fact]
@@ -90,7 +106,7 @@ public sealed class DisagreementTests : IAsyncDisposable
             Change(machine, former, next);   // the order does not matter
         await DiffersIn(@"the authority of their certificates .*: CN=former .* at member 1, 2; CN=next .* at member 3\.");
         await _operator.Until(async () =>
-            (await _operator[1].Status()).Problems.Any(static it => SharedSettings.IsDifferenceIn(it, ["ssl.quorum.keyStore.location"])));
+            (await _operator[1].Status()).Problems.Any(static it => SharedSettings.IsAbout(it, ["ssl.quorum.keyStore.location"])));
         foreach (var machine in Three.Take(2))
         {
             machine.Files.Write("key", Certificates.Pem(next.Issue("CN=member")));

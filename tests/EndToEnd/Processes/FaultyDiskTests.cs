@@ -145,6 +145,25 @@ public sealed class FaultyDiskTests
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task The_status_of_an_idle_ensemble_does_not_count_a_member_whose_disk_hangs()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var trio = Trio.OfQuorate(("preAllocSize", "4096"));
+        await using var disk = await FaultyDisk.Below(trio.Members[2]);
+        await trio.Start(cancel);
+        await Shows("survives  1 more failure");
+        disk.Hang();
+        await Shows("survives  0 more failures", "Member 3 cannot write to its disk");
+        disk.EndHang();
+        await Shows("survives  1 more failure");
+
+        Task Shows(params string[] texts) => trio.Until(
+            async () => (await QuorateProcess.Run(cancel, "status", trio.Members[0].Data)).Output is var output
+                && texts.All(text => output.Contains(text, StringComparison.Ordinal)),
+            $"status says {texts[^1]}", cancel);
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task A_full_disk_stops_the_server_and_no_data_is_missing_when_there_is_space()
     {
         var cancel = TestContext.Current.CancellationToken;
