@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The output of the four-letter word conf, with the names and the order of ZooKeeper.</summary>

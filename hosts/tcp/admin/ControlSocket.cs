@@ -1,9 +1,6 @@
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using System.Text;
 using System.Text.Json;
-using Microsoft.Extensions.Logging;
 
 namespace Quorate.Hosts.Tcp;
 

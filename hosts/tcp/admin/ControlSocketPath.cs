@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using System.Text;
 using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Hosts.Tcp;

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Runtime.InteropServices;
-using System.Text;
 
 namespace Quorate.Hosts.Tcp;
 

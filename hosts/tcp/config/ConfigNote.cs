@@ -1,5 +1,3 @@
-using Microsoft.Extensions.Logging;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A note about the configuration for the log at the start, for example about a key without effect.</summary>

@@ -1,5 +1,3 @@
-using Microsoft.Extensions.Logging;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Builds the options of the HTTP ports from ZooKeeper's keys. Without any of them the ports stay closed.</summary>

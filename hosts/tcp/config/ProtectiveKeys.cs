@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Security.Authentication;
 
 namespace Quorate.Hosts.Tcp;

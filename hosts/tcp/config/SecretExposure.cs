@@ -1,5 +1,3 @@
-using Microsoft.Extensions.Logging;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Finds secrets in the configuration that other users of this machine can read.</summary>

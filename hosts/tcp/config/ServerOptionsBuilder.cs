@@ -1,6 +1,3 @@
-using System.Globalization;
-using Microsoft.Extensions.Logging;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Builds the options from the values of all keys; null means that a key is not set.</summary>

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The files in a data folder that say how far the takeover from ZooKeeper is (kernel/docs/design.md#takeover).</summary>

@@ -1,5 +1,3 @@
-using Microsoft.Extensions.Logging;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The thread that runs the kernel. It waits for inputs or the kernel's next deadline, and runs a batch.</summary>

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The secrets that members share.</summary>

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Microsoft.Extensions.Logging;
 
 namespace Quorate.Hosts.Tcp;
 

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Reads a file of a recording.</summary>

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Runs a server again from a file of a recording, and checks after each batch that it did the same as in production.</summary>

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The files of a member's recording. Writer thread only.</summary>

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using System.Text;
 using System.Text.Unicode;
 
 namespace Quorate.Hosts.Tcp;

@@ -1,6 +1,4 @@
 using System.Security.Cryptography;
-using System.Text;
-using Microsoft.Extensions.Logging;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Hosts.Tcp;

@@ -1,5 +1,3 @@
-using Microsoft.Extensions.Logging;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The lowest level that the command quorate logs. An operator can change it while the server runs.</summary>

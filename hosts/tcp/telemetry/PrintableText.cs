@@ -1,7 +1,3 @@
-using System.Globalization;
-using System.Text;
-using Microsoft.Extensions.Logging;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Text for terminals and logs. Clients and files choose parts of it, and must not control a terminal or forge a line.</summary>

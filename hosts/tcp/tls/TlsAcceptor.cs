@@ -1,12 +1,9 @@
 using System.Formats.Asn1;
-using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
-using Microsoft.Extensions.Logging;
 
 namespace Quorate.Hosts.Tcp;
 
