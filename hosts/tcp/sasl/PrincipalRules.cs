@@ -7,7 +7,8 @@ internal sealed partial class PrincipalRules
 {
     /// <summary>What the rules must be, for error messages.</summary>
     public const string Expected = "DEFAULT or rules such as RULE:[2:$1@$0](nn@EXAMPLE.COM)s/.*/hdfs/, separated by spaces. "
-        + @"Their patterns are those of .NET: write [a-z] for \p{Lower}, and + for ++";
+        + @"Their patterns are those of .NET: write [a-z] for \p{Lower}, and + for ++. "
+        + @"A class may have no [ and no &&, and a replacement no \ and no $ with two digits: Java reads these differently";
 
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
 
@@ -49,6 +50,9 @@ internal sealed partial class PrincipalRules
         var format = rule.Groups["format"].Value;
         if (Parameter().Matches(format).Any(parameter => parameter.Value[1] > count))
             throw new ArgumentException("The principal has no such component.", nameof(rule));
+        if (!SameInJava().IsMatch(Unquote(rule.Groups["filter"])) || !SameInJava().IsMatch(Unquote(rule.Groups["from"]))
+            || JavaReplacement().IsMatch(rule.Groups["to"].Value))
+            throw new ArgumentException("The rule would give other names than in ZooKeeper.", nameof(rule));
         var filter = rule.Groups["filter"] is { Success: true } only ? new Regex($@"\A(?:{Unquote(only)})\z", default, MatchTimeout) : null;
         var from = rule.Groups["from"] is { Success: true } pattern ? new Regex(Unquote(pattern), default, MatchTimeout) : null;
         return (parts, _) => parts.Length - 1 == count - '0'
@@ -60,6 +64,13 @@ internal sealed partial class PrincipalRules
     /// <summary>Replaces Java's \Q…\E, which .NET lacks. Rules that tools have generated quote each realm in this way.</summary>
     private static string Unquote(Group pattern) =>
         Escape().Replace(pattern.Value, static it => it.Groups["text"] is { Success: true } text ? Regex.Escape(text.Value) : it.Value);
+
+    /// <summary>A pattern without unions and intersections of classes, which .NET would take for plain characters.</summary>
+    [GeneratedRegex(@"\A(\\.|[^\\\[]|\[(?>\^?]?)(\\.|[^\]\\\[&]|&(?!&))*])*\z")]
+    private static partial Regex SameInJava();
+
+    [GeneratedRegex(@"\\|\$[0-9]{2}")]
+    private static partial Regex JavaReplacement();
 
     [GeneratedRegex(@"\\Q(?<text>.*?)(\\E|\z)|\\.")]
     private static partial Regex Escape();

@@ -94,6 +94,11 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("datadir.autocreate=false\ndataLogDir=/does/not/exist", "Mount its device")]
     [InlineData("security.auth_to_local=RULE:[1:$2]", "DEFAULT or rules such as")]
     [InlineData("security.auth_to_local=RULE:[1:$1]s/[/x/", "DEFAULT or rules such as")]
+    [InlineData("security.auth_to_local=RULE:[2:$1]([a-z&&[^0-9]]+)s/.*/guest/", "Java reads these differently")]
+    [InlineData("security.auth_to_local=RULE:[2:$1]([a-z&&b-y]+)s/.*/guest/", "Java reads these differently")]
+    [InlineData("security.auth_to_local=RULE:[2:$1]s/[[a-z][0-9]]+/guest/", "Java reads these differently")]
+    [InlineData("security.auth_to_local=RULE:[2:$1]s/(n)n/$11/", "Java reads these differently")]
+    [InlineData(@"security.auth_to_local=RULE:[2:$1]s/nn/\\$x/", "Java reads these differently")]
     [InlineData("security.auth_to_local=DEFAULT nonsense", "DEFAULT or rules such as")]
     public void A_value_that_cannot_be_ignored_is_refused_with_what_to_do(string settings, string advice) =>
         Assert.Contains(advice, Assert.Throws<StartRefusedException>(() => Config(settings).Build()).Message, StringComparison.Ordinal);
