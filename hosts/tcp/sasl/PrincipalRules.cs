@@ -53,13 +53,16 @@ internal sealed partial class PrincipalRules
         if (!SameInJava().IsMatch(Unquote(rule.Groups["filter"])) || !SameInJava().IsMatch(Unquote(rule.Groups["from"]))
             || JavaReplacement().IsMatch(rule.Groups["to"].Value))
             throw new ArgumentException("The rule would give other names than in ZooKeeper.", nameof(rule));
-        var filter = rule.Groups["filter"] is { Success: true } only ? new Regex($@"\A(?:{Unquote(only)})\z", default, MatchTimeout) : null;
-        var from = rule.Groups["from"] is { Success: true } pattern ? new Regex(Unquote(pattern), default, MatchTimeout) : null;
+        var filter = rule.Groups["filter"] is { Success: true } only ? PatternOf($@"\A(?:{Unquote(only)})\z") : null;
+        var from = rule.Groups["from"] is { Success: true } pattern ? PatternOf(Unquote(pattern)) : null;
         return (parts, _) => parts.Length - 1 == count - '0'
             && Parameter().Replace(format, parameter => parts[parameter.Value[1] - '0']) is var name && filter?.IsMatch(name) != false
                 ? from?.Replace(name, rule.Groups["to"].Value, rule.Groups["all"].Success ? -1 : 1) ?? name
                 : null;
     }
+
+    /// <summary>As in Java, \w and \d match only ASCII. The inner pattern refuses unknown escapes, which that mode ignores.</summary>
+    private static Regex PatternOf(string text) => new(new Regex(text).ToString(), RegexOptions.ECMAScript, MatchTimeout);
 
     /// <summary>Replaces Java's \Q…\E, which .NET lacks. Rules that tools have generated quote each realm in this way.</summary>
     private static string Unquote(Group pattern) =>

@@ -92,6 +92,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("admin.enableServer=true\nadmin.needClientAuth=true", "admin.enableServer=false")]
     [InlineData(Prometheus + "metricsProvider.httpsPort=7443", "Set metricsProvider.httpPort")]
     [InlineData("datadir.autocreate=false\ndataLogDir=/does/not/exist", "Mount its device")]
+    [InlineData(@"security.auth_to_local=RULE:[1:$1](\\h)", "DEFAULT or rules such as")]
     [InlineData("security.auth_to_local=RULE:[1:$2]", "DEFAULT or rules such as")]
     [InlineData("security.auth_to_local=RULE:[1:$1]s/[/x/", "DEFAULT or rules such as")]
     [InlineData("security.auth_to_local=RULE:[2:$1]([a-z&&[^0-9]]+)s/.*/guest/", "Java reads these differently")]

@@ -117,6 +117,8 @@ public sealed class SaslAccountsTests : IDisposable
     [InlineData("RULE:[1:$1@$0](.*@OTHER.COM)s/@.*//", "bob@EXAMPLE.COM", "bob@EXAMPLE.COM")]
     [InlineData("RULE:[1:$1](a|b)s/.+/c/", "ab@EXAMPLE.COM", "ab@EXAMPLE.COM")]
     [InlineData("RULE:[2:$2-$1]s/(o)/$1$1/g", "bob/host@EXAMPLE.COM", "hoost-boob")]
+    [InlineData(@"RULE:[1:$1](\w+)s/.+/staff/", "bøb@OTHER.COM", "bøb@OTHER.COM")]
+    [InlineData(@"RULE:[1:$1](\p{L}+)s/.+/staff/", "bøb@OTHER.COM", "staff")]
     [InlineData("RULE:[2:$2-$1]s/o/0/", "bob/host@EXAMPLE.COM", "h0st-bob")]
     [InlineData(@"RULE:[1:$1@$0](.*@\QOTHER.COM\E$)s/@\QOTHER.COM\E$//", "bob@OTHER.COM", "bob")]
     [InlineData(@"RULE:[1:$1@$0](.*@\QOTHER.COM\E$)s/@.*//", "bob@OTHER-COM", "bob@OTHER-COM")]
