@@ -64,6 +64,8 @@ var parsed = root.Parse(args, CommandLines.Literal);
 if (parsed.CommandResult.Command == root)
     foreach (var verb in root.Subcommands)
         verb.Description = verb.Description!.ReplaceLineEndings("\n").Split("\n")[0].Split(". ")[0].TrimEnd('.') + ".";
+// The library prints all completions as one text with line breaks. They are printable: see ZnodeCompletion.
+using var lines = parsed.GetResult(root.Directives.Single()) is null ? null : Terminal.Unescaped();
 return await CommandLines.Run(parsed);
 
 static void Set(string name, int value)

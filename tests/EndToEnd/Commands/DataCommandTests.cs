@@ -155,6 +155,8 @@ public sealed class DataCommandTests : IAsyncLifetime
         var path = $"quorate get --server {_server.Endpoint} /app/c";
         foreach (var (line, completed) in ((string, string)[])[("quorate mem", "members"), (path, "/app/config")])
             Assert.Equal(completed, (await QuorateProcess.Run(cancel, $"[suggest:{line.Length}]", line)).Output.Trim());
+        Assert.Equal("leader\nlock\nlog-level\nls", string.Join('\n', (await QuorateProcess.Run(cancel, "[suggest:9]", "quorate l")).Output
+            .Split('\n', StringSplitOptions.TrimEntries).Where(static word => word.StartsWith('l'))));
     }
 
     [Fact(Timeout = 300_000)]
