@@ -37,8 +37,8 @@ internal sealed class PeerTls
         ? $"{Certificates.Source}: the certificate {fault}, so members refuse it. Replace the file; the server reads it again." : null;
 
     /// <summary>Says why other members would refuse this one after a restart with other files; null if they would not.</summary>
-    public string? FaultOf(TlsOptions next) =>
-        Certificates.Current.FaultOfSuccessor(TlsCertificates.Read(next, Prefix).Current, _verifyHosts && OwnHost is { } own ? [own] : []);
+    public string? FaultOf(TlsOptions next) => Certificates.Current.FaultOfSuccessor(
+        _options, next, TlsCertificates.Read(next, Prefix).Current, _verifyHosts && OwnHost is { } own ? [own] : []);
 
     /// <summary>Runs the TLS handshake on a connection: to a host, or an accepted one if that is null.</summary>
     /// <exception cref="AuthenticationException">The handshake failed; the message says why.</exception>

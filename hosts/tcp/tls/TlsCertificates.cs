@@ -130,8 +130,10 @@ internal sealed class TlsCertificates
         : Describe(Verify(_chain, ServerUsage, ClientUsage) & ~X509ChainStatusFlags.NotTimeValid);
 
     /// <summary>Describes why members with these files would refuse one that starts with others; null if they would not.</summary>
-    public string? FaultOfSuccessor(TlsCertificates next, string[] hosts) =>
-        next.FaultAfter(this, isMember: true, hosts) ?? Describe(Verify(next._chain) & ~Verify(_chain));
+    public string? FaultOfSuccessor(TlsOptions now, TlsOptions then, TlsCertificates next, string[] hosts) =>
+        next.FaultAfter(this, isMember: true, hosts) ?? Describe(Verify(next._chain) & ~Verify(_chain))
+        ?? (next.TryHandshake(then, now) is not null ? "is offered with no TLS version or cipher suite that they allow"
+            : then.CheckRevocation && (!now.CheckRevocation || then.KeyStore != now.KeyStore) ? next.FindRevoked() : null);
 
     /// <summary>Says what to do if something expires soon or has expired, or if clients refuse the certificate; otherwise null.</summary>
     public string? DescribeExpiry(DateTimeOffset now)
@@ -148,7 +150,7 @@ internal sealed class TlsCertificates
     }
 
     /// <summary>Returns why a handshake with this server itself fails, or null. Only the system knows which keys it refuses.</summary>
-    private string? TryHandshake(TlsOptions options)
+    private string? TryHandshake(TlsOptions options, TlsOptions? ofCaller = null)
     {
         try
         {
@@ -159,7 +161,8 @@ internal sealed class TlsCertificates
             using SslStream client = new(caller.GetStream()), server = new(new NetworkStream(listener.AcceptSocket(), ownsSocket: true));
             _ = client.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
             {
-                CipherSuitesPolicy = options.CipherSuites,
+                EnabledSslProtocols = ofCaller?.Protocols ?? default,
+                CipherSuitesPolicy = (ofCaller ?? options).CipherSuites,
                 CertificateChainPolicy = Policy,
                 RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate is not null,
             }).ContinueWith(static failed => failed.Exception, TaskScheduler.Default);

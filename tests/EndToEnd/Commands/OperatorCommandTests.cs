@@ -254,6 +254,25 @@ public sealed class OperatorCommandTests
         Assert.Contains("does not name 127.0.0.9", (await Run(member, "status")).Output, StringComparison.Ordinal);
     }
 
+    [Theory(Timeout = 640_000)]
+    [InlineData("ssl.quorum.protocol", "TLSv1.2", "TLSv1.3", "no TLS version or cipher suite")]
+    [InlineData("ssl.quorum.ciphersuites", "TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "no TLS version or cipher suite")]
+    [InlineData("ssl.quorum.crl", "false", "true", "names no revocation list")]
+    public async Task The_status_says_that_a_changed_TLS_setting_would_cut_a_member_off(string key, string now, string next, string fault)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        using var certificates = new Certificates("CN=members", extraDays: 365) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(90) };
+        await using var trio = Trio.OfQuorate(("sslQuorum", "true"), ("ssl.quorum.hostnameVerification", "false"), (key, now),
+            ("ssl.quorum.keyStore.location", folder.Write("key", Certificates.Pem(certificates.Issue("CN=member")))),
+            ("ssl.quorum.trustStore.location", folder.Write("trust", certificates.Authority.ExportCertificatePem())));
+        await trio.Start(cancel);
+        var member = trio.Members[0];
+        await IsHealthy(trio, member);
+        await File.AppendAllTextAsync(member.Config, $"\n{key}={next}\n", cancel);
+        Assert.Contains(fault, (await Run(member, "status")).Output, StringComparison.Ordinal);
+    }
+
     [Fact(Timeout = 640_000)]
     public async Task The_status_during_which_a_frozen_leader_is_replaced_does_not_call_the_new_one_a_follower()
     {

@@ -12,13 +12,13 @@ internal sealed class Certificates : IDisposable
 
     private readonly ECDsa _key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
-    /// <summary>Creates a root, or an authority below another one.</summary>
-    public Certificates(string name = "CN=Test Authority", Certificates? parent = null)
+    /// <summary>Creates a root, or an authority below another one. A root expires in 30 days, and the extra ones.</summary>
+    public Certificates(string name = "CN=Test Authority", Certificates? parent = null, int extraDays = 0)
     {
         var request = new CertificateRequest(name, _key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
         Authority = parent is null
-            ? request.CreateSelfSigned(From, To)
+            ? request.CreateSelfSigned(From, To.AddDays(extraDays))
             : request.Create(parent.Authority, From, To, RandomNumberGenerator.GetBytes(8)).CopyWithPrivateKey(_key);
     }
 
