@@ -96,8 +96,8 @@ internal sealed class OperatorQueries(
         // The change of a member that is cut off may be its repair.
         var linked = status.Members.Any(it => it.Id != status.Id && it.IsConnected) ? links : null;
         // A file that is in use and has changed for the worse is among the own problems, with better advice.
-        var restart = HostConnector.OnOwnThread(
-            () => own.Problems is [] ? options.FindRefusal?.Invoke(next => Diagnosis.CheckRestart(options, next, list, linked)) : null);
+        var restart = HostConnector.OnOwnThread(() => own.Problems!.All(static it => SharedSettings.IsAbout(it, ["maxCnxns"]))
+            ? options.FindRefusal?.Invoke(next => Diagnosis.CheckRestart(options, next, list, linked)) : null);
         var refusal = await EndsInTime(restart) ? await restart
             : "The configuration could not be checked in time. Before a restart, check the name servers, and the disks of its files.";
         string[] problems =

@@ -42,7 +42,10 @@ internal sealed class ClientListener(
     {
         var remote = (IPEndPoint)socket.RemoteEndPoint!;
         remote = new(remote.Address.IsIPv4MappedToIPv6 ? remote.Address.MapToIPv4() : remote.Address, remote.Port);
-        if ((FileDescriptors.Refuse(socket, services.ReservedDescriptors) ?? limiter.Enter(remote.Address)) is { } reason)
+        var shortage = FileDescriptors.Refuse(socket, services.ReservedDescriptors);
+        if (shortage is not null)
+            limiter.NoteShortage();
+        if ((shortage ?? limiter.Enter(remote.Address)) is { } reason)
         {
             HostLog.ConnectionRefused(services.Log, remote, reason);
             services.Refused.Add();

@@ -5,11 +5,22 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Counts connections, in all and per address, and refuses those above a limit (maxCnxns, maxClientCnxns).</summary>
 internal sealed class ConnectionLimiter(int perAddressMax, int max)
 {
+    private const int ShortageMs = 10_000;
+
     private readonly object _gate = new();
     private readonly Dictionary<IPAddress, int> _byAddress = [];
     private int _count;
+    private long _shortUntil;
 
     public int Count => Volatile.Read(ref _count);
+
+    /// <summary>Says that the total is reached, or that descriptors were missing just now, and what to do; otherwise null.</summary>
+    public string? Problem => Count < max && Environment.TickCount64 >= Volatile.Read(ref _shortUntil) ? null
+        : $"The server refuses new clients: {(Count < max ? "its limit of open files (ulimit -n, LimitNOFILE)" : "maxCnxns")} is reached. "
+            + "Raise that limit, or move clients to other members. Between the restarts for that: quorate status --changing maxCnxns";
+
+    /// <summary>Notes that a connection was refused for lack of descriptors.</summary>
+    public void NoteShortage() => Volatile.Write(ref _shortUntil, Environment.TickCount64 + ShortageMs);
 
     /// <summary>Counts a new connection. If a limit is reached, does not count it, and returns why.</summary>
     public string? Enter(IPAddress address)

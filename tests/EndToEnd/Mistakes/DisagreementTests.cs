@@ -45,6 +45,17 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_member_that_takes_no_more_clients_is_a_problem_unless_its_limit_is_being_changed()
+    {
+        _operator[1].Settings["maxCnxns"] = "1";
+        await _operator.StartThree();
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status")).Code == 0);
+        using var client = await RawClient.Connect(_operator[1].ClientPort, 40_000, TestContext.Current.CancellationToken);
+        await _operator.Reads(at: 2, "Member 1: The server refuses new clients: maxCnxns is reached");
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", "maxCnxns")).Code == 0);
+    }
+
+    [Fact]
     public async Task A_rolling_change_passes_the_gate_only_for_the_named_keys()
     {
         await _operator.StartThree();

@@ -53,4 +53,13 @@ public class ConnectionLimiterTests
         _ = limiter.Leave(One);
         Assert.Null(limiter.Enter(Two));
     }
+
+    [Fact]
+    public void A_lack_of_descriptors_is_a_problem()
+    {
+        var limiter = new ConnectionLimiter(0, 1);
+        Assert.Null(limiter.Problem);
+        limiter.NoteShortage();
+        Assert.Contains("ulimit -n", limiter.Problem, StringComparison.Ordinal);
+    }
 }
