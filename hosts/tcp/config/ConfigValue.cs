@@ -50,7 +50,7 @@ internal sealed record ConfigValue(string Key, string Value, string Origin, stri
     }
 
     /// <summary>Reads a text that is not empty.</summary>
-    public string Text(string what) => Value.Length > 0 ? Value : throw Refused(what);
+    public string Text(string what) => Value.Length > 0 && !Value.Contains('\0', StringComparison.Ordinal) ? Value : throw Refused(what);
 
     /// <summary>The path that the value names. As in Java, that of a JAAS file may follow a second "=", and may be a file: URL.</summary>
     public string FilePath =>

@@ -13,21 +13,32 @@ internal static partial class JvmOptions
     public static readonly string[] OfJava = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
 
     /// <summary>These, and the variables of the scripts of ZooKeeper, Debian and Kafka.</summary>
-    public static readonly string[] Variables = [.. OfJava, "SERVER_JVMFLAGS", "JVMFLAGS", "JAVA_OPTS", "KAFKA_OPTS", "EXTRA_ARGS"];
+    public static readonly string[] Variables = [.. OfJava, "SERVER_JVMFLAGS", "JVMFLAGS", "JAVA_OPTS", "EXTRA_ARGS",
+        "KAFKA_OPTS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_JMX_OPTS", "KAFKA_LOG4J_OPTS"];
 
     private static readonly string[] Files = ["java.env", "zookeeper-env.sh", "environment"];
 
     /// <summary>The beginnings of the system properties that ZooKeeper's scripts set for its log and for JMX.</summary>
     private static readonly string[] OfScripts = ["log.", "root.logger", "jmx.", "console."];
 
-    /// <summary>Returns the settings in the environment, and in the files beside a zoo.cfg if there is one.</summary>
+    /// <summary>Returns the settings in the environment, in the files beside a zoo.cfg, and in the files that these include.</summary>
     /// <exception cref="StartRefusedException">A file cannot be read.</exception>
-    public static IEnumerable<ConfigValue> Find(IDictionary variables, string? config) =>
-        from source in Variables.Select(name => (Origin: $"environment variable {name}", Text: variables[name] as string ?? "")).Concat(
-            from file in config is null ? [] : Files.Select(name => Path.Combine(Path.GetDirectoryName(config)!, name)).Where(File.Exists)
-            select (Origin: file, Text: NotForServer().Replace(ConfigValue.ReadFile(file), "")))
-        from value in In(source.Text, source.Origin)
-        select value;
+    public static IEnumerable<ConfigValue> Find(IDictionary variables, string? config)
+    {
+        var folder = Path.GetDirectoryName(config) ?? "";
+        var sources = Variables.Select(name => (Origin: $"environment variable {name}", Text: variables[name] as string ?? "")).ToList();
+        Add(config is null ? [] : Files);
+        for (var i = 0; i < sources.Count; i++)
+            Add(Include().Matches(sources[i].Text).Select(static it => it.Groups["path"].Value));
+        return sources.SelectMany(static source => In(source.Text, source.Origin));
+
+        void Add(IEnumerable<string> names)
+        {
+            foreach (var file in names.Select(name => Path.GetFullPath(Path.Combine(folder, name))))
+                if (File.Exists(file) && FileStatus.Of(file) is not { IsRegular: false } && !sources.Exists(it => it.Origin == file))
+                    sources.Add((file, NotForServer().Replace(ConfigValue.ReadFile(file), "")));
+        }
+    }
 
     /// <summary>Returns the settings in a text with options of a JVM.</summary>
     public static IEnumerable<ConfigValue> In(string text, string origin) =>
@@ -57,7 +68,11 @@ internal static partial class JvmOptions
     [GeneratedRegex("""-D["']?([\w.-]+)=["']?([^\s"']*)""")]
     private static partial Regex Property();
 
-    /// <summary>Comments, and the options of zkCli.sh.</summary>
-    [GeneratedRegex("""^\s*#.*|\bCLIENT_JVMFLAGS=("[^"]*"|'[^']*')""", RegexOptions.Multiline)]
+    /// <summary>A file for the shell or the JVM. A variable at the beginning of its path is taken for the folder of the zoo.cfg.</summary>
+    [GeneratedRegex("""(?<![^\s;&|"'=])((\.|source)[ \t]+|@|-XX:VMOptionsFile=)["']?(\$(\(.*\)|[\w{}]+)"?/)?(?<path>[\w./+-]+)""")]
+    private static partial Regex Include();
+
+    /// <summary>Comments, the joints of continued lines, and the options of zkCli.sh.</summary>
+    [GeneratedRegex("""^\s*#.*|\\\n|\bCLIENT_JVMFLAGS=("[^"]*"|'[^']*')""", RegexOptions.Multiline)]
     private static partial Regex NotForServer();
 }

@@ -13,6 +13,7 @@ public sealed class JvmOptionTests : IDisposable
     [InlineData("SERVER_JVMFLAGS", "zookeeper.quorate.closed=true")]
     [InlineData("JVMFLAGS", "zookeeper.audit.enable=true")]
     [InlineData("KAFKA_OPTS", "java.security.auth.login.config=/etc/jaas.conf")]
+    [InlineData("KAFKA_HEAP_OPTS", "zookeeper.audit.enable=true")]
     [InlineData("JAVA_TOOL_OPTIONS", "zookeeper.superUser.2=admin")]
     [InlineData("java.env", "zookeeper.DigestAuthenticationProvider.enabled=false")]
     [InlineData("zookeeper-env.sh", "zookeeper.enforce.auth.schemes=digest")]
@@ -28,6 +29,17 @@ public sealed class JvmOptionTests : IDisposable
         Assert.Contains($"{source}: {JvmOptions.Bare(setting)} is not allowed", refusal, StringComparison.Ordinal);
         Assert.Contains("Move it into the zoo.cfg, without -D", refusal, StringComparison.Ordinal);
         Assert.NotNull(Read(JvmOptions.Bare(setting), variables));
+    }
+
+    [Theory]
+    [InlineData(". FOLDER/more"), InlineData("[ -f more ] && source \"$ZOOCFGDIR/more\""), InlineData(". \"$(dirname \"$0\")\"/more")]
+    [InlineData("JVMFLAGS=\"@FOLDER/more\""), InlineData("JVMFLAGS=-XX:VMOptionsFile=FOLDER/more")]
+    public void A_protective_setting_is_found_in_an_included_file(string line)
+    {
+        _folder.Write("java.env", $". /dev/null\n. java.env\n{line.Replace("FOLDER", _folder.Path, StringComparison.Ordinal)}\n");
+        _folder.Write("more", "-Dzookeeper.audit.\\\nenable=true");
+        var refusal = Assert.Throws<StartRefusedException>(() => Read("", [])).Message;
+        Assert.Contains("more: audit.enable=true is not allowed", refusal, StringComparison.Ordinal);
     }
 
     [Fact]
