@@ -50,6 +50,10 @@ internal static class Snapshot
                 OfStopped(folder, logs ?? dataLogDir, file);
             var summary = file.Finish();
             pipe?.Send();
+            // The user of the server can read these data anyway, and needs the backup that root has put into a folder of that user.
+            if (pipe is null && FileStatus.Of(Path.GetDirectoryName(Path.GetFullPath(to))!)?.Owner is { } owner and not 0
+                && owner == FileStatus.Of(folder)?.Owner)
+                FolderAccess.Inherit(to, isShared: false);
             var target = to == BackupPipe.Standard ? "standard output" : Path.GetFullPath(to);
             Console.WriteLine(isRunning
                 ? $"Wrote a backup of the running ensemble, from member {summary.Member}, to {target}."

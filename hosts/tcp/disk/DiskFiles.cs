@@ -242,7 +242,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         var reserved = file.Kind == DiskFileKind.Journal ? segmentBytes : 0;
         var handle = WithDescriptor(PathOf(file), path => PrivateFiles.Open(path, FileMode.CreateNew, Shared, reserved).SafeFileHandle);
         _open[file] = handle;
-        WithDescriptor(PathOf(file), FolderAccess.Inherit);
+        WithDescriptor(PathOf(file), static path => FolderAccess.Inherit(path));
         if (file.Kind == DiskFileKind.Journal)
             _padding = new(file, segmentBytes);
         WithDescriptor(FolderOf(file), FileSync.FlushFolder);

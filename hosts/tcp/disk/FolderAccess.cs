@@ -69,10 +69,10 @@ internal static partial class FolderAccess
 
     /// <summary>Gives a new file or folder to the group of its folder if that is a volume, and to its owner if root has made it.</summary>
     /// <remarks>It follows no link and skips hard links, which the owner of the folder could have planted for root.</remarks>
-    public static void Inherit(string path) =>
-        SafePaths.InFolder(path, entry => Inherit(entry, namedParent: Path.GetDirectoryName(Path.GetFullPath(path))!));
+    public static void Inherit(string path, bool isShared = true) =>
+        SafePaths.InFolder(path, entry => Inherit(entry, namedParent: Path.GetDirectoryName(Path.GetFullPath(path))!, isShared));
 
-    private static void Inherit(string path, string namedParent)
+    private static void Inherit(string path, string namedParent, bool isShared)
     {
         var parent = Path.GetDirectoryName(path)!;
         if (FileStatus.Of(parent) is not { } folder || FileStatus.Of(path, followsLink: false) is not { } own
@@ -82,7 +82,7 @@ internal static partial class FolderAccess
         if (folder.IsForeign() && IsPlanted(namedParent, folder.Owner))
             return;
         var isHandedOver = own.Owner == Root && folder.Owner != Root;
-        var isOfGroup = !own.IsSocket && IsOfGroup(parent);   // the next server makes its own socket
+        var isOfGroup = isShared && !own.IsSocket && IsOfGroup(parent);   // the next server makes its own socket
         if (isHandedOver || isOfGroup)
             _ = ChangeOwner(path, isHandedOver ? folder.Owner : Unchanged, folder.Group);
         if (isOfGroup)

@@ -51,7 +51,11 @@ public sealed class VolumeTests : IDisposable
             ["restore", _folder["backup"], "--to", _folder["server/new/data"], "--no-wait"],
             ["export", _folder["backup"], "--to", _folder["zookeeper"], "--no-wait"]])
             Assert.Equal(0, (await QuorateProcess.Run(Cancel, command)).Code);
+        await Shell("install -d -o 4321 stranger");
+        foreach (var backup in (string[])["server/backup", "stranger/backup"])
+            Assert.Equal(0, (await QuorateProcess.Run(Cancel, "snapshot", _folder["server/lost"], "--to", _folder[backup])).Code);
         Assert.Equal("", await Shell("find server zookeeper ! -type s ! -user 1234"));
+        Assert.Equal("1234 600\n0 600", await Shell("stat -c '%u %a' server/backup stranger/backup"));
     }
 
     [Theory]
