@@ -144,6 +144,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _ = host.Run(_kernel.Ended);
         Operators = new(Queries, _mailbox, _folder, host, options, _listeners, _links, _files);
         _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);
+        host.ControlPath = _control?.Path;
         _listeners.AcceptPeers();
         _links?.Start();
         _listeners.AcceptClients();

@@ -48,6 +48,8 @@ internal sealed class ControlSocket : IDisposable
         _ = Accept();
     }
 
+    public string Path => _path.Path;
+
     /// <summary>
     /// Listens in a data folder that this process has locked. If that fails, logs a message and returns null; the server works without it.
     /// </summary>

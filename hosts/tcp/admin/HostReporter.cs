@@ -16,6 +16,9 @@ internal sealed class HostReporter(
     private volatile bool _cannotWrite;
     private byte[] _described = [];
 
+    /// <summary>The socket for the commands of operators; null if the server has none.</summary>
+    public string? ControlPath { get; set; }
+
     /// <summary>Parses the report of another member; null if there is none, or it is malformed.</summary>
     public static HostStatus? Parse(ReadOnlySpan<byte> report)
     {
@@ -104,6 +107,8 @@ internal sealed class HostReporter(
         if ((disk.FindLost() ?? needed.FirstOrDefault(static it => !File.Exists(it))) is { } path)
             return $"{path} was deleted or moved while the server uses it. If it was moved, move it back. Otherwise make a backup "
                 + "(quorate snapshot), restart this server before any other, and do what its log and quorate status say.";
+        if (ControlPath is { } socket && !File.Exists(socket))
+            return $"{socket} was deleted, so status, members and snapshot cannot reach this server. Restart it before any other.";
         var (id, file) = (options.Settings.Id, DataFolder.Quoted(Path.Combine(folder.Path, "myid")));
         return options.Peers?.KeepsId?.Invoke() != false ? null
             : $"{file} is missing, unreadable or changed, so a restart would fail. As the user of the server, run: "

@@ -45,6 +45,15 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1);
     }
 
+    [Fact]
+    public async Task The_socket_of_a_running_member_is_deleted()
+    {
+        File.Delete(Path.Combine(_operator[3].Data, "quorate.sock"));
+        await _operator.Reads(at: 1, "cannot reach this server. Restart it");
+        await _operator[3].Start();
+        await _operator.Recovers(at: 1);
+    }
+
     /// <summary>After umount -l, the path leads to the empty mount point, or to nothing if it was below that.</summary>
     [Fact]
     public async Task The_folder_of_a_running_member_is_unmounted()
