@@ -1,6 +1,5 @@
 using Quorate.Kernel.Clients;
 using Quorate.Kernel.Discovery;
-using Quorate.Kernel.Wire;
 using Quorate.Simulation.Checking;
 using Request = Quorate.Simulation.Histories.Request;
 

@@ -1,5 +1,3 @@
-using Quorate.Kernel.Wire;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using Quorate.Kernel.Wire;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>The session handshake of simulated clients that do not use the real client's code.</summary>

@@ -1,5 +1,4 @@
 using Quorate.Kernel.Ground;
-using Quorate.Kernel.Wire;
 
 namespace Quorate.Simulation.Actors;
 

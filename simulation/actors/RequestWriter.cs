@@ -1,5 +1,3 @@
-using Quorate.Kernel.Wire;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>Writes the record of a request. It is the counterpart of <see cref="RequestReader"/>.</summary>

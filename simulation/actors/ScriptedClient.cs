@@ -1,5 +1,3 @@
-using Quorate.Kernel.Wire;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>A client that sends the requests of its plan one by one. It repeats one whose expected result is lost.</summary>

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Quorate.Kernel.Wire;
 
 namespace Quorate.Simulation;
 

@@ -1,5 +1,3 @@
-using Quorate.Kernel.Wire;
-
 namespace Quorate.Simulation.Histories;
 
 /// <summary>Parses the reply to a known request.</summary>

@@ -1,5 +1,3 @@
-using Quorate.Kernel.Wire;
-
 namespace Quorate.Simulation.Histories;
 
 /// <summary>Parses the record of a request, from a connection or from the log.</summary>

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Quorate.Kernel.Wire;
 using Quorate.Simulation.Drawing;
 
 namespace Quorate.Simulation.Net;

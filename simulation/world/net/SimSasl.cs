@@ -1,5 +1,3 @@
-using Quorate.Kernel.Wire;
-
 namespace Quorate.Simulation.Net;
 
 /// <summary>The SASL mechanism of simulated hosts. Each token, except for two, proves the identity that it spells.</summary>
