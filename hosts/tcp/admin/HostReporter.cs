@@ -103,10 +103,15 @@ internal sealed class HostReporter(
         }
         if ((FolderAccess.FindObstacle(folder.Path) ?? FolderAccess.FindObstacle(folder.LogPath)) is { } obstacle)
             return obstacle;
+        if (disk.FindReplaced() is { } copy)
+            return $"{copy} was replaced by a copy, which gets no writes, so a restart can lose acknowledged ones. First make a backup "
+                + "(quorate snapshot). Then restore it if this is a single server. For a member of an ensemble: "
+                + "hosts/docs/operating/recovery.md, Replace a lost disk.";
         string[] needed = [Path.Combine(folder.Path, DataFolder.LockName), Path.Combine(folder.LogPath, JournalLocation.IdFile)];
         if ((disk.FindLost() ?? needed.FirstOrDefault(static it => !File.Exists(it))) is { } path)
-            return $"{path} was deleted or moved while the server uses it. If it was moved, move it back. Otherwise make a backup "
-                + "(quorate snapshot), restart this server before any other, and do what its log and quorate status say.";
+            return $"{path} was deleted or moved while the server uses it. If it was moved within its file system, move it back. "
+                + "Otherwise make a backup (quorate snapshot), restart this server before any other, and do what its log and "
+                + "quorate status say.";
         if (ControlPath is { } socket && !File.Exists(socket))
             return $"{socket} was deleted, so status, members and snapshot cannot reach this server. Restart it before any other.";
         var (id, file) = (options.Settings.Id, DataFolder.Quoted(Path.Combine(folder.Path, "myid")));

@@ -198,6 +198,12 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         .Where(it => !it.Key.IsSetAside && !File.Exists(PathOf(it.Key)) && _open.GetValueOrDefault(it.Key) == it.Value)
         .Select(it => PathOf(it.Key)).Max(StringComparer.Ordinal);
 
+    /// <summary>As <see cref="FindLost"/>, for a file that another one has replaced. The copy of a snapshot is as good as it.</summary>
+    public string? FindReplaced() => _open
+        .Where(it => !it.Key.IsSetAside && it.Key.Kind != DiskFileKind.Snapshot
+            && FileStatus.IsReplaced(PathOf(it.Key), it.Value.DangerousGetHandle()) && _open.GetValueOrDefault(it.Key) == it.Value)
+        .Select(it => PathOf(it.Key)).Max(StringComparer.Ordinal);
+
     /// <summary>Returns the file with a name; null if it is not a file of a member.</summary>
     public static DiskFile? FileOf(string name) => name.Split('-') switch
     {

@@ -10,6 +10,7 @@ internal readonly partial struct FileStatus
     public const int CurrentFolder = -100, OfLink = 0x100;
 
     private const int BasicFields = 0x7ff, TypeShift = 12, Pipe = 1, CharacterDevice = 2, Folder = 4, Regular = 8, Link = 10, Socket = 12;
+    private const int OfDescriptor = 0x1000;
 
     [FieldOffset(16)] public readonly uint Links;
     [FieldOffset(20)] public readonly uint Owner;
@@ -46,13 +47,17 @@ internal readonly partial struct FileStatus
     public static partial uint UserGroup();
 
     /// <summary>Returns the status of a path; null if it does not exist, or the system does not tell it.</summary>
-    public static FileStatus? Of(string path, bool followsLink = true)
+    public static FileStatus? Of(string path, bool followsLink = true) => At(CurrentFolder, path, followsLink ? 0 : OfLink);
+
+    /// <summary>Whether a path leads to another file than a descriptor; false if the system does not tell it.</summary>
+    public static bool IsReplaced(string path, nint descriptor) =>
+        At((int)descriptor, "", OfDescriptor) is { } open && Of(path) is { } named && open.Identity != named.Identity;
+
+    private static FileStatus? At(int folder, string path, int flags)
     {
         try
         {
-            return OperatingSystem.IsLinux() && Read(CurrentFolder, path, followsLink ? 0 : OfLink, BasicFields, out var status) == 0
-                ? status
-                : null;
+            return OperatingSystem.IsLinux() && Read(folder, path, flags, BasicFields, out var status) == 0 ? status : null;
         }
         catch (EntryPointNotFoundException)
         {

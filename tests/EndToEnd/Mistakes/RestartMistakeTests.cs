@@ -45,6 +45,23 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1);
     }
 
+    /// <summary>A move to another file system and back has the same result.</summary>
+    [Theory]
+    [InlineData("superblock")]
+    [InlineData("journal-*")]
+    public async Task A_file_of_a_running_member_is_replaced_by_a_copy(string name)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux tells the identity of a file");
+        var (path, copy) = (Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!, _operator[3].Files["copy"]);
+        File.Copy(path, copy);
+        File.Move(copy, path, overwrite: true);
+        await _operator.Reads(at: 1, $"Member 3: {path} was replaced by a copy");
+        await _operator[3].Empty();
+        await _operator[3].Start();
+        await _operator.Reads(at: 1, "Member 3 runs with another data folder");
+        await _operator.Recovers(at: 1, "replace");
+    }
+
     [Fact]
     public async Task The_socket_of_a_running_member_is_deleted()
     {
