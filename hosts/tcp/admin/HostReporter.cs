@@ -37,7 +37,8 @@ internal sealed class HostReporter(
     {
         if (folder.FindLost() is { } lost)
             return new(_free, files.FirstExpiry, [$"{lost} Until then the server stops when it needs a new file. If the data are lost, "
-                + "restart this server before any other, and do what its log and quorate status say."]);
+                + "restart this server before any other, and do what its log and quorate status say. A copy of the folder, as from "
+                + "a move to another file system, lacks the newer writes: treat it as a lost disk."]);
         try
         {
             _free = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace) / MiB * MiB;

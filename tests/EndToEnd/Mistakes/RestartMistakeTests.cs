@@ -81,6 +81,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         Assert.DoesNotContain("Make room", string.Concat((await _operator[1].Status()).Problems), StringComparison.Ordinal);
         Directory.CreateDirectory(data);
         await _operator.Reads(at: 3, "Mount it again");
+        await _operator.Reads(at: 1, "lacks the newer writes: treat it as a lost disk");
         Directory.Delete(data);
         Directory.Move(elsewhere, data);
         await _operator.Recovers(at: 1);
