@@ -87,7 +87,7 @@ internal sealed class DataFolder : IDisposable
     }
 
     /// <summary>Returns the name of the process that has locked a folder; null if it is not locked. Changes nothing.</summary>
-    /// <exception cref="StartRefusedException">This user may not read the file of the lock.</exception>
+    /// <exception cref="StartRefusedException">This user may not read the lock, or a copy has replaced the folder in use.</exception>
     public static string? HolderOf(string folder)
     {
         var file = System.IO.Path.Combine(folder, LockName);
@@ -98,7 +98,10 @@ internal sealed class DataFolder : IDisposable
                 new FolderLock(folder, isShared: true).Dispose();
             if (File.Exists(file) && FileStatus.Of(file) is not { IsRegular: false })   // a pipe would block
                 new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.Read).Dispose();
-            return null;
+            return !RunsOnOriginal(folder) ? null : throw new StartRefusedException(
+                $"{folder} is a copy: {Holder(folder)} still runs on the deleted original, and its newer writes are only there. For a "
+                + "member: hosts/docs/operating/recovery.md, Replace a lost disk. For a single server, read what you need with a client. "
+                + "Then restart it, which loses those writes.");
         }
         catch (IOException e)
         {
@@ -268,6 +271,11 @@ internal sealed class DataFolder : IDisposable
                 && ((string[])[LockName, "superblock", "tailmark", ZooKeeperName]).Any(it => System.IO.Path.Exists($"{folder}/{it}")))
                 throw new StartRefusedException($"{output} is reserved for the server on {folder}. Choose another folder.");
     }
+
+    /// <summary>Whether the folder's process has its deleted lock open, as after a move to another file system and back.</summary>
+    private static bool RunsOnOriginal(string folder) => OperatingSystem.IsLinux() && RunningZooKeeper.Try(() =>
+        new DirectoryInfo($"/proc/{Holder(folder).Split(' ')[^1]}/fd").EnumerateFileSystemInfos()
+            .Any(open => open.LinkTarget == $"{System.IO.Path.GetFullPath(System.IO.Path.Combine(folder, LockName))} (deleted)"));
 
     private static bool IsHeld(IOException e) => e.HResult is FolderLock.Held or HeldOnMac or HeldOnWindows;
 

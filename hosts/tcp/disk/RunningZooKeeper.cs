@@ -54,7 +54,8 @@ internal static class RunningZooKeeper
             && (Try(() => HasOpen(process, folders)) || Try(() => IsConfiguredFor(process, words, folders)));
     }
 
-    private static T? Try<T>(Func<T> read)
+    /// <summary>Reads something about another process, which may be hidden or may end; default if that fails.</summary>
+    public static T? Try<T>(Func<T> read)
     {
         try
         {

@@ -170,6 +170,20 @@ public sealed class OperatorCommandTests
         Assert.StartsWith($"quorate: No server runs on {folder.Path}. ", errors, StringComparison.Ordinal);
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task A_copy_in_the_place_of_the_folder_of_a_running_server_is_not_taken_for_a_stopped_one()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs /proc");
+        await using var server = new QuorateProcess(new Dictionary<string, string>());
+        await server.Start(Cancel);
+        var moves = """cp -a "$0" "$0.copy" && rm -r "$0" && mv "$0.copy" "$0" """;
+        Assert.Equal(0, (await Script.Run(new("sh", ["-c", moves, server.Data]), Cancel)).Exit);
+        foreach (var command in (string[][])[["status"], ["snapshot", "--to", server.Data + ".backup"]])
+            Assert.Contains(
+                "still runs on the deleted original", (await QuorateProcess.Run(Cancel, [.. command, server.Data])).Errors,
+                StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("status --server host1:2181"), InlineData("members list -s host1"), InlineData("snapshot --to x --server=host1")]
     public async Task A_server_that_is_named_by_its_address_gets_advice(string line)
