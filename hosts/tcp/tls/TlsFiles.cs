@@ -44,7 +44,7 @@ internal static partial class TlsFiles
                 [0xce, 0xce, 0xce, 0xce, ..] => throw new FormatException("only Java reads the format JCEKS. Convert it: keytool "
                     + $"-importkeystore -srckeystore {path} -destkeystore {Path.ChangeExtension(path, ".p12")} -deststoretype PKCS12"),
                 _ when text.Contains("-BEGIN ", StringComparison.OrdinalIgnoreCase) => Pem(text, password, key, wantsKey),
-                _ => Pkcs12(bytes, password, key),
+                _ => wantsKey ? Pkcs12(bytes, password, key) : WithoutChains(Pkcs12(bytes, password, key), bytes, password),
             };
             return all.Count > 0 ? all : throw new FormatException("the file has no certificate");
         }
@@ -154,6 +154,19 @@ internal static partial class TlsFiles
             throw new FormatException(FaultOfProtection(bytes, "file", "pkcs12 -legacy") ??
                 $"the file is not PEM or PKCS#12 or JKS, {key}.password is wrong, or the key is not RSA or ECDSA ({e.Message})", e);
         }
+    }
+
+    /// <summary>In a PKCS#12 file Java trusts the entries that keytool has marked, and not the authorities above a key.</summary>
+    private static X509Certificate2Collection WithoutChains(X509Certificate2Collection all, byte[] bytes, string? password)
+    {
+        if (all.Count < 3 || !all.Any(static it => it.HasPrivateKey))   // no room for a key, its authority and a marked entry
+            return all;
+        var store = new Pkcs12StoreBuilder().Build();
+        store.Load(new MemoryStream(bytes), (password ?? "").ToCharArray());
+        X509Certificate2[] marked = [.. store.Aliases.Select(store.GetCertificate)
+            .Where(static entry => entry is not null && entry.BagAttributeKeys.Any(static it => it.Id == "2.16.840.1.113894.746875.1.1"))
+            .Select(static entry => X509CertificateLoader.LoadCertificate(entry.Certificate.GetEncoded()))];
+        return marked.Length == 0 ? all : [.. all.Where(static it => it.HasPrivateKey), .. marked];
     }
 
     /// <summary>As lenient as ZooKeeper: a block need not begin on a new line, and one that is commented out is no block.</summary>

@@ -41,6 +41,35 @@ public sealed class KeyFileTests : IDisposable
     }
 
     [Fact]
+    public async Task The_authority_of_a_key_in_a_PKCS12_file_is_not_trusted_beside_an_entry_of_keytool()
+    {
+        Tools.NeedKeytool();
+        using var clients = new Certificates("CN=clients");
+        var (cancel, store) = (TestContext.Current.CancellationToken, _folder["store"]);
+        X509Certificate2Collection chain =
+            [_authority.Issue("CN=server"), X509CertificateLoader.LoadCertificate(_authority.Authority.RawData)];
+        await File.WriteAllBytesAsync(store, chain.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password), cancel);
+        Assert.Equal(["CN=Test Authority", "CN=server"], Trusted());
+        await Import("clients", clients);
+        Assert.Equal(["CN=clients", "CN=server"], Trusted());
+        await Import("root", _authority);
+        Assert.Equal(["CN=Test Authority", "CN=clients", "CN=server"], Trusted());
+
+        IEnumerable<string> Trusted() =>
+            TlsFiles.Trusted(store, Password, Key).Select(static it => it.Subject).Order(StringComparer.Ordinal);
+
+        async Task Import(string name, Certificates authority)
+        {
+            var (code, output) = await Script.Run(new ProcessStartInfo(Tools.Keytool!,
+            [
+                "-J-XX:TieredStopAtLevel=1", "-importcert", "-noprompt", "-alias", name, "-keystore", store, "-storepass", Password,
+                "-file", _folder.Write(name, authority.Authority.ExportCertificatePem()),
+            ]), cancel);
+            Assert.True(code == 0, output);
+        }
+    }
+
+    [Fact]
     public void A_JKS_file_that_names_a_huge_length_is_reported_as_damaged()
     {
         // Version 2, one certificate "a" of the type X.509, and its length.
