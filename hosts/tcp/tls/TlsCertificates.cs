@@ -29,9 +29,8 @@ internal sealed class TlsCertificates
             TlsFiles.Identity(options.KeyStore, PasswordOf(options.KeyStorePassword, options.KeyStorePasswordFile), prefix + "keyStore");
         _chain = [own, .. others];
         TrustKey = prefix + "trustStore.location";
-        _isRefusedByClients = TrustKey != PeerTls.TrustStoreKey && ((own.Subject != own.Issuer && !MaySign(own)) || own.Extensions
-            .OfType<X509EnhancedKeyUsageExtension>()
-            .Any(static it => !it.EnhancedKeyUsages.OfType<Oid>().Any(static usage => usage.Value is ServerUsage or AnyUsage)));
+        _isRefusedByClients = TrustKey != PeerTls.TrustStoreKey
+            && ((own.Subject != own.Issuer && !MaySign(own)) || Lacks(own, ServerUsage));
         Own = SslStreamCertificateContext.Create(own, others, offline: true);
         // Downloads of .NET block the thread. Peers send their intermediate certificates, and Revocation asks the authorities.
         Policy = new() { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
@@ -66,6 +65,13 @@ internal sealed class TlsCertificates
 
     /// <summary>When the server's certificate expires, an authority above it, or the last one in the trust store: the earliest.</summary>
     public DateTimeOffset Expires => _firstToExpire.NotAfter;
+
+    /// <summary>Orders the keys of a key store. As in Java, one that is valid now and fit for a server comes first.</summary>
+    public static (bool, bool, bool) Flaws(X509Certificate2 own) =>
+        (own.NotAfter < DateTime.Now || own.NotBefore > DateTime.Now, Lacks(own, ServerUsage), Lacks(own, ClientUsage));
+
+    private static bool Lacks(X509Certificate2 own, string usage) => own.Extensions.OfType<X509EnhancedKeyUsageExtension>()
+        .Any(listed => !listed.EnhancedKeyUsages.OfType<Oid>().Any(it => it.Value == usage || it.Value == AnyUsage));
 
     /// <summary>The name and the key of the certificate in the trust store on which the server's own depends; empty if none.</summary>
     public string Authority { get; }

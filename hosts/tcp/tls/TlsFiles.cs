@@ -20,7 +20,7 @@ internal static partial class TlsFiles
         string path, string? password, string key)
     {
         var all = Load(path, password, key, wantsKey: true);
-        var own = all.FirstOrDefault(static certificate => certificate.HasPrivateKey)
+        var own = all.Where(static certificate => certificate.HasPrivateKey).MinBy(TlsCertificates.Flaws)
             ?? throw new StartRefusedException($"{key}.location={path}: the file has no private key, only certificates.");
         all.Remove(own);
         return FaultOfKeyType(own) is { } fault ? throw new StartRefusedException($"{key}.location={path}: {fault}.") : (own, all);
@@ -122,8 +122,9 @@ internal static partial class TlsFiles
             // As in Java, certificates can be read without the password.
             store.Load(new MemoryStream(bytes), string.IsNullOrEmpty(password) ? null : password.ToCharArray());
             var aliases = store.Aliases.Order(StringComparer.Ordinal);
-            if (!wantsKey || aliases.FirstOrDefault(store.IsKeyEntry) is not { } own)
-                return [.. aliases.Select(alias => X509CertificateLoader.LoadCertificate(store.GetCertificate(alias).GetEncoded()))];
+            X509Certificate2 Certificate(string alias) => X509CertificateLoader.LoadCertificate(store.GetCertificate(alias).GetEncoded());
+            if (!wantsKey || aliases.Where(store.IsKeyEntry).MinBy(alias => TlsCertificates.Flaws(Certificate(alias))) is not { } own)
+                return [.. aliases.Select(Certificate)];
             var secret = PrivateKeyInfoFactory.CreatePrivateKeyInfo(store.GetKey(own, (password ?? "").ToCharArray()));
             return WithKey(
                 [.. store.GetCertificateChain(own).Select(static it => X509CertificateLoader.LoadCertificate(it.GetEncoded()))],

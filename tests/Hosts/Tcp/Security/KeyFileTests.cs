@@ -70,6 +70,27 @@ public sealed class KeyFileTests : IDisposable
     }
 
     [Fact]
+    public async Task Of_several_keys_the_one_is_taken_that_is_valid_and_fit_for_a_server()
+    {
+        Tools.NeedKeytool();
+        var (cancel, until, fit) = (TestContext.Current.CancellationToken, _authority.IssuesUntil, _authority.Issue("CN=server"));
+        _authority.IssuesUntil = DateTimeOffset.UtcNow.AddHours(-1);
+        var expired = _authority.Issue("CN=expired");
+        _authority.IssuesUntil = until;
+        _authority.Extensions.Add(new X509EnhancedKeyUsageExtension(new OidCollection { new Oid("1.3.6.1.5.5.7.3.2") }, false));
+        X509Certificate2Collection keys = [expired, fit, _authority.Issue("CN=client")];
+        await File.WriteAllBytesAsync(_folder["p12"], keys.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password), cancel);
+        var (code, output) = await Script.Run(new ProcessStartInfo(Tools.Keytool!,
+        [
+            "-J-XX:TieredStopAtLevel=1", "-importkeystore", "-srckeystore", _folder["p12"], "-srcstorepass", Password,
+            "-destkeystore", _folder["jks"], "-deststoretype", "JKS", "-deststorepass", Password,
+        ]), cancel);
+        Assert.True(code == 0, output);
+        Assert.Equal("CN=server", TlsFiles.Identity(_folder["p12"], Password, Key).Own.Subject);
+        Assert.Equal("CN=server", TlsFiles.Identity(_folder["jks"], Password, Key).Own.Subject);
+    }
+
+    [Fact]
     public void A_JKS_file_that_names_a_huge_length_is_reported_as_damaged()
     {
         // Version 2, one certificate "a" of the type X.509, and its length.
