@@ -23,7 +23,8 @@ internal static class StartupMessage
         if (peers is null)
             Row("members", $"1, this one (id {options.Settings.Id})");
         else
-            Row("members", $"{options.Settings.Ensemble.Count}, this one is {options.Settings.Id}; the others connect to {Text(peers)}");
+            Row("members", $"{options.Settings.Ensemble.Count}, this one is {options.Settings.Id}; the others connect to "
+                + (IsAny(peers.Address) && options.Peers?.Listen.Host is { } late ? $"{late}, port {peers.Port}" : Text(peers)));
         if (plain is not null)
             Row("connect", $"zkCli.sh -server {Reachable(plain)}");
     }
