@@ -1,5 +1,3 @@
-using System.Net;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Finds what is wrong with a member and its ensemble, and what to do.</summary>

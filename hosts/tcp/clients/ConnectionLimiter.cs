@@ -1,5 +1,3 @@
-using System.Net;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Counts connections, in all and per address, and refuses those above a limit (maxCnxns, maxClientCnxns).</summary>

@@ -1,6 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>An address on which the server listens.</summary>

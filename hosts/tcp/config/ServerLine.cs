@@ -1,5 +1,3 @@
-using System.Net;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A server.N line of a configuration, which describes one member.</summary>

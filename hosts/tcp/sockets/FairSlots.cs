@@ -1,5 +1,3 @@
-using System.Net;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A limited number of slots for connections that have not authenticated, shared fairly among addresses. Thread-safe.</summary>

@@ -1,5 +1,3 @@
-using System.Net;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A bound port. Disposing it closes the port; accepted connections stay open.</summary>

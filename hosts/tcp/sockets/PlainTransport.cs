@@ -1,5 +1,3 @@
-using System.Net.Sockets;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A plain TCP connection.</summary>

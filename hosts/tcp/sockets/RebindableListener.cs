@@ -1,6 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A port that can be replaced while the server runs. Connections through the previous port stay open.</summary>

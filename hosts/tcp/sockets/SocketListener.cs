@@ -1,6 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A bound socket with its accept loop.</summary>

@@ -1,5 +1,3 @@
-using System.Net.Sockets;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The byte stream of a connection, plain or encrypted. At most one receive and one send may be pending.</summary>

@@ -1,5 +1,3 @@
-using System.Net;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The log messages of the host.</summary>

@@ -1,5 +1,3 @@
-using System.Net.Sockets;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The stream below TLS. During the handshake, its operations continue on the thread pool.</summary>
