@@ -174,13 +174,14 @@ public sealed class OperatorCommandTests
     public async Task A_copy_in_the_place_of_the_folder_of_a_running_server_is_not_taken_for_a_stopped_one()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs /proc");
+        var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(new Dictionary<string, string>());
-        await server.Start(Cancel);
+        await server.Start(cancel);
         var moves = """cp -a "$0" "$0.copy" && rm -r "$0" && mv "$0.copy" "$0" """;
-        Assert.Equal(0, (await Script.Run(new("sh", ["-c", moves, server.Data]), Cancel)).Exit);
+        Assert.Equal(0, (await Script.Run(new("sh", ["-c", moves, server.Data]), cancel)).Exit);
         foreach (var command in (string[][])[["status"], ["snapshot", "--to", server.Data + ".backup"]])
             Assert.Contains(
-                "still runs on the deleted original", (await QuorateProcess.Run(Cancel, [.. command, server.Data])).Errors,
+                "still runs on the deleted original", (await QuorateProcess.Run(cancel, [.. command, server.Data])).Errors,
                 StringComparison.Ordinal);
     }
 
