@@ -81,7 +81,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
                 SocketError.AddressAlreadyInUse =>
                     $"Port {Port} on {Host ?? "this machine"} is in use by another process.{OtherId} "
                     + $"Choose another port: {AnotherPort}.",
-                SocketError.AddressNotAvailable => $"This machine has no address {Host}.{OtherId} {AnotherHost}.",
+                SocketError.AddressNotAvailable => $"This machine has no address {Host}.{LateName}{OtherId} {AnotherHost}.",
                 SocketError.AccessDenied => $"This user may not listen on port {Port}. Choose one above 1023: {AnotherPort}.",
                 _ => $"Cannot listen on {this} ({Key}): {e.Message}",
             }, e);
@@ -93,6 +93,9 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <summary>A wrong myid selects the line of another member, which must not be changed.</summary>
     private string OtherId => Line is null || IsListed ? ""
         : $" If {Line} is the line of another server, correct myid and restart this one. Otherwise:";
+
+    private string LateName => Line is null || IPAddress.TryParse(Host, out _) ? ""
+        : " If the name is right, wait until DNS leads it to its machine, or correct DNS or /etc/hosts: a running member tries again.";
 
     private string AnotherPort => Line is null
         ? $"--{Key} PORT, or {Key}=PORT in the configuration"
@@ -117,7 +120,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         {
             throw new StartRefusedException(e is SocketException { SocketErrorCode: SocketError.TryAgain }
                 ? $"{Line ?? HostKey}: no name server answers for {Host}. Check the name servers, or put the name into /etc/hosts."
-                : Line is not null ? $"{Line}: the host {Host} does not exist. {AnotherHost}."
+                : Line is not null ? $"{Line}: the host {Host} does not exist.{LateName} {AnotherHost}."
                 : $"{HostKey}={Host}: no such host. Use an address or a name of this machine.", e);
         }
     }

@@ -52,6 +52,15 @@ public sealed class DiagnosisTests : IDisposable
         StringComparison.Ordinal);
 
     [Fact]
+    public void A_name_that_does_not_resolve_is_not_blamed_on_the_server_line_alone()
+    {
+        // A label of 64 letters fails without a question to a name server.
+        var address = new ListenAddress($"{new string('a', 64)}.invalid", 0, "peer port") { Line = "server.3" };
+        var message = Assert.Throws<StartRefusedException>(() => address.Bind(backlog: 1)).Message;
+        Assert.Contains("/etc/hosts", message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void An_empty_store_is_not_blamed_on_its_password() => Assert.EndsWith(
         "the file is empty.",
         Assert.Throws<StartRefusedException>(() => TlsFiles.Trusted(_folder.Write("ca.pem", ""), null, "ssl.trustStore")).Message,
