@@ -185,7 +185,8 @@ internal static class Diagnosis
             $"is not connected to member {string.Join(", ", others)}. If that lasts, run quorate status on its machine.",
         { NotReachedBy: [_, ..] others } =>
             $"has not been reached at its new address {member.PeerAddress} by member {string.Join(", ", others)}, so a restart may cut it "
-            + "off. If that lasts, check the firewall, or correct the address: "
+            + "off. If that lasts and its server line differs between the members, correct the wrong ones and restart them. "
+            + "Otherwise check the firewall, or correct the address: "
             + $"quorate members add \"server.{member.Id}=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"",
         { Lag: > LagMax } => $"lacks {member.Lag} entries. It catches up, or its disk or network is too slow.",
         { IsBehind: true } => "does not keep up with the leader: it catches up or is being repaired, or its disk hangs. "

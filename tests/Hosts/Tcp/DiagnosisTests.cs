@@ -61,6 +61,14 @@ public sealed class DiagnosisTests : IDisposable
     }
 
     [Fact]
+    public void An_unreached_address_may_come_from_a_wrong_server_line() => Assert.Contains(
+        "its server line differs between the members",
+        Diagnosis.ProblemOf(
+            new() { Id = 2, PeerAddress = "host2:2888:3888", ClientAddress = "", IsConnected = true, Mode = "leader", NotReachedBy = [1] },
+            new() { Id = 1, DataDir = _folder.Path, Members = [] }),
+        StringComparison.Ordinal);
+
+    [Fact]
     public void An_empty_store_is_not_blamed_on_its_password() => Assert.EndsWith(
         "the file is empty.",
         Assert.Throws<StartRefusedException>(() => TlsFiles.Trusted(_folder.Write("ca.pem", ""), null, "ssl.trustStore")).Message,
