@@ -91,6 +91,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     {
         nonMembers.Forget(peer);
         _obstacles[peer.Value] = null;
+        _agreement?.SetStatus(peer, 0, BootstrapStatus.Empty);   // that server may be wiped now, or may have had a wrong id
         if (context.IsInEnsemble)
             _raft.Linked(peer, isUp, context.Now);
         if (isUp)

@@ -25,6 +25,23 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_server_is_emptied_before_the_ensemble_has_formed()
+    {
+        await _operator[1].Start();
+        await _operator[2].Start();
+        await IsLinked(2);
+        await _operator[2].Empty();
+        await _operator.Reads(at: 1, "Member 2 is not connected");
+        await _operator[3].Start();
+        await IsLinked(3);
+        await _operator[2].Start();
+        await _operator.Recovers(at: 1);
+
+        Task IsLinked(int id) => _operator.Until(async () =>
+            !(await _operator[1].Status()).Problems.Any(problem => problem.StartsWith($"Member {id} ", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public async Task A_member_has_no_secret()
     {
         _operator[3].Settings.Remove(Machine.SecretKey);
