@@ -133,7 +133,7 @@ internal static class ConfigKeys
         Limit("maxClientCnxns", "connections from the same address (60); 0 for no limit",
             0, int.MaxValue, "0 for no limit", static (l, n) => l with { ConnectionsPerAddress = (int)n }),
         Limit("maxCnxns", "connections in total; 0 for a limit by the memory",
-            0, 1_000_000, "0 for no limit", static (l, n) => l with { Connections = n > 0 ? (int)n : l.Connections }),
+            0, 1_000_000, "0 for a limit by the memory", static (l, n) => l with { Connections = n > 0 ? (int)n : l.Connections }),
         new("tickTime", "milliseconds (3000 in a zoo.cfg, else 2000); the unit of the session timeouts",
             static (d, v) => d.TickTime = v.Number(1, Day, "milliseconds")),
         new("minSessionTimeout", "milliseconds (2 ticks); -1 for the default", static (d, v) => d.MinSessionTimeout = Timeout(v)),
