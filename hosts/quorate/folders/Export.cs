@@ -38,17 +38,18 @@ internal static class Export
             Exit code 0: done. 1: refused, nothing was written. 2: the folder could not be written.
             """) { source, dir, to, logs, stopWrites, wait, noWait };
         command.SetAction((parsed, cancel) => Run(
-            MemberFolder.Either(parsed.GetValue(dir), parsed.GetValue(source)), parsed.GetValue(logs), parsed.GetRequiredValue(to),
+            MemberFolder.Either(parsed.GetValue(dir), parsed.GetValue(source)), parsed.GetValue(dir) is not null,
+            parsed.GetValue(logs), parsed.GetRequiredValue(to),
             TimeSpan.FromSeconds(parsed.GetValue(wait)), parsed.GetValue(noWait), parsed.GetValue(stopWrites), cancel));
         return command;
     }
 
     private static async Task<int> Run(
-        string? place, string? logs, string to, TimeSpan waitMax, bool noWait, bool stopWrites, CancellationToken cancel)
+        string? place, bool isOption, string? logs, string to, TimeSpan waitMax, bool noWait, bool stopWrites, CancellationToken cancel)
     {
         try
         {
-            var (source, journal) = MemberFolder.FindData(place);
+            var (source, journal) = MemberFolder.FindData(place, isOption);
             (source, logs) = (Path.GetFullPath(source), logs ?? journal);
             var target = new ZooKeeperDataDir(to);
             var isRunning = ReadOnlyFiles.FolderExists(source) && DataFolder.HolderOf(source) is not null;

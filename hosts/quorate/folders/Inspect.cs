@@ -25,7 +25,8 @@ internal static class Inspect
             """) { folder, dir, logs, json, tree, records };
         command.SetAction(parsed =>
         {
-            var (path, journal) = MemberFolder.FindData(MemberFolder.Either(parsed.GetValue(dir), parsed.GetValue(folder)));
+            var place = MemberFolder.Either(parsed.GetValue(dir), parsed.GetValue(folder));
+            var (path, journal) = MemberFolder.FindData(place, isOption: parsed.GetValue(dir) is not null);
             if (path == BackupPipe.Standard || File.Exists(path = Path.GetFullPath(path)))
                 return parsed.GetValue(json) || parsed.GetValue(tree) || parsed.GetValue(records)
                     ? throw new StartRefusedException($"{path} is a file, and --json, --tree and --records need a data folder. "

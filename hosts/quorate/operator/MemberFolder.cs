@@ -53,11 +53,13 @@ internal static class MemberFolder
     }
 
     /// <summary>As <see cref="Find"/>, but another file is a backup, and a folder may be a copy whose zoo.cfg names the original.</summary>
-    public static (string Path, string? DataLogDir) FindData(string? place) =>
-        place is null or "" || IsConfig(place) ? Find(place) : (place, null);
+    /// <param name="place">What the argument or the option names.</param>
+    /// <param name="isOption">Whether --dir names it. That takes no backup, so a file is a configuration whatever its name.</param>
+    public static (string Path, string? DataLogDir) FindData(string? place, bool isOption) =>
+        place is null or "" || IsConfig(place) || (isOption && File.Exists(place)) ? Find(place) : (place, null);
 
     /// <summary>Whether a path is a configuration, for commands that also take a backup file.</summary>
-    public static bool IsConfig(string path) => Path.GetExtension(path) is ".cfg" or ".properties" && File.Exists(path);
+    public static bool IsConfig(string path) => Path.GetExtension(path) is ".cfg" or ".conf" or ".properties" && File.Exists(path);
 
     private static (string DataDir, string? DataLogDir) Default() => Serve.DataDir() is var here
         && (Directory.Exists(here) || !Directory.Exists(Installed)) ? (here, null) : Read(Path.Combine(Installed, ConfigName));

@@ -159,6 +159,11 @@ public sealed class BackupTests
 
         await Command(0, "inspect", "--dir", server.Config);
         await Command(0, "export", "--dir", server.Data, "--to", folder["exported"], "--no-wait");
+        var (bare, conf) = (folder.Write("member", $"dataDir={server.Data.Replace('\\', '/')}"), folder["zoo.conf"]);
+        File.Copy(bare, conf);
+        await Command(0, "inspect", "--dir", bare);
+        await Command(0, "inspect", conf);
+        await Command(0, "export", "--dir", bare, "--to", folder["exported-again"], "--no-wait");
 
         bytes[5000] ^= 1;
         await File.WriteAllBytesAsync(folder["damaged"], bytes, cancel);
