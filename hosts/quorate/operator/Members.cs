@@ -174,7 +174,8 @@ internal static class Members
             isAccepted |= replaced.HasOtherDisk;
             return !isAccepted || !replaced.IsConnected ? new($"Waiting for the new server {id}. Start it with an empty data folder.")
                 : replaced is { Mode.Length: > 0, HasOtherDisk: false, IsBehind: false } ? new($"Member {id} takes part again.", true)
-                : new($"Waiting for server {id} to copy the data. If that lasts, run quorate status on its machine.");
+                : new($"Waiting for server {id} to copy the data. It must have begun with an empty data folder, not a restored one. "
+                    + "If that lasts, run quorate status on its machine.");
         };
     }
 
