@@ -88,7 +88,10 @@ internal static class Members
         }
         EnsembleServer[] lines = [.. joining.Select(static it => new EnsembleServer(
             it.Member.Id.Value, $"{it.Member.PeerAddress}{(it.IsObserver ? ":observer" : "")};{it.Member.ClientAddress}"))];
-        var done = lines.Select(static line => $"Server {line.Id} is a member. Put {line} into the configuration of all members.");
+        // Where keys set the ports for clients, one in a server line contradicts them, or opens a port without TLS.
+        var hasPortKeys = status.Self is { ClientAddress: "" } or { Host.Clients: null };
+        var configured = lines.Select(line => hasPortKeys ? line with { Address = line.Address.Split(';')[0] } : line);
+        var done = configured.Select(static line => $"Server {line.Id} is a member. Put {line} into the configuration of all members.");
         return await TryChange(member, new() { Joining = lines }, cancel)
             ? new(string.Join('\n', done), IsDone: true)
             : joining.Any(server => !server.IsObserver && !status.Members.Any(it => it.Id == server.Member.Id.Value && !it.IsObserver))
@@ -239,7 +242,8 @@ internal static class Members
     {
         if (ServerSpec.Parse(line, out var server) != ErrorCode.Ok)
             throw new ArgumentException(ServerSpec.Parse($"{line};1", out _) == ErrorCode.Ok
-                ? $"{line} has no client port. Add it, in quotes because of the semicolon: quorate members add \"{line};CLIENTPORT\""
+                ? $"{line} has no client port. If the server has only a secureClientPort, name that. "
+                    + $"Add it, in quotes because of the semicolon: quorate members add \"{line};CLIENTPORT\""
                 : $"{line} is not a server line. Expected: quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"");
         return !HostName.IsUnspecified(HostName.Of(server.Member.PeerAddress)) ? server : throw new ArgumentException(
             $"{line} has an address for listening. Name the host at which the others reach the server: "

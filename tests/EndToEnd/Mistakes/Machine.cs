@@ -32,7 +32,10 @@ internal sealed class Machine : IAsyncDisposable
 
     public string Address => $"127.0.0.1:{_peerPort}:{_electionPort}";
 
-    public string Line => $"server.{Id}={Address};127.0.0.1:{ClientPort}";
+    /// <summary>The key that alone sets its port for clients; null if its server line has the port, too.</summary>
+    public string? PortKey { get; set; }
+
+    public string Line => $"server.{Id}={Address}{ClientPart}";
 
     /// <summary>The ids of the server lines in its configuration.</summary>
     public int[] Lines { get; set; }
@@ -64,6 +67,8 @@ internal sealed class Machine : IAsyncDisposable
 
     public LogLines Log { get; } = new();
 
+    private string ClientPart => PortKey is null ? $";127.0.0.1:{ClientPort}" : "";
+
     private string MyIdFile => Path.Combine(Data, "myid");
 
     public Task<ServerStatus> Status() => _running!.Server.Operators!.Status();
@@ -74,8 +79,9 @@ internal sealed class Machine : IAsyncDisposable
     public async Task Start()
     {
         await Stop();
+        var port = PortKey ?? "clientPort";
         File.WriteAllLines(Config, [
-            $"dataDir={Data}", $"clientPort={ClientPort}", "clientPortAddress=127.0.0.1", "preAllocSize=64",
+            $"dataDir={Data}", $"{port}={ClientPort}", $"{port}Address=127.0.0.1", "preAllocSize=64",
             .. Settings.Select(static setting => $"{setting.Key}={setting.Value}"), .. Lines.Select(LineOf)]);
         try
         {
@@ -118,7 +124,7 @@ internal sealed class Machine : IAsyncDisposable
     /// With quorumListenOnAllIPs, a server with a wrong myid listens at the address of its machine. On one machine, that takes other lines.
     /// </summary>
     private string LineOf(int id) =>
-        id.ToString(CultureInfo.InvariantCulture) == MyId ? $"server.{id}={Address};127.0.0.1:{ClientPort}"
+        id.ToString(CultureInfo.InvariantCulture) == MyId ? $"server.{id}={Address}{ClientPart}"
         : id == Id ? $"server.{id}=localhost:{_peerPort}:{_electionPort}"
         : _all[id - 1].Line;
 }

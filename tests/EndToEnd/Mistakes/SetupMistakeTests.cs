@@ -99,6 +99,31 @@ public sealed class SetupMistakeTests : IAsyncDisposable
         await _operator.Recovers(at: 1, "empty");
     }
 
+    [Theory]
+    [InlineData("clientPort")]
+    [InlineData("secureClientPort")]
+    public async Task A_server_is_added_where_the_lines_have_no_client_ports(string key)
+    {
+        for (var id = 1; id <= 4; id++)
+        {
+            var machine = _operator[id];
+            machine.PortKey = key;
+            machine.Settings["ssl.clientAuth"] = "none";
+            machine.Settings["ssl.keyStore.location"] = machine.Files.Write("key.pem", Certificates.SelfSignedPem(days: 100));
+        }
+        await _operator.StartThree();
+        await _operator.Until(async () => (await _operator[1].Status()).Problems.Count == 0);
+        var added = _operator[4];
+        await added.Start();
+        Assert.Contains("only a secureClientPort", await _operator.Refused(at: 1, "members", "add", added.Line), StringComparison.Ordinal);
+
+        var (code, output, _) = await QuorateProcess.Run(
+            TestContext.Current.CancellationToken,
+            "members", "add", $"{added.Line};{added.ClientPort}", "--wait", "120", "--dir", _operator[1].Config);
+        Assert.Equal(0, code);
+        Assert.Contains($"Put {added.Line} into the configuration", output, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task The_certificate_of_another_member_expires_soon()
     {
