@@ -54,7 +54,7 @@ internal static class MemberFolder
 
     /// <summary>As <see cref="Find"/>, but another file is a backup, and a folder may be a copy whose zoo.cfg names the original.</summary>
     /// <param name="place">What the argument or the option names.</param>
-    /// <param name="isOption">Whether --dir names it. That takes no backup, so a file is a configuration whatever its name.</param>
+    /// <param name="isOption">Whether the place is from --dir. A file after --dir is a configuration, and never a backup.</param>
     public static (string Path, string? DataLogDir) FindData(string? place, bool isOption) =>
         place is null or "" || IsConfig(place) || (isOption && File.Exists(place)) ? Find(place) : (place, null);
 
