@@ -224,14 +224,21 @@ public sealed class ZooConfig
     private void AddLoosely(string name, string value, string origin) => Add(KeyLike(name) ?? name, value, origin);
 
     /// <summary>Returns the key that differs from a name only in case, punctuation and prefix; null if there is none.</summary>
-    private static string? KeyLike(string name)
+    private static string? KeyLike(string name, bool allowsTypo = false)
     {
         var bare = Bare(name);
         var number = bare[bare.AsSpan().TrimEnd("0123456789").Length..];
         return ConfigKeys.Honoured.Select(static it => it.Name).Concat(ProtectiveKeys.Names)
             .Concat(NumberedKeys.Where(_ => number is not "").Select(it => it + number))
             .Append($"{ProviderKey}.{name.Split('_', '.')[^1].ToLowerInvariant()}")
-            .FirstOrDefault(key => Bare(key) == bare || Bare(JvmOptions.Prefix + key) == bare || Bare(key) == Bare(OwnPrefix) + bare);
+            .FirstOrDefault(key => Same(key, bare) || Same(JvmOptions.Prefix + key, bare) || Same(key, Bare(OwnPrefix) + bare));
+
+        bool Same(string key, string given) => allowsTypo ? IsTypo(Bare(key), given) : Bare(key) == given;
+
+        // A character too many, too few, wrong or misplaced.
+        static bool IsTypo(string key, string given) => Math.Abs(key.Length - given.Length) <= 1 && Cut(key).Intersect(Cut(given)).Any();
+
+        static IEnumerable<string> Cut(string text) => text.Select((_, index) => text.Remove(index, 1)).Append(text);
     }
 
     private void Apply(ConfigValue value)
@@ -250,8 +257,9 @@ public sealed class ZooConfig
 
     private void Ignore(ConfigValue value)
     {
-        // ZooKeeper has keys with enable, and keys with enabled.
-        var meant = KeyLike(value.Key) ?? KeyLike(value.Key is [.. var stem, 'd' or 'D'] ? stem : value.Key + "d");
+        // A pasted -D option is no typo, and gets its own advice.
+        var meant = KeyLike(value.Key)
+            ?? KeyLike(value.Key, allowsTypo: IgnoredKeys.Reason(value.Key) is null && value.Key is not ['-', ..]);
         var unset = _values.Exists(other => other.Key == meant) ? null : meant;
         if (unset is not null && ProtectiveKeys.Tightens(unset, value))
             throw value.Refused($"the key is spelled {meant}. Correct it, or the server would run without this protection");
