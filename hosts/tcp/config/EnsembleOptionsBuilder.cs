@@ -171,7 +171,8 @@ internal sealed class EnsembleOptionsBuilder
         catch (StartRefusedException e) when (e.InnerException is FileNotFoundException or DirectoryNotFoundException)
         {
             var line = LineOfHostName()
-                ?? throw new StartRefusedException($"{path} is missing. It tells the server which server line is its own. Write {which}.");
+                ?? throw new StartRefusedException($"{path} is missing. It tells the server which server line is its own. "
+                    + $"If the folder is on a volume that is not mounted, mount that. Otherwise write {which}.");
             note(LogLevel.Information, $"{path} is missing. This server is {line.Source.Key}, because that line has its host name.");
             return line;
         }
