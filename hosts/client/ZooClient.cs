@@ -233,7 +233,7 @@ public sealed partial class ZooClient : IAsyncDisposable
             throw new ConnectionLossException(OpCode.CreateSession, null,
                 $"None of {string.Join(", ", _servers.Servers)} opened a session within {_options.ConnectTimeout.TotalSeconds:0.###} s " +
                 $"(ZooClientOptions.ConnectTimeout).{LastFault} Check that these are the servers' client ports, and that they run. " +
-                "For a host name, also check the name servers.");
+                "Client and port must both use TLS, or neither. For a host name, also check the name servers.");
         }
     }
 
