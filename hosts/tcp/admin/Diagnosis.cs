@@ -55,6 +55,11 @@ internal static class Diagnosis
         + $"{member.PeerAddress}. If its myid is wrong, correct it and restart that server. If the member has moved there: "
         + $"quorate members add \"server.{member.Id}=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"";
 
+    /// <summary>Describes a server line that has changed since the start, and at whose address the running member is not.</summary>
+    public static string Misleading(EnsembleMember line, string why) =>
+        $"The changed line server.{line.Id} does not lead to that member, so a restart may cut this server off ({line.PeerAddress}: "
+        + $"{why}). Correct the line. If that member is to move there, restart it first: quorate status --changing server.{line.Id}";
+
     /// <summary>Returns a few sentences for each mistake that keeps a server apart from the members in its server lines.</summary>
     /// <param name="status">The state of the server.</param>
     /// <param name="options">Its configuration.</param>

@@ -95,16 +95,23 @@ internal sealed class OperatorQueries(
             .Select(line => WithLink(new() { Id = line.Id.Value, PeerAddress = line.PeerAddress, ClientAddress = line.ClientAddress })));
         // The change of a member that is cut off may be its repair.
         var linked = status.Members.Any(it => it.Id != status.Id && it.IsConnected) ? links : null;
+        var next = options;
         // A file that is in use and has changed for the worse is among the own problems, with better advice.
         var restart = HostConnector.OnOwnThread(() => own.Problems!.All(static it => SharedSettings.IsAbout(it, ["maxCnxns"]))
-            ? options.FindRefusal?.Invoke(next => Diagnosis.CheckRestart(options, next, list, linked)) : null);
+            ? options.FindRefusal?.Invoke(read => Diagnosis.CheckRestart(options, next = read, list, linked)) : null);
         var refusal = await EndsInTime(restart) ? await restart
             : "The configuration could not be checked in time. Before a restart, check the name servers, and the disks of its files.";
+        // Until the first reconfig, a restart takes the addresses of the others from the server lines.
+        var misleading = await Task.WhenAll(next.Settings.Ensemble
+            .Where(line => refusal is null && list is { IsReconfigured: false } && links?.IsLinked(line.Id) == true
+                && !options.Settings.Ensemble.Any(it => it.Id == line.Id && it.PeerAddress == line.PeerAddress))
+            .Select(async line => await Probe(line.Id, line.PeerAddress) is { } why ? Diagnosis.Misleading(line, why) : null));
         string[] problems =
         [
             .. Diagnosis.SetupProblems(status, options, list, listeners.Peers),
             .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
             .. refusal is not null ? new[] { refusal } : own.Problems!,
+            .. misleading.OfType<string>(),
             .. SharedSettings.Differences(status.Members),
             .. report.ReachedLimits.Select(static it => $"{it.Key} is {it.Limit}, and {it.Used} are in use. Requests that need more fail. "
                 + $"Remove what is not needed, or raise the limit. Between the restarts for that: quorate status --changing {it.Key}"),

@@ -236,6 +236,27 @@ public sealed class OperatorCommandTests
     }
 
     [Fact(Timeout = 640_000)]
+    public async Task The_status_says_that_a_changed_server_line_does_not_lead_to_its_member()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var trio = Trio.OfQuorate();
+        await trio.Start(cancel);
+        var member = trio.Members[0];
+        await IsHealthy(trio, member);
+        var usable = await File.ReadAllTextAsync(member.Config, cancel);
+        await Change("127.0.0.9");
+        var (code, output) = await Run(member, "status");
+        Assert.Equal(1, code);
+        Assert.Contains("The changed line server.2 does not lead to that member", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("The changed line", (await Run(member, "status", "--changing", "server.2")).Output, StringComparison.Ordinal);
+        await Change("localhost");
+        await IsHealthy(trio, member);
+
+        Task Change(string host) => File.WriteAllTextAsync(
+            member.Config, usable.Replace("server.2=127.0.0.1", $"server.2={host}", StringComparison.Ordinal), cancel);
+    }
+
+    [Fact(Timeout = 640_000)]
     public async Task The_status_says_that_the_others_would_refuse_a_member_after_its_restart()
     {
         var cancel = TestContext.Current.CancellationToken;
