@@ -258,8 +258,7 @@ public sealed class ZooConfig
     private void Ignore(ConfigValue value)
     {
         // A pasted -D option is no typo, and gets its own advice.
-        var meant = KeyLike(value.Key)
-            ?? KeyLike(value.Key, allowsTypo: IgnoredKeys.Reason(value.Key) is null && value.Key is not ['-', ..]);
+        var meant = KeyLike(value.Key) ?? KeyLike(value.Key, allowsTypo: value.Key is not ['-', ..]);
         var unset = _values.Exists(other => other.Key == meant) ? null : meant;
         if (unset is not null && ProtectiveKeys.Tightens(unset, value))
             throw value.Refused($"the key is spelled {meant}. Correct it, or the server would run without this protection");
