@@ -18,6 +18,9 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <summary>The host that clientPortAddress names; null for none. The member list cannot open the port beyond it.</summary>
     internal string? Restriction { get; init; }
 
+    /// <summary>What <see cref="LookUp"/> has found; null if <see cref="Bind(int)"/> is to look it up.</summary>
+    internal IPAddress[]? Found { get; init; }
+
     /// <summary>Whether a failure of <see cref="Bind(int)"/> may pass: the host is a name that does not lead to this machine yet.</summary>
     internal bool MayResolveLater(StartRefusedException failure) =>
         Host is not null && !IPAddress.TryParse(Host, out _) && failure.InnerException is SocketException
@@ -42,15 +45,22 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <summary>Returns host:port, with * for all addresses.</summary>
     public override string ToString() => new PeerAddress(Host ?? "*", Port).ToString();
 
+    /// <summary>Returns the addresses of the host on which the port may listen. It can wait for a name server.</summary>
+    internal IPAddress[] LookUp()
+    {
+        var addresses = Resolve();
+        if (Restriction is { } only && only != Host && (this with { Host = only }).Resolve() is var allowed
+            && (addresses = Array.FindAll(addresses, it => IPAddress.IsLoopback(it) || allowed.Contains(it))) is [])
+            throw new StartRefusedException($"clientPortAddress={only} forbids {Host}. {AnotherHost}, or remove that key and restart.");
+        return addresses;
+    }
+
     /// <summary>Creates a socket that listens on this address.</summary>
     /// <exception cref="StartRefusedException">The address cannot be bound. The message says what to change.</exception>
     internal Socket Bind(int backlog)
     {
         // A name can also have addresses of other machines, or a former one.
-        var addresses = Resolve();
-        if (Restriction is { } only && only != Host && (this with { Host = only }).Resolve() is var allowed
-            && (addresses = Array.FindAll(addresses, it => IPAddress.IsLoopback(it) || allowed.Contains(it))) is [])
-            throw new StartRefusedException($"clientPortAddress={only} forbids {Host}. {AnotherHost}, or remove that key and restart.");
+        var addresses = Found ?? LookUp();
         for (var i = 0; ; i++)
             try
             {

@@ -150,6 +150,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
 
     private async Task Replace(ListenAddress address)
     {
+        // Once, and first: no port may be closed while a name server is slow.
+        address = address with { Found = await HostConnector.OnOwnThread(address.LookUp) };
         try
         {
             Adopt(await HostConnector.OnOwnThread(() => bind(address)), address);

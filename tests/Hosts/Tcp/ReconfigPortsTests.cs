@@ -1,5 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
+using Quorate.Hosts.Tcp;
 using Quorate.Tests.Processes;
 
 namespace Quorate.Tests.Hosts;
@@ -27,6 +29,29 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
         await _members.IsClosed(_members.Clients[3]);
         Assert.Equal(0, (await client.Create("/still-connected", [], 0, Cancel)).Error);
         await _members.Log(3).Has($"Closed port 127.0.0.1:{_members.Clients[3]}", Cancel);
+    }
+
+    [Fact]
+    public async Task A_port_that_gets_another_name_is_not_closed_during_a_lookup()
+    {
+        var found = new List<IPAddress[]?>();
+        var moved = new TaskCompletionSource();
+        using var port = new RebindableListener(Bind, NullLogger.Instance);
+        port.Bind(new("127.0.0.1", 2181, "clientPort"), isMember: true);
+        port.Move(new("localhost", 2181, "clientPort"), mayBeSwapped: false);
+        await moved.Task.WaitAsync(TimeSpan.FromSeconds(30), Cancel);
+        Assert.NotNull(found[1]);
+        Assert.Same(found[1], found[2]);
+
+        IListener Bind(ListenAddress address)
+        {
+            found.Add(address.Found);
+            if (found.Count == 2)
+                throw new StartRefusedException("The former listener has it.", new SocketException((int)SocketError.AddressAlreadyInUse));
+            if (found.Count == 3)
+                moved.SetResult();
+            return new IdleListener();
+        }
     }
 
     [Fact]
@@ -186,5 +211,16 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
         await _members.Until(
             async () => (await _members.List(port))[2].EndsWith($";127.0.0.1:{port}", StringComparison.Ordinal),
             "the list has the new port");
+    }
+
+    private sealed class IdleListener : IListener
+    {
+        public IPEndPoint Local { get; } = new(IPAddress.Loopback, 2181);
+
+        public Task Run() => Task.CompletedTask;
+
+        public void Dispose()
+        {
+        }
     }
 }
