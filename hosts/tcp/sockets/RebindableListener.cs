@@ -45,6 +45,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     {
         try
         {
+            address = address with { Found = address.LookUp() };
             var listener = bind(address);
             lock (_gate)
                 (_current, _address, _wanted) = (listener, address, address);

@@ -40,7 +40,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
         port.Bind(new("127.0.0.1", 2181, "clientPort"), isMember: true);
         port.Move(new("localhost", 2181, "clientPort"), mayBeSwapped: false);
         await moved.Task.WaitAsync(TimeSpan.FromSeconds(30), Cancel);
-        Assert.NotNull(found[1]);
+        Assert.All(found, Assert.NotNull);
         Assert.Same(found[1], found[2]);
 
         IListener Bind(ListenAddress address)
