@@ -93,9 +93,10 @@ internal static class Diagnosis
         if (next.Peers is null && next.DataDir == now.DataDir
             && list?.Members.Any(it => !it.IsObserver && it.Id != now.Settings.Id) == true)
             throw new StartRefusedException(LacksLines(now.DataDir));
-        if ((next.DataDir, next.DataLogDir) != (now.DataDir, now.DataLogDir)
-            && JournalLocation.FindMissing(next.DataDir, next.DataLogDir ?? next.DataDir) is { } missing)
-            throw new StartRefusedException($"{missing} Undo the change. To move files, stop the server before you change the key.");
+        foreach (var (used, named) in Folders(now).Zip(Folders(next)))
+            if (named != used && (FileStatus.Of(named) is not { } folder || folder.Identity != FileStatus.Of(used)?.Identity))
+                throw new StartRefusedException($"It writes to {used}, and would look for those files in {named}. A copy there would "
+                    + "lack the last writes. Undo the change. To move files, stop the server before you copy them and change the key.");
         var (held, wanted) = (MemberListPorts.All(now, list), MemberListPorts.All(next, list));
         ListenAddress.RefuseShared(wanted);
         // Of a port that this server holds, only the host can be tried.
@@ -116,6 +117,8 @@ internal static class Diagnosis
             && PeerAddress.TryParse(next.Settings.Ensemble.FirstOrDefault(it => it.Id == next.Settings.Id)?.PeerAddress ?? "", out var own)
             && new PeerTls(tls, after.VerifyHostNames) { OwnHost = own.Host }.Problem is { } problem)
             throw new StartRefusedException(problem);
+
+        static string[] Folders(ServerOptions options) => [options.DataDir, options.DataLogDir ?? options.DataDir];
 
         static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
     }

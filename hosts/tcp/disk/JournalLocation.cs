@@ -60,10 +60,6 @@ internal static class JournalLocation
             : $"The journal of this server is in {folder}, not in {dataLogDir}.";
     }
 
-    /// <summary>Says what two folders lack for the restart of a server that has data; null for nothing.</summary>
-    public static string? FindMissing(string dataDir, string dataLogDir) => HasSuperblock(dataDir)
-        ? FindMismatch(Path.GetFullPath(dataDir), Path.GetFullPath(dataLogDir)) : $"dataDir={dataDir} holds no data of a server.";
-
     private static string Remedy(string dataDir, string dataLogDir)
     {
         var folder = Known(dataDir)!.Value.Folder;

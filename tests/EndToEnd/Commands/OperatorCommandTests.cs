@@ -204,8 +204,13 @@ public sealed class OperatorCommandTests
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
         var port = ((IPEndPoint)taken.LocalEndpoint).Port;
+        using var folder = new TempFolder();
+        Directory.CreateDirectory(folder["copy"]);
+        foreach (var file in Directory.GetFiles(server.Data, "quorate.journal-*").Append(Path.Combine(server.Data, "superblock")))
+            File.Copy(file, Path.Combine(folder["copy"], Path.GetFileName(file)));
         foreach (var line in (string[])
             [
+                $"dataDir={folder["copy"]}", $"dataLogDir={folder["copy"]}",
                 "tickTime=soon", "quorate.digestFile=missing", $"clientPort={port}", $"admin.serverPort={port}",
                 "clientPortAddress=192.0.2.1", $"dataDir={server.Data}/other", $"dataLogDir={server.Data}/other",
                 $"java.security.auth.login.config={server.Config}",
@@ -218,6 +223,8 @@ public sealed class OperatorCommandTests
             Assert.Contains("A restart of this server would fail", output, StringComparison.Ordinal);
         }
         var harmless = $"tickTime=1000\nclientPortAddress=0.0.0.0\nadmin.serverPort={ServerProcess.FreePort()}";
+        if (OperatingSystem.IsLinux())
+            harmless += $"\ndataDir={Directory.CreateSymbolicLink(folder["link"], server.Data).FullName}";
         await File.WriteAllTextAsync(server.Config, usable + harmless, cancel);
         Assert.Equal(0, (await Run(server, "status")).Code);
     }
