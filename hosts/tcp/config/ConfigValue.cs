@@ -52,8 +52,11 @@ internal sealed record ConfigValue(string Key, string Value, string Origin, stri
     /// <summary>Reads a text that is not empty.</summary>
     public string Text(string what) => Value.Length > 0 && !Value.Contains('\0', StringComparison.Ordinal) ? Value : throw Refused(what);
 
-    /// <summary>The path that the value names. As in Java, that of a JAAS file may follow a second "=", and may be a file: URL.</summary>
-    public string FilePath =>
+    /// <summary>The path that the value names; empty if no file can have it.</summary>
+    public string FilePath => JavaPath.Contains('\0', StringComparison.Ordinal) ? "" : JavaPath;
+
+    // As in Java, the path of a JAAS file may follow a second "=", and may be a file: URL.
+    private string JavaPath =>
         !Key.EndsWith("login.config", StringComparison.Ordinal) ? Value
         : Value.TrimStart('=').Split(':', 2) is ["file", var path] ? Uri.UnescapeDataString(path is ['/', '/', '/', ..] ? path[2..] : path)
         : Value.TrimStart('=');

@@ -86,6 +86,12 @@ public sealed class SaslAccountsTests : IDisposable
     public void The_file_can_be_named_as_in_Java(string name) =>
         Assert.Equal("/etc/my jaas", new ZooConfig().AddOption("java.security.auth.login.config", name).Build().Sasl!.JaasFile);
 
+    [Theory]
+    [InlineData("java.security.auth.login.config", "file:/a%00b"), InlineData("java.security.auth.login.config", "/a\0b")]
+    [InlineData("quorate.peerSecretFile", "/a\0b"), InlineData("ssl.keyStore.location", "/a\0b")]
+    public void A_path_that_no_file_can_have_is_refused_with_its_key(string key, string path) => Assert.Contains(
+        key, Assert.Throws<StartRefusedException>(() => new ZooConfig().AddOption(key, path).Build()).Message, StringComparison.Ordinal);
+
     [Fact]
     public void A_missing_file_is_refused() =>
         Assert.Contains("/does/not/exist cannot be read", Assert.Throws<StartRefusedException>(
