@@ -86,6 +86,8 @@ internal sealed class LiteralOperator : IAsyncDisposable
     {
         var (code, errors) = await Run(this[at], arguments);
         Assert.Equal(1, code);
+        // Errors are escaped as a whole, so a line break of our own would show as that of a stranger.
+        Assert.DoesNotContain(@"\u000a", errors, StringComparison.Ordinal);
         return errors;
     }
 
