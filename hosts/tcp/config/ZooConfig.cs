@@ -235,8 +235,9 @@ public sealed class ZooConfig
 
         bool Same(string key, string given) => allowsTypo ? IsTypo(Bare(key), given) : Bare(key) == given;
 
-        // A character too many, too few, wrong or misplaced.
-        static bool IsTypo(string key, string given) => Math.Abs(key.Length - given.Length) <= 1 && Cut(key).Intersect(Cut(given)).Any();
+        // A character too many, too few, wrong or misplaced. The cost is quadratic, and the number in a key can have any length.
+        static bool IsTypo(string key, string given) =>
+            key.Length < 100 && Math.Abs(key.Length - given.Length) <= 1 && Cut(key).Intersect(Cut(given)).Any();
 
         static IEnumerable<string> Cut(string text) => text.Select((_, index) => text.Remove(index, 1)).Append(text);
     }

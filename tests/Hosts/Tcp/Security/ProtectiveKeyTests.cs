@@ -172,6 +172,10 @@ public sealed class ProtectiveKeyTests : IDisposable
     }
 
     [Fact]
+    public void The_search_for_a_typo_in_a_long_key_needs_little_memory() =>
+        Assert.InRange(Allocated.By(() => Config($"sever.{new string('1', 20_000)}=x").Build()), 0, 200_000_000);
+
+    [Fact]
     public void A_member_list_without_a_host_does_not_open_a_restricted_client_port()
     {
         var options = Config(Three + "clientPortAddress=127.0.0.1").Build();
