@@ -43,8 +43,9 @@ internal static partial class JvmOptions
     /// <summary>Returns the settings in a text with options of a JVM.</summary>
     public static IEnumerable<ConfigValue> In(string text, string origin) =>
         from option in Property().Matches(text)
-        where IsSetting(option.Groups[1].Value)
-        select new ConfigValue(Bare(option.Groups[1].Value), option.Groups[2].Value, origin);
+        let key = string.Concat(option.Groups[1].Value.Split('"', '\'', '\\'))
+        where IsSetting(key)
+        select new ConfigValue(Bare(key), option.Groups[2].Value, origin);
 
     /// <summary>Whether a system property configures the server.</summary>
     public static bool IsSetting(string key) => ConfigKeys.Find(key) is not null || ProtectiveKeys.Names.Contains(key)
@@ -65,7 +66,7 @@ internal static partial class JvmOptions
         + @"|4lw\.commands\.whitelist=(?!srvr$)|maxClientCnxns=(?!([1-5]?[1-9]|[1-6]0)$)|server\.\d|dynamicConfig|standalone\w+=false)")]
     public static partial Regex Lifts();
 
-    [GeneratedRegex("""-D["']?([\w.-]+)=["']?([^\s"']*)""")]
+    [GeneratedRegex("""-["']?D([\w."'\\-]+)=["']?([^\s"']*)""")]
     private static partial Regex Property();
 
     /// <summary>A file for the shell or the JVM. A variable at the beginning of its path is taken for the folder of the zoo.cfg.</summary>

@@ -213,6 +213,8 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("QUORATE_WEIGHT_2", "0")]
     [InlineData("EXTRA_ARGS", "-Djava.security.auth.login.config=/jaas"), InlineData("JVMFLAGS", "-D\"zookeeper.audit.enable=true\"")]
     [InlineData("QUORATE_QUORUM_AUTH_SERVER_REQUIRE_SASL", "true")]
+    [InlineData("JVMFLAGS", "-D\"zookeeper.audit.enable\"=true"), InlineData("JVMFLAGS", "-Dzookeeper.'audit.enable'=true")]
+    [InlineData("JVMFLAGS", "-D\\\"zookeeper.audit.enable\\\"=true"), InlineData("JVMFLAGS", "-\"Dzookeeper.audit.enable=true\"")]
     public void Environment_variables_are_checked_too(string name, string value) =>
         Assert.Throws<StartRefusedException>(() => Config(Three).AddEnvironment(new Hashtable { [name] = value }).Build());
 
