@@ -190,7 +190,7 @@ internal static class Members
         {
             var (text, isDone) = await attempt();
             if (!isDone && waited.Elapsed.TotalSeconds >= seconds)
-                return await OperatorCommand.Refuse($"Not done after {seconds} s (--wait). Follow this advice, then try again. {text}");
+                return await OperatorCommand.Refuse($"Not done after {seconds} s (--wait). You can repeat or correct the command. {text}");
             // Most changes are done within a second, and advice would only alarm.
             if (text != last && (isDone || waited.Elapsed >= QuietFor))
                 Array.ForEach((last = text).Split('\n'), output.Line);
