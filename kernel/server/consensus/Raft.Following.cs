@@ -22,9 +22,12 @@ internal sealed partial class Raft
     private LogIndex _digestReported;
     private int _answers;
 
+    /// <summary>What the leader had committed, by its first frame to this follower. Null without a leader.</summary>
+    public LogIndex? CatchUpTarget { get; private set; }
+
     private void ForgetLeader()
     {
-        _received = _acknowledged = LogIndex.Zero;
+        (_received, _acknowledged, CatchUpTarget) = (LogIndex.Zero, LogIndex.Zero, null);
         (_roundHeard, _roundAnswered) = (0, 0);
         _answerPending = _heartbeatAnswerPending = _isTimeoutNowPending = false;
         _answerFlags = AnswerFlags.None;
@@ -44,9 +47,10 @@ internal sealed partial class Raft
         var most = 8 * settings.ElectionTimeoutMax;
         _leadersElectionTimeout = heartbeat.ElectionTimeout < most ? heartbeat.ElectionTimeout : most;
         FindProgress(Leader, message)?.Holds(heartbeat.LeaderFlushed, Log.Last);
-        // The leader sends at most the last entry that it knows to be flushed here. But damage can bring truncated entries back in the
-        // place of acknowledged ones, so a member under repair commits only what an append has confirmed since its start.
-        var agreed = IsIntact ? Log.Last : _received;
+        CatchUpTarget ??= heartbeat.LeaderFlushed.Index;
+        // The leader sends at most the last entry that it knows to be flushed here. But damage, or a former disk, can bring truncated
+        // entries back in the place of acknowledged ones. Such a member commits only what an append has confirmed since its start.
+        var agreed = IsIntact && heartbeat.Commit <= Log.Last ? Log.Last : _received;
         CommitThrough(heartbeat.Commit < agreed ? heartbeat.Commit : agreed);
     }
 
@@ -58,6 +62,7 @@ internal sealed partial class Raft
         if (entries.Header.Round > _roundHeard)
             _roundHeard = entries.Header.Round;
         _answerFlags = AnswerFlags.None;
+        CatchUpTarget ??= entries.Header.Commit;
         if (IsOverruled(previous.Index, previous.Term))
             return;
         if (previous.Index > Log.Last

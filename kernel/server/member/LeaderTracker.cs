@@ -10,12 +10,12 @@ internal sealed class LeaderTracker(
     private Instant _leaderlessSince = Instant.Never;
 
     /// <summary>
-    /// Starts or stops serving as a follower. A follower serves while it knows a leader and has applied the first entry of the leader's
-    /// term. Its state then includes everything acknowledged before the election.
+    /// Starts or stops serving as a follower. A follower serves while it knows a leader, has applied the first entry of the leader's
+    /// term, and has caught up. So a rolling restart that waits for readiness stops no member while another is far behind.
     /// </summary>
     public void ServeAsFollower()
     {
-        var serves = _raft.IsEstablishedLeader || (FollowsEstablishedLeader && _raft.IsMember);
+        var serves = _raft.IsEstablishedLeader || (FollowsEstablishedLeader && _raft.IsMember && _raft.Applied >= _raft.CatchUpTarget);
         if (context.State is ServerState.Serving && !serves && !_raft.IsAlone)
             context.State = ServerState.Looking;
         else if (context.State is ServerState.Looking && serves)

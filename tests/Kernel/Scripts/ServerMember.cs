@@ -29,7 +29,7 @@ internal sealed class ServerMember : ITrace
     public ServerMember(ServerWorld world, Settings settings) => (_world, _settings) = (world, settings);
 
     public ServerId Id => _settings.Id;
-    public MemoryDisk Disk { get; } = new();
+    public MemoryDisk Disk { get; set; } = new();
     public bool IsUp => _driver is not null;
     public Server Server => _driver?.Server ?? throw new InvalidOperationException($"member {Id} is down");
     public Role Role { get; private set; }
