@@ -65,8 +65,8 @@ internal sealed class TlsCertificates
     public DateTimeOffset Expires => _firstToExpire.NotAfter;
 
     /// <summary>Orders the keys of a key store. As in Java, one that is valid now and fit for a server comes first.</summary>
-    public static (bool, bool, bool) Flaws(X509Certificate2 own) =>
-        (own.NotAfter < DateTime.Now || own.NotBefore > DateTime.Now, Lacks(own, ServerUsage), Lacks(own, ClientUsage));
+    public static (bool, bool, bool, bool) Flaws(X509Certificate2 own) => (TlsFiles.FaultOfKeyType(own) is not null,
+        own.NotAfter < DateTime.Now || own.NotBefore > DateTime.Now, Lacks(own, ServerUsage), Lacks(own, ClientUsage));
 
     private static bool Lacks(X509Certificate2 own, string usage) => own.Extensions.OfType<X509EnhancedKeyUsageExtension>()
         .Any(listed => !listed.EnhancedKeyUsages.OfType<Oid>().Any(it => it.Value == usage || it.Value == AnyUsage));

@@ -103,7 +103,7 @@ internal static partial class TlsFiles
             ?? $"{(password is null ? "" : $"{key}.password is wrong, or ")}the private key belongs to none of the certificates");
     }
 
-    private static string? FaultOfKeyType(X509Certificate2 own) =>
+    public static string? FaultOfKeyType(X509Certificate2 own) =>
         own.GetKeyAlgorithm() is "1.2.840.113549.1.1.1" or "1.2.840.10045.2.1" ? null
         : $"the certificate has a key of the type {own.PublicKey.Oid.FriendlyName ?? own.GetKeyAlgorithm()}. Use RSA or ECDSA";
 

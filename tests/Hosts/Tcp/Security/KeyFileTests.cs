@@ -86,6 +86,12 @@ public sealed class KeyFileTests : IDisposable
             "-destkeystore", _folder["jks"], "-deststoretype", "JKS", "-deststorepass", Password,
         ]), cancel);
         Assert.True(code == 0, output);
+        (code, output) = await Script.Run(new ProcessStartInfo(Tools.Keytool!,
+        [
+            "-J-XX:TieredStopAtLevel=1", "-genkeypair", "-keyalg", "DSA", "-alias", "0", "-dname", "CN=first of another type",
+            "-keystore", _folder["jks"], "-storepass", Password, "-keypass", Password,
+        ]), cancel);
+        Assert.True(code == 0, output);
         Assert.Equal("CN=server", TlsFiles.Identity(_folder["p12"], Password, Key).Own.Subject);
         Assert.Equal("CN=server", TlsFiles.Identity(_folder["jks"], Password, Key).Own.Subject);
     }
