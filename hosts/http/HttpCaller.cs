@@ -1,6 +1,4 @@
 using System.Net;
-using Quorate.Hosts.Tcp;
-using Quorate.Kernel;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Trees;
 

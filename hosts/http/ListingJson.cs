@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using Quorate.Hosts.Tcp;
-using Quorate.Kernel;
 using Quorate.Kernel.Fronts;
 
 namespace Quorate.Hosts.Http;

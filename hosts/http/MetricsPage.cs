@@ -1,7 +1,4 @@
 using System.Diagnostics;
-using Microsoft.AspNetCore.Http;
-using Quorate.Hosts.Tcp;
-using Quorate.Kernel;
 
 namespace Quorate.Hosts.Http;
 

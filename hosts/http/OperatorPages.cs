@@ -1,8 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
-using Microsoft.AspNetCore.Http;
-using Quorate.Hosts.Tcp;
-using Quorate.Kernel;
 using Quorate.Kernel.Fronts;
 
 namespace Quorate.Hosts.Http;

@@ -3,7 +3,6 @@ using OpenTelemetry;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Hosts.Http;
 

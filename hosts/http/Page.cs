@@ -1,8 +1,6 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
-using Microsoft.AspNetCore.Http;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Hosts.Http;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Quorate.Kernel;
 
 namespace Quorate.Hosts.Http;
 
