@@ -8,8 +8,11 @@ using Quorate.Cli.Shell;
 
 // Socket callbacks then run on the threads that poll the sockets, which halves the cost of a wake-up. A few such threads with many requests
 // per wake-up are enough. .NET reads both variables once, at the first socket.
-Set("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", 1);
-Set("DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT", Math.Max(1, Environment.ProcessorCount / 4));
+Set("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
+Set("DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT", Math.Max(1, Environment.ProcessorCount / 4).ToString(CultureInfo.InvariantCulture));
+// .NET verifies no certificate for a user without a home folder. Container runtimes give such a user this one, too.
+if (Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify) is "" or "/")
+    Set("HOME", "/");
 
 Terminal.ReserveStreams();
 // Each job waits for its guard, which needs none of the other commands.
@@ -68,8 +71,8 @@ if (parsed.CommandResult.Command == root)
 using var lines = parsed.GetResult(root.Directives.Single()) is null ? null : Terminal.Unescaped();
 return await CommandLines.Run(parsed);
 
-static void Set(string name, int value)
+static void Set(string name, string value)
 {
-    if (Environment.GetEnvironmentVariable(name) is null)
-        Environment.SetEnvironmentVariable(name, value.ToString(CultureInfo.InvariantCulture));
+    if (Environment.GetEnvironmentVariable(name) is null or "")
+        Environment.SetEnvironmentVariable(name, value);
 }

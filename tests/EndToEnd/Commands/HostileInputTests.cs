@@ -139,6 +139,19 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
+    public async Task A_user_without_a_home_folder_can_serve_with_TLS()
+    {
+        await JobShell.NeedNamespaces();
+        using var authority = new Hosts.Certificates("CN=authority");
+        var key = _folder.Write("key.pem", Hosts.Certificates.Pem(authority.Issue("CN=server")));
+        using var server = Shell($"exec unshare --map-user=54321 env -u HOME \"$@\" serve --dataDir {_folder["data"]} --log-level error "
+            + $"--secureClientPort {ServerProcess.FreePort()} --ssl.keyStore.location {key} --ssl.clientAuth none");
+        var first = await server.StandardOutput.ReadLineAsync(Cancel);
+        server.Kill();
+        Assert.True(first is not null, await server.StandardError.ReadToEndAsync(Cancel));
+    }
+
+    [Fact]
     public void An_import_follows_no_link_among_the_files_of_ZooKeeper()
     {
         Directory.CreateDirectory(_folder["version-2"]);
