@@ -44,7 +44,7 @@ internal sealed class HostReporter(
             _free = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace) / MiB * MiB;
             var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
             var unusable = ports.Select(static port => port.Problem ?? port.FindLostAddress())
-                .Prepend(FolderProblem()).Append(links?.Tls?.Problem).Append(clients.Problem);
+                .Prepend(FolderProblem()).Append(links?.Tls?.Problem ?? links?.Tls?.RevocationProblem).Append(clients.Problem);
             return new(_free, files.FirstExpiry, [.. unusable.OfType<string>(), .. setAside, .. files.Warnings()],
                 options.Settings.Priority, SharedSettings.Of(options, files.Values), listeners.BoundClients, links?.TrustedContacts(),
                 _cannotWrite);

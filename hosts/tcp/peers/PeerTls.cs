@@ -10,6 +10,9 @@ internal sealed class PeerTls
     public const string TrustStoreKey = Prefix + "trustStore.location";
     private const string Prefix = "ssl.quorum.";
 
+    private static readonly TimeSpan RevocationInterval = TimeSpan.FromSeconds(15);
+
+    private readonly CachedLookup<string> _revocation;
     private readonly TlsOptions _options;
     private readonly bool _verifyHosts;
 
@@ -24,6 +27,7 @@ internal sealed class PeerTls
         Certificates = TlsCertificates.Read(options, Prefix, () => !verifyHosts ? [] : OwnHost is { } host ? [host] : null);
         _options = options with { Clients = ClientCertificates.Need };
         _verifyHosts = verifyHosts;
+        _revocation = new(async () => await Certificates.Current.FindRevoked(null, PeerLinks.HandshakeTimeout) ?? "", TimeSpan.Zero);
     }
 
     public Reloadable<TlsCertificates> Certificates { get; }
@@ -34,6 +38,12 @@ internal sealed class PeerTls
     /// <summary>Says why other members would refuse this one's certificate, and what to do; null if they would not.</summary>
     public string? Problem => Certificates.Current.FaultAsMember(_verifyHosts ? OwnHost : null) is { } fault
         ? $"{Certificates.Source}: the certificate {fault}, so members refuse it. Replace the file; the server reads it again." : null;
+
+    /// <summary>Says why a check for revocation would fail after a restart, which forgets all answers. Never waits for one.</summary>
+    public string? RevocationProblem => _options.CheckRevocation
+        && _revocation.Get(RevocationInterval, default) is { IsCompletedSuccessfully: true, Result: not "" and var fault }
+        ? $"{Certificates.Source}: the certificate {fault}. A member that restarts may stay cut off. Replace a revoked certificate; "
+            + "otherwise repair the service of its authority." : null;
 
     /// <summary>Says why other members would refuse this one after a restart with other files; null if they would not.</summary>
     public string? FaultOf(TlsOptions next) => Certificates.Current.FaultOfSuccessor(

@@ -38,7 +38,7 @@ internal static class Revocation
 
     /// <summary>Checks the first <paramref name="issued"/> certificates of a chain, and describes a fault as of the first one.</summary>
     public static async Task<string?> FindFault(
-        X509Certificate2[] chain, int issued, TimeSpan ageMax, bool isDoubtEnough, CancellationToken cancel)
+        X509Certificate2[] chain, int issued, TimeSpan? ageMax, bool isDoubtEnough, CancellationToken cancel)
     {
         for (var i = 0; i < issued; i++)
             try
@@ -56,10 +56,10 @@ internal static class Revocation
     /// <summary>Describes why a certificate is refused, as the end of a sentence; null if it is good.</summary>
     /// <param name="certificate">A certificate that is trusted otherwise. Strangers must not choose what the server downloads.</param>
     /// <param name="issuer">The certificate of its authority.</param>
-    /// <param name="ageMax">The age from which the authority is asked again.</param>
+    /// <param name="ageMax">The age from which the authority is asked again. Null ignores kept answers, as after a start.</param>
     /// <param name="cancel">Ends the wait; the downloads continue.</param>
     private static async Task<(string Fault, bool IsRevoked)?> Check(
-        X509Certificate2 certificate, X509Certificate2 issuer, TimeSpan ageMax, CancellationToken cancel)
+        X509Certificate2 certificate, X509Certificate2 issuer, TimeSpan? ageMax, CancellationToken cancel)
     {
         if (Answers.Count > AnswersMax)
             Answers.Clear();
@@ -87,7 +87,8 @@ internal static class Revocation
         return answers.Any(static answer => answer.Expires > DateTime.UtcNow) ? null : ($"may be revoked: {why}", false);
 
         Task<Answer> Ask(string url, string about, Func<Task<Answer>> query) =>
-            Answers.GetOrAdd((url, issuer.Thumbprint + about), _ => Lookup(url, query)).Get(ageMax, cancel);
+            ageMax is not { } age ? Lookup(url, query).Get(TimeSpan.Zero, cancel)
+            : Answers.GetOrAdd((url, issuer.Thumbprint + about), _ => Lookup(url, query)).Get(age, cancel);
     }
 
     private static bool IsHttp(string url) => url.StartsWith("http", StringComparison.OrdinalIgnoreCase);

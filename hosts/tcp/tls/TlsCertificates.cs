@@ -228,13 +228,16 @@ internal sealed class TlsCertificates
     }
 
     /// <summary>Describes why members that check revocations would refuse this certificate; null if they would not.</summary>
-    private string? FindRevoked()
+    public async Task<string?> FindRevoked(TimeSpan? ageMax, TimeSpan patience)
     {
         using var chain = Build(_chain, []);
-        using var late = new CancellationTokenSource(RevocationPatience);   // the download continues, and the next look has its answer
-        return Revocation.FindFault([.. chain.ChainElements.Select(static it => it.Certificate)], TrustAnchors.Verify(chain).Length - 1,
-            RevocationPatience, isDoubtEnough: true, late.Token).GetAwaiter().GetResult();
+        using var late = new CancellationTokenSource(patience);
+        return await Revocation.FindFault([.. chain.ChainElements.Select(static it => it.Certificate)],
+            TrustAnchors.Verify(chain).Length - 1, ageMax, isDoubtEnough: true, late.Token);
     }
+
+    /// <summary>Waits only briefly. The download continues, and the next look has its answer.</summary>
+    private string? FindRevoked() => FindRevoked(RevocationPatience, RevocationPatience).GetAwaiter().GetResult();
 
     private static bool MaySign(X509Certificate2 certificate) => certificate.Extensions.OfType<X509KeyUsageExtension>()
         .All(static extension => extension.KeyUsages.HasFlag(X509KeyUsageFlags.DigitalSignature));

@@ -3,6 +3,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Quorate.Hosts.Tcp;
+using Quorate.Tests.Processes;
 
 namespace Quorate.Tests.Hosts;
 
@@ -116,6 +117,29 @@ public sealed class RevocationTests : IAsyncDisposable
         _port.Folder.Write("member.pem", Certificates.Pem(Listed("CN=good")));
         files.Reload();
         Assert.Null(member.Certificates.Problem);
+    }
+
+    [Fact(Timeout = 640_000)]
+    public async Task The_status_reports_every_member_that_a_failed_authority_would_keep_out_after_a_restart()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var list = List(_port.Authority);
+        _ = Answer(_ => Task.FromResult(list));
+        _port.Trust(_port.Authority.Authority);
+        await using var trio = Trio.OfQuorate(("sslQuorum", "true"), ("ssl.quorum.crl", "true"),
+            ("ssl.quorum.hostnameVerification", "false"),
+            ("ssl.quorum.keyStore.location", _port.Folder.Write("member.pem", Certificates.Pem(Listed("CN=member")))),
+            ("ssl.quorum.trustStore.location", _port.Folder["trust.pem"]));
+        await trio.Start(cancel);
+        Assert.DoesNotContain("revoked", await Status(), StringComparison.Ordinal);
+
+        list = new byte[1];   // the members keep the former list, which is valid for a week
+
+        while (!(await Status()).Split('\n').Any(static line => line.Contains("Member 3: ", StringComparison.Ordinal)
+            && line.Contains("gives no valid answer", StringComparison.Ordinal)))
+            await Task.Delay(3000, cancel);
+
+        async Task<string> Status() => (await QuorateProcess.Run(cancel, "status", "--dir", trio.Members[0].Data)).Output;
     }
 
     [Fact]
