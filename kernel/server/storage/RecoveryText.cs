@@ -63,7 +63,7 @@ internal static class RecoveryText
 
     public static string OtherMember(ulong segment, ulong birth, ulong expected) =>
         $"journal segment {segment} was written by another member (birth {birth:x16}, the superblock says {expected:x16}). "
-        + "Put the files of one member into this folder. After a restore, move the old files out of dataLogDir.";
+        + "Put the files of one member into this folder. After a restore, move only journal-* and tailmark out of dataLogDir.";
 
     public static string OtherPosition(in SnapshotPointer pointer, LogIndex found) =>
         $"snapshot {pointer.Number}, offset 0: it ends at entry {found}, the superblock says {pointer.Position.Index}.";

@@ -124,6 +124,8 @@ public class RecoveryTests
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
         Assert.Contains("journal segment 1 was written by another member", next.Recovery.Refusal);
+        // The refused start has linked the two folders, so the next one needs the journal's id.
+        Assert.Contains("move only journal-* and tailmark out of dataLogDir", next.Recovery.Refusal);
     }
 
     [Fact]
