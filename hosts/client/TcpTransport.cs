@@ -14,16 +14,19 @@ public sealed class TcpTransport : ClientTransport
     /// <param name="tls">The TLS options; null for plain TCP. If TargetHost is not set, the name of the server is used.</param>
     public TcpTransport(SslClientAuthenticationOptions? tls = null) => (_tls, _open, ResolvesNames) = (tls, Open, true);
 
-    private TcpTransport(Func<ServerAddress, CancellationToken, Task<Socket>> open) => _open = open;
+    internal TcpTransport(string? folder, Func<ServerAddress, CancellationToken, Task<Socket>> open) => (Folder, _open) = (folder, open);
 
     /// <inheritdoc/>
     public override TimeProvider Time => BootTime.Instance;
 
     internal bool ResolvesNames { get; }
 
+    /// <summary>The data folder whose socket takes the place of the servers, for messages; otherwise null.</summary>
+    internal string? Folder { get; }
+
     /// <summary>Creates a transport over sockets that you open, such as Unix sockets, or connections through a proxy.</summary>
     /// <param name="open">Returns a socket that is connected to the server.</param>
-    public static TcpTransport Over(Func<ServerAddress, CancellationToken, Task<Socket>> open) => new(open);
+    public static TcpTransport Over(Func<ServerAddress, CancellationToken, Task<Socket>> open) => new(folder: null, open);
 
     /// <inheritdoc/>
     public override IClientLink Connect(ServerAddress server, ILinkOwner owner)

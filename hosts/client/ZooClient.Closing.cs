@@ -60,7 +60,7 @@ public sealed partial class ZooClient
         }
         catch (TimeoutException)
         {
-            throw new ConnectionLossException(OpCode.CloseSession, null,
+            throw new ConnectionLossException(OpCode.CloseSession, null, SilentFolder($"did not close session {Session}") ??
                 $"None of {string.Join(", ", _servers.Servers)} closed session {Session} within " +
                 $"{_options.ConnectTimeout.TotalSeconds:0.###} s, so it ends by its timeout.{LastFault} Check the network and TLS.");
         }

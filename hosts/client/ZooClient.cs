@@ -230,12 +230,16 @@ public sealed partial class ZooClient : IAsyncDisposable
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            throw new ConnectionLossException(OpCode.CreateSession, null,
+            throw new ConnectionLossException(OpCode.CreateSession, null, SilentFolder("opened no session") ??
                 $"None of {string.Join(", ", _servers.Servers)} opened a session within {_options.ConnectTimeout.TotalSeconds:0.###} s " +
                 $"(ZooClientOptions.ConnectTimeout).{LastFault} Check that these are the servers' client ports, and that they run. " +
                 "Client and port must both use TLS, or neither. For a host name, also check the name servers.");
         }
     }
+
+    private string? SilentFolder(string what) => _transport is not TcpTransport { Folder: { } folder } ? null
+        : $"The server of {folder} {what} within {_options.ConnectTimeout.TotalSeconds:0.###} s.{LastFault} "
+            + $"quorate status --dir {folder} says why.";
 
     private async Task CheckChroot(CancellationToken cancellationToken)
     {

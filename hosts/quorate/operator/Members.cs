@@ -167,7 +167,7 @@ internal static class Members
                 throw new ArgumentException($"This is member {id} itself. Run the command on the machine of another member.");
             if (replaced.HasOtherEnsemble || (!isAccepted && replaced is { Mode: not null, HasOtherDisk: false }))
                 throw new ArgumentException(
-                    $"Member {id} runs with {(replaced.HasOtherEnsemble ? "the data of another ensemble" : "its own data")}. "
+                    $"Member {id} runs with {(replaced.HasOtherEnsemble ? "the data of another ensemble" : "its own, accepted data")}. "
                     + "To replace its disk, stop it, and start it with an empty data folder.");
             if (replaced.Obstacle is { } obstacle)
                 return new(obstacle);

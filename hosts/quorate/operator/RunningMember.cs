@@ -68,7 +68,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     }
 
     /// <summary>Returns the transport for sessions as the operator of a server, who may do everything.</summary>
-    public static TcpTransport TransportTo(string folder) => TcpTransport.Over(async (_, closed) =>
+    public static TcpTransport TransportTo(string folder) => new(folder, async (_, closed) =>
     {
         using var member = new RunningMember(folder, TimeSpan.Zero);
         return await member.OpenClient(closed);

@@ -21,6 +21,22 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1, "start");
     }
 
+    [Fact]
+    public async Task A_command_on_znodes_uses_the_folder_of_a_member_without_a_majority()
+    {
+        await _operator[2].Stop();
+        await _operator[3].Stop();
+        string[] session = ["--dir", _operator[1].Config, "--wait", "1"];
+        foreach (var command in (string[][])[["ls", "/", .. session], ["lock", "/turn", "--timeout", "0", .. session, "--", "true"]])
+        {
+            var (code, _, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken, command);
+            Assert.NotEqual(0, code);
+            Assert.Contains($"quorate status --dir {_operator[1].Data} says why", errors);
+            Assert.DoesNotContain("client ports", errors);
+        }
+        await _operator.Recovers(at: 1, "start");
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
