@@ -2,3 +2,4 @@ global using System.CommandLine;
 global using System.Globalization;
 global using System.Text;
 global using Quorate.Hosts.Tcp;
+global using Quorate.Kernel;

@@ -1,5 +1,3 @@
-using Quorate.Kernel;
-
 namespace Quorate.Cli;
 
 /// <summary>Prints the summary of a backup.</summary>

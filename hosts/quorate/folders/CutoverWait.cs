@@ -1,5 +1,3 @@
-using Quorate.Kernel;
-
 namespace Quorate.Cli;
 
 /// <summary>The wait of restore, import and export, and what they say about the start of the new servers.</summary>

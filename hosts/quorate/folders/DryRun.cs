@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Quorate.Kernel;
 using static Quorate.Hosts.Tcp.JvmOptions;
 
 namespace Quorate.Cli;

@@ -1,4 +1,3 @@
-using Quorate.Kernel;
 using Quorate.Kernel.Machines;
 using Quorate.Kernel.Storage;
 

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using Microsoft.Extensions.Logging;
-using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Importing;
 using Quorate.Kernel.Storage;

@@ -1,6 +1,5 @@
 using Quorate.Cli.Data;
 using Quorate.Cli.Operator;
-using Quorate.Kernel;
 using Quorate.Kernel.Machines;
 using Command = System.CommandLine.Command;
 

@@ -1,5 +1,3 @@
-using Quorate.Kernel;
-
 namespace Quorate.Cli;
 
 /// <summary>quorate import: imports the data of a ZooKeeper server into a new data folder.</summary>

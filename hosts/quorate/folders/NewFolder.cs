@@ -1,5 +1,3 @@
-using Quorate.Kernel;
-
 namespace Quorate.Cli;
 
 /// <summary>Writes the first files of a data folder, for an import or a restore.</summary>

@@ -1,5 +1,4 @@
 using Quorate.Cli.Operator;
-using Quorate.Kernel;
 
 namespace Quorate.Cli;
 

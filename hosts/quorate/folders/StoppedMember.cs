@@ -1,5 +1,3 @@
-using Quorate.Kernel;
-
 namespace Quorate.Cli;
 
 /// <summary>Reads the data folder of a stopped member.</summary>

@@ -1,5 +1,3 @@
-using Quorate.Kernel;
-
 namespace Quorate.Cli.Jobs;
 
 /// <summary>One run of a program and its descendants, as seen by the holder: the process that has the session.</summary>

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Quorate.Kernel;
 using Quorate.Simulation.Incidents;
 
 namespace Quorate.Cli;

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
-using Quorate.Kernel;
 using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Incidents;
 
