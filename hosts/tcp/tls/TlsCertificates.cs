@@ -52,7 +52,7 @@ internal sealed class TlsCertificates
         if (TryHandshake(options) is { } fault)
             throw new StartRefusedException($"{prefix}keyStore.location={options.KeyStore}: no TLS handshake succeeds with {own.Subject} "
                 + $"({fault}). Use ECDSA with P-256 or P-384, or RSA with 2048 bits or more, signed with SHA-256. "
-                + $"{prefix}ciphersuites must fit the key.");
+                + $"{prefix}ciphersuites must fit the key. Of several keys in a file, the server uses only this one: remove it for another.");
     }
 
     /// <summary>The server's certificate with its key.</summary>
@@ -65,8 +65,17 @@ internal sealed class TlsCertificates
     public DateTimeOffset Expires => _firstToExpire.NotAfter;
 
     /// <summary>Orders the keys of a key store. As in Java, one that is valid now and fit for a server comes first.</summary>
-    public static (bool, bool, bool, bool) Flaws(X509Certificate2 own) => (TlsFiles.FaultOfKeyType(own) is not null,
-        own.NotAfter < DateTime.Now || own.NotBefore > DateTime.Now, Lacks(own, ServerUsage), Lacks(own, ClientUsage));
+    public static (bool, bool, bool, bool, bool) Flaws(X509Certificate2 own) => (TlsFiles.FaultOfKeyType(own) is not null,
+        own.NotAfter < DateTime.Now || own.NotBefore > DateTime.Now, Lacks(own, ServerUsage) || !MaySign(own), IsWeak(own),
+        Lacks(own, ClientUsage));
+
+    /// <summary>Whether the key is RSA below 2048 bits, or the signature has MD5 or SHA-1. OpenSSL refuses these by default.</summary>
+    private static bool IsWeak(X509Certificate2 own)
+    {
+        using var rsa = own.GetRSAPublicKey();
+        return rsa?.KeySize < 2048
+            || own.SignatureAlgorithm.Value is "1.2.840.113549.1.1.4" or "1.2.840.113549.1.1.5" or "1.2.840.10045.4.1";
+    }
 
     private static bool Lacks(X509Certificate2 own, string usage) => own.Extensions.OfType<X509EnhancedKeyUsageExtension>()
         .Any(listed => !listed.EnhancedKeyUsages.OfType<Oid>().Any(it => it.Value == usage || it.Value == AnyUsage));

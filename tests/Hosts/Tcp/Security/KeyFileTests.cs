@@ -69,6 +69,23 @@ public sealed class KeyFileTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(2048, X509KeyUsageFlags.KeyCertSign)]
+    [InlineData(1024, X509KeyUsageFlags.DigitalSignature)]
+    public void A_weak_key_or_one_that_must_not_sign_is_passed_over(int bits, X509KeyUsageFlags usage)
+    {
+        using var key = RSA.Create(bits);
+        var request = new CertificateRequest("CN=unfit", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        request.CertificateExtensions.Add(new X509KeyUsageExtension(usage, critical: true));
+        using var unfit = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        var fit = _authority.Issue("CN=server");
+        foreach (var keys in (X509Certificate2Collection[])[[unfit, fit], [fit, unfit]])
+        {
+            File.WriteAllBytes(_folder["p12"], keys.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password));
+            Assert.Equal("CN=server", TlsFiles.Identity(_folder["p12"], Password, Key).Own.Subject);
+        }
+    }
+
     [Fact]
     public async Task Of_several_keys_the_one_is_taken_that_is_valid_and_fit_for_a_server()
     {
