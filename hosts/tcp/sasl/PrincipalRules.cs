@@ -8,6 +8,7 @@ internal sealed partial class PrincipalRules
     /// <summary>What the rules must be, for error messages.</summary>
     public const string Expected = "DEFAULT or rules such as RULE:[2:$1@$0](nn@EXAMPLE.COM)s/.*/hdfs/, separated by spaces. "
         + @"Their patterns are those of .NET: write [a-z] for \p{Lower}, and + for ++. "
+        + "Write no named group, and [Kk] for (?i)k. "
         + @"A class may have no [ and no &&, and a replacement no \ and no $ with two digits: Java reads these differently";
 
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
@@ -68,8 +69,11 @@ internal sealed partial class PrincipalRules
     private static string Unquote(Group pattern) =>
         Escape().Replace(pattern.Value, static it => it.Groups["text"] is { Success: true } text ? Regex.Escape(text.Value) : it.Value);
 
-    /// <summary>A pattern without unions and intersections of classes, which .NET would take for plain characters.</summary>
-    [GeneratedRegex(@"\A(\\.|[^\\\[]|\[(?>\^?]?)(\\.|[^\]\\\[&]|&(?!&))*])*\z")]
+    /// <summary>
+    /// A pattern without unions and intersections of classes, which .NET would take for plain characters. Nor has it named groups, which
+    /// .NET numbers last, or flags: with (?i), .NET takes the Kelvin sign for a k.
+    /// </summary>
+    [GeneratedRegex(@"\A(\\.|[^\\\[(]|\((?!\?(?![:=!>]|<[=!]))|\[(?>\^?]?)(\\.|[^\]\\\[&]|&(?!&))*])*\z")]
     private static partial Regex SameInJava();
 
     [GeneratedRegex(@"\\|\$[0-9]{2}")]

@@ -130,6 +130,7 @@ public sealed class SaslAccountsTests : IDisposable
     [InlineData(@"RULE:[1:$1@$0](.*@\QOTHER.COM\E$)s/@.*//", "bob@OTHER-COM", "bob@OTHER-COM")]
     [InlineData(@"RULE:[1:$1](\\Q|\Qb.b)s/\./o/", "b.b@OTHER.COM", "bob")]
     [InlineData(@"RULE:[1:$1]([a-z&\[]+[^0-9])s/[o]/0/", "bob@OTHER.COM", "b0b")]
+    [InlineData("RULE:[1:$1]s/(?<=b)(?:o|a)(?=b)/0/", "bob@OTHER.COM", "b0b")]
     [InlineData("RULE:[1:admin@$0]DEFAULT", "bob@EXAMPLE.COM", "bob@EXAMPLE.COM")]
     public void The_first_rule_that_applies_gives_the_short_name(string rules, string principal, string identity)
     {
