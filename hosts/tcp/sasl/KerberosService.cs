@@ -54,7 +54,8 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            throw new FormatException($"the keyTab cannot be read: {e.Message.TrimEnd('.')}", e);
+            throw new FormatException($"the keyTab cannot be read: {e.Message.TrimEnd('.')}. "
+                + "Name the file with keyTab=, since default_keytab_name of krb5.conf does not count", e);
         }
         catch (Exception e) when (e is DllNotFoundException or EntryPointNotFoundException)
         {

@@ -62,6 +62,7 @@ public sealed class SaslAccountsTests : IDisposable
     [InlineData("Server { x.DigestLoginModule", "line 1: required, requisite, sufficient or optional is missing")]
     [InlineData("Server { x.DigestLoginModule required user_a=\"${secret}\"; };", "variables such as ${user.home} are not supported")]
     [InlineData("Server { x.Krb5LoginModule required keyTab=\"/does/not/exist\"; };", "the keyTab cannot be read: ")]
+    [InlineData("Server { x.Krb5LoginModule required keyTab=\"/does/not/exist\"; };", "default_keytab_name")]
     [InlineData("Server { com.ibm.x.Krb5LoginModule required useKeytab=\"file:///no/ibm.keys\"; };", "ibm.keys")]
     [InlineData("Server { x.Krb5LoginModule sufficient keyTab=\"/no/1.keys\"; x.Krb5LoginModule optional keyTab=\"/no/2\"; };", "1.keys")]
     public void An_invalid_file_is_refused_without_showing_its_passwords(string text, string fault)
