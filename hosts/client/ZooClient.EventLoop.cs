@@ -193,7 +193,7 @@ public sealed partial class ZooClient
     private void HangUp(Link link)
     {
         if (_client.Fault != LinkFault.None)
-            _lastFault = $"{link.Server}: {ClientErrors.Of(_client.Fault)}";
+            _lastFault = (_transport is TcpTransport { Folder: not null } ? "" : $"{link.Server}: ") + ClientErrors.Of(_client.Fault);
         Close(link);
         _link = null;
     }

@@ -33,6 +33,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
             Assert.NotEqual(0, code);
             Assert.Contains($"quorate status --dir {_operator[1].Data} says why", errors);
             Assert.DoesNotContain("client ports", errors);
+            Assert.DoesNotContain(":2181", errors);
         }
         await _operator.Recovers(at: 1, "start");
     }
