@@ -52,7 +52,7 @@ internal sealed class TlsCertificates
         if (TryHandshake(options) is { } fault)
             throw new StartRefusedException($"{prefix}keyStore.location={options.KeyStore}: no TLS handshake succeeds with {own.Subject} "
                 + $"({fault}). Use ECDSA with P-256 or P-384, or RSA with 2048 bits or more, signed with SHA-256. "
-                + $"{prefix}ciphersuites must fit the key. Of several keys in a file, the server uses only this one: remove it for another.");
+                + $"{prefix}ciphersuites must fit the key. If the file has a better key, remove this one.");
     }
 
     /// <summary>The server's certificate with its key.</summary>
