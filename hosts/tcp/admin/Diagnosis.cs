@@ -109,9 +109,10 @@ internal static class Diagnosis
         var fault = !Accepts(had, has) || !Accepts(has, had) ? "it has another secret"
             : (before.Tls, after.Tls) is (null, { UnifiesPort: false }) or ({ UnifiesPort: false }, null) ? "only one side uses TLS"
             : after.Tls is not null && links.Tls?.FaultOf(after.Tls) is { } text ? $"the certificate in {after.Tls.KeyStore} {text}" : null;
+        // The same change on all members is no way out: they may refuse each other for the same reason.
         if (fault is not null)
             throw new StartRefusedException($"With the changed configuration, the other members would refuse it: {fault}. "
-                + "Undo the change, and follow hosts/docs/operating/security.md. Or change all members, and restart them at once.");
+                + "Undo the change, or remove that cause. hosts/docs/operating/security.md has the steps for a change of all members.");
         // Until the first reconfig, a restart takes the host from the server line.
         if (after.Tls is { } tls && list is { IsReconfigured: false }
             && PeerAddress.TryParse(next.Settings.Ensemble.FirstOrDefault(it => it.Id == next.Settings.Id)?.PeerAddress ?? "", out var own)

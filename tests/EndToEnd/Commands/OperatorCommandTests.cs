@@ -313,7 +313,9 @@ public sealed class OperatorCommandTests
         var member = trio.Members[0];
         await IsHealthy(trio, member);
         await File.AppendAllTextAsync(member.Config, $"\n{key}={next}\n", cancel);
-        Assert.Contains(fault, (await Run(member, "status")).Output, StringComparison.Ordinal);
+        var (_, status) = await Run(member, "status");
+        Assert.Contains(fault, status, StringComparison.Ordinal);
+        Assert.DoesNotContain("at once", status, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 640_000)]
