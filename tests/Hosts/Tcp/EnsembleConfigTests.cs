@@ -142,6 +142,10 @@ public sealed class EnsembleConfigTests : IDisposable
         Assert.Equal((1, "10.0.0.1"), (member.Settings.Ensemble.Count, member.Peers!.Listen.Host));
     }
 
+    [Fact]
+    public void The_remedy_for_a_missing_myid_begins_with_a_missing_folder() =>
+        Refuses("server.7=10.0.0.1:2888:3888\nstandaloneEnabled=false\ndataDir=/no/such/folder\n", null, "Otherwise create the folder");
+
     [Theory]
     [InlineData(
         null,
