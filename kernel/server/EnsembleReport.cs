@@ -57,7 +57,7 @@ internal sealed class MemberReport
     /// </summary>
     public bool HasOtherDisk { get; internal init; }
 
-    /// <summary>Whether a server of another ensemble runs under the id of the member.</summary>
+    /// <summary>Whether a server of another ensemble, or with a state for a new one, runs under the id of the member.</summary>
     public bool HasOtherEnsemble { get; internal init; }
 
     /// <summary>Whether the leader has answered, and says that the member does not keep up or is being repaired.</summary>

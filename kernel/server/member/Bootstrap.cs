@@ -90,7 +90,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     public void LinkChanged(ServerId peer, bool isUp, Effects effects)
     {
         nonMembers.Forget(peer);
-        _obstacles[peer.Value] = null;
+        (_obstacles[peer.Value], context.HasInitialState[peer.Value]) = (null, false);
         _agreement?.SetStatus(peer, 0, BootstrapStatus.Empty);   // that server may be wiped now, or may have had a wrong id
         if (context.IsInEnsemble)
             _raft.Linked(peer, isUp, context.Now);
@@ -128,6 +128,8 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         {
             if (message.Sender.Ensemble == 0)
             {
+                context.HasInitialState[from.Value] =
+                    BootstrapAgreement.TryRead(message.Body, out _, out var its) && its != BootstrapStatus.Empty;
                 SendHello(from, effects);
                 nonMembers.OfferToJoin(from, message.Sender.Birth, effects);
             }

@@ -203,7 +203,8 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             Member = new(member.Id, member.PeerAddress, member.ClientAddress, _raft.Membership.IsObserver(member.Id)),
             IsConnected = isConnected,
             HasOtherDisk = isConnected && present != 0 && present != member.Birth,
-            HasOtherEnsemble = sender.Ensemble != 0 && sender.Ensemble != _raft.Identity.Ensemble,
+            HasOtherEnsemble = sender.Ensemble != 0 ? sender.Ensemble != _raft.Identity.Ensemble
+                : leader is not null && sender.Birth != member.Birth && context.HasInitialState[member.Id.Value],
             IsBehind = leader is not null && leader.Behind.AsSpan().Contains(member.Id.Value),
             NotConnectedTo = unlinked,
             HostReport = state?.HostReport,

@@ -87,6 +87,9 @@ internal sealed class ServerContext(Settings settings, Limits limits, SeededRand
     /// <summary>The sender of the last frame on each link, by id; default before the first frame.</summary>
     public PeerIdentity[] Senders { get; } = new PeerIdentity[byte.MaxValue + 1];
 
+    /// <summary>The servers without an ensemble that hold or await a state for a new one, such as a restored backup, by id.</summary>
+    public bool[] HasInitialState { get; } = new bool[byte.MaxValue + 1];
+
     /// <summary>
     /// The established leader whose first entry this member has applied, possibly this member; 0 without such a leader. And the current
     /// term, also without a leader.

@@ -256,12 +256,11 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator[3].Empty();
         Assert.Equal(0, (await QuorateProcess.Run(cancel, "restore", backup, "--to", _operator[3].Data, "--no-wait")).Code);
         await _operator[3].Start();
-        await _operator.Reads(at: 1, "Member 3 runs with another data folder");
-        // Such a server never copies, so the command may say only that it waits for that.
-        await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "replace", "3", "--wait", "0"))
-            .Contains("Waiting for server 3 to copy the data", StringComparison.Ordinal));
-        await _operator.Reads(at: 1, "Otherwise run quorate status on its machine");
+        await _operator.Reads(at: 1, "Member 3 belongs to another ensemble");
+        // Such a server never copies. To accept it would only disown the former folder.
+        Assert.Contains("start it with an empty data folder", await _operator.Refused(at: 1, "members", "replace", "3"));
         await _operator.Reads(at: 3, "move everything but myid");
+        await _operator.Recovers(at: 1, "empty", "replace");
     }
 
     [Fact]
