@@ -193,7 +193,7 @@ public sealed partial class ZooClient
     private void HangUp(Link link)
     {
         if (_client.Fault != LinkFault.None)
-            _lastFault = (_transport is TcpTransport { Folder: not null } ? "" : $"{link.Server}: ") + ClientErrors.Of(_client.Fault);
+            _lastFault = $"{Folder ?? $"{link.Server}"}: {ClientErrors.Of(_client.Fault)}";
         Close(link);
         _link = null;
     }
@@ -213,7 +213,7 @@ public sealed partial class ZooClient
     /// <summary>Closes a connection. Its events are ignored from here on.</summary>
     private void Lose(Link link, string reason)
     {
-        (_link, _lastFault) = (null, $"{link.Server}: {reason}");
+        (_link, _lastFault) = (null, $"{Folder ?? $"{link.Server}"}: {reason}");
         _client.Step(new() { Now = Now, Kind = ClientInputKind.Closed, Subject = link.Number }, _effects);
     }
 

@@ -237,7 +237,9 @@ public sealed partial class ZooClient : IAsyncDisposable
         }
     }
 
-    private string? SilentFolder(string what) => _transport is not TcpTransport { Folder: { } folder } ? null
+    private string? Folder => (_transport as TcpTransport)?.Folder;
+
+    private string? SilentFolder(string what) => Folder is not { } folder ? null
         : $"The server of {folder} {what} within {_options.ConnectTimeout.TotalSeconds:0.###} s.{LastFault} "
             + $"quorate status --dir {folder} says why.";
 
