@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Quorate.Cli.Jobs;
 
 /// <summary>quorate lock and quorate elect: run any program as the only one of its kind in the ensemble.</summary>

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Quorate.Cli.Jobs;
 
 /// <summary>Starts this program again, as another process with the same runtime configuration.</summary>

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Quorate.Cli.Data;
 using Quorate.Kernel.Consensus;
 

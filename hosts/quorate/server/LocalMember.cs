@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Quorate.Cli.Jobs;
 
 namespace Quorate.Cli;

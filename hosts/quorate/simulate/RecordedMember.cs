@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Quorate.Simulation.Incidents;
 
 namespace Quorate.Cli;

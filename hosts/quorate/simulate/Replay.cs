@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Quorate.Simulation.Drawing;
 using Quorate.Simulation.Incidents;
