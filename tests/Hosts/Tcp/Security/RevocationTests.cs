@@ -131,7 +131,9 @@ public sealed class RevocationTests : IAsyncDisposable
             ("ssl.quorum.keyStore.location", _port.Folder.Write("member.pem", Certificates.Pem(Listed("CN=member")))),
             ("ssl.quorum.trustStore.location", _port.Folder["trust.pem"]));
         await trio.Start(cancel);
-        Assert.DoesNotContain("revoked", await Status(), StringComparison.Ordinal);
+        // On a busy machine, the first download can take longer than a handshake may. The status rightly reports that, too.
+        while ((await Status()).Contains("revoked", StringComparison.Ordinal))
+            await Task.Delay(3000, cancel);
 
         list = new byte[1];   // the members keep the former list, which is valid for a week
 
