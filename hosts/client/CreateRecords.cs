@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Quorate;
 
 /// <summary>Writes the records of the three create requests.</summary>

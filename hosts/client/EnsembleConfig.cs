@@ -1,6 +1,3 @@
-using System.Globalization;
-using System.Text;
-
 namespace Quorate;
 
 /// <summary>The members of an ensemble, as <c>/zookeeper/config</c> lists them.</summary>

@@ -1,3 +1,5 @@
+global using System.Globalization;
+global using System.Text;
 global using Quorate.Kernel;
 global using Quorate.Kernel.Clients;
 global using Quorate.Kernel.Discovery;

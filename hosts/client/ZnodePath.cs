@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Quorate;
 
 /// <summary>Checks paths before they are sent, and adds and removes the chroot.</summary>

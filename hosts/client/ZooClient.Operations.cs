@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Quorate;
 
 // The operations. Paths are absolute and relative to the chroot.

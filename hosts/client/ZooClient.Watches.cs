@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Quorate;
 
 // Watches. The kernel's client session keeps the set of watches; this part maps the servers' paths to the callers that wait.

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Quorate;
 
 /// <summary>Several reads in one request, each with its own result.</summary>

@@ -1,6 +1,9 @@
 global using System.Globalization;
 global using System.Net;
 global using System.Net.Sockets;
+global using System.Runtime.InteropServices;
+global using System.Security.Authentication;
+global using System.Security.Cryptography;
 global using System.Text;
 global using Microsoft.Extensions.Logging;
 global using Quorate.Kernel;

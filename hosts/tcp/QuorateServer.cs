@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Microsoft.Extensions.Hosting;
 
 namespace Quorate.Hosts.Tcp;
@@ -138,8 +137,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             throw new StartRefusedException(await _kernel.Ended ?? "The server stopped while it was starting.");
         }
         await TakePorts(runner, cancellationToken);
-        var host = new HostReporter(
-            _folder, files, _files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners, _connectionLimiter);
+        var host = new HostReporter(_folder, files, _files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners,
+            _connectionLimiter, Audit);
         _ = host.Run(_kernel.Ended);
         Operators = new(Queries, _mailbox, _folder, host, options, _listeners, _links, _files);
         _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);

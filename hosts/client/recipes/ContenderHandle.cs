@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Quorate;
 
 /// <summary>A contender for a lock or a leadership, with the caller that waits for it to be acquired, lost or released.</summary>

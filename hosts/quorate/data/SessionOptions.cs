@@ -60,7 +60,7 @@ internal sealed class SessionOptions
     /// <exception cref="ArgumentException">A file for TLS cannot be used.</exception>
     public ZooClientOptions OptionsOf(ParseResult parsed) => new()
     {
-        ConnectionString = parsed.GetValue(_server)!,
+        ConnectionString = parsed.GetValue(_folder) is null ? parsed.GetValue(_server)! : LocalServer,   // not the variable's chroot
         ConnectTimeout = TimeSpan.FromSeconds(parsed.GetValue(_wait)),
         Tls = TlsOf(parsed),
         Transport = parsed.GetValue(_folder) is not { } place ? null

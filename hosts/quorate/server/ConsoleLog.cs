@@ -92,6 +92,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     /// <summary>Writes lines. If that fails, they all count as dropped, since the stream does not say how much it has taken.</summary>
     private void Write(ReadOnlySpan<byte> lines, long count, AuditPosition? audited = null)
     {
+        _audit?.Tries(hasSucceeded: false);
         // The lines count from the write on. If that had to wait for room, a kill would lose them.
         Span<int> polled = [StandardError, Writable];
         while (OperatingSystem.IsLinux() && Poll(polled, 1, timeout: -1) < 0)
@@ -106,6 +107,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
                 _audit!.Writing(audited.Value);
             _output.Write(lines);
             _isTorn = false;
+            _audit?.Tries(hasSucceeded: true);
             if (audited is not null)
                 _audit!.Written(audited.Value);
         }

@@ -73,8 +73,8 @@ internal static class Diagnosis
                 + $"Otherwise stop it, {EmptyIt}, and run quorate status.";
         if ((status.Members.Count == 0 || status.Missing is not null) && listening is not null && IPAddress.IsLoopback(listening.Address)
             && options.Peers?.Listen.Host is { } host and not "localhost" && !IPAddress.TryParse(host, out _))
-            yield return $"Members on other machines cannot connect, because {host} is {listening.Address} on this one. "
-                + "Correct /etc/hosts or set quorumListenOnAllIPs=true, and restart the server.";
+            yield return $"If members run on other machines, they cannot connect, because {host} is {listening.Address} on this one. "
+                + "Then correct /etc/hosts or set quorumListenOnAllIPs=true, and restart the server.";
         foreach (var member in list is { IsReconfigured: false } ? status.Members : [])
             if (PeerAddress.TryParse(member.Host?.Clients ?? "", out var open) && PeerAddress.TryParse(member.ClientAddress, out var listed)
                 && open.Port != listed.Port && options.Settings.Ensemble.Any(it => it.Id.Value == member.Id && it.ClientAddress is not ""))

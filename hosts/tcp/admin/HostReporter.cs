@@ -5,7 +5,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Reports on the disks, certificates and ports of this server. The kernel passes that on to members that ask.</summary>
 internal sealed class HostReporter(
     DataFolder folder, DiskFiles disk, FileReloader files, RebindableListener[] ports, PeerLinks? links, Mailbox<QueuedInput> mailbox,
-    ServerOptions options, ServerListeners listeners, ConnectionLimiter clients)
+    ServerOptions options, ServerListeners listeners, ConnectionLimiter clients, AuditCursor audit)
 {
     private const long MiB = 1 << 20;
     private const int RoundsPerWrite = 3;
@@ -43,8 +43,8 @@ internal sealed class HostReporter(
         {
             _free = Math.Min(new DriveInfo(folder.Path).AvailableFreeSpace, new DriveInfo(folder.LogPath).AvailableFreeSpace) / MiB * MiB;
             var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
-            var unusable = ports.Select(static port => port.Problem ?? port.FindLostAddress())
-                .Prepend(FolderProblem()).Append(links?.Tls?.Problem ?? links?.Tls?.RevocationProblem).Append(clients.Problem);
+            var unusable = ports.Select(static port => port.Problem ?? port.FindLostAddress()).Prepend(FolderProblem())
+                .Concat([links?.Tls?.Problem ?? links?.Tls?.RevocationProblem, clients.Problem, audit.Problem]);
             return new(_free, files.FirstExpiry, [.. unusable.OfType<string>(), .. setAside, .. files.Warnings()],
                 options.Settings.Priority, SharedSettings.Of(options, files.Values), listeners.BoundClients, links?.TrustedContacts(),
                 _cannotWrite);

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The settings that must be alike on all members, because they protect the ensemble or admit its members.</summary>

@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The connections that got replies in the current batch. Kernel thread only.</summary>

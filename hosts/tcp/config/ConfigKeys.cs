@@ -1,5 +1,3 @@
-using System.Security.Authentication;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The configuration keys that Quorate supports, with their readers.</summary>

@@ -1,5 +1,3 @@
-using System.Security.Authentication;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Refuses keys without effect if a server would be less protected than they ask for, or would count another quorum.</summary>

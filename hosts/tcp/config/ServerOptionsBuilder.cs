@@ -147,6 +147,8 @@ internal sealed class ServerOptionsBuilder
                 + $"(quorate.electionTimeout, {election.TotalMilliseconds} ms): make it longer, or every election disconnects clients"));
         if (Settings.SkipAcl)
             Note(LogLevel.Warning, "skipACL=yes: access control lists are ignored. Every client may do everything.");
+        if (Settings.SuperDigest is { } identity && Tcp.DigestFile.FaultOf(identity, Settings.DigestAlgorithm) is { } fault)
+            Note(LogLevel.Warning, $"No password matches DigestAuthenticationProvider.superDigest: {fault}");
 
         return Settings with
         {

@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The fields of Linux's struct statx that .NET does not tell. Its layout is the same on all processors.</summary>

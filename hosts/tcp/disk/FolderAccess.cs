@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Keeps the files of a server usable for those whose folder it is: its owner, and the group of a volume.</summary>

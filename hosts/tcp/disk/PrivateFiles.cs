@@ -117,6 +117,9 @@ internal static class PrivateFiles
             foreach (var file in new DirectoryInfo(folder).EnumerateFiles().Where(static it => it.LinkTarget is null))
                 if ((DataFolder.IsOwn(file.Name) || (!isOfZooKeeper && IsOurs(file.FullName))) && Tighten(file.FullName, others))
                     changed++;
+            if (File.GetUnixFileMode(folder).HasFlag(UnixFileMode.StickyBit | UnixFileMode.OtherWrite))
+                return new(LogLevel.Warning, $"{key}={folder}: all users of this machine can create files there, also under the names "
+                    + "that the server needs. Stop the server, move its files into a folder of its own, and name that.");
             return changed == 0 ? null : new(LogLevel.Warning,
                 $"{key}={folder}: other users of this machine had permissions on the folder or on files in it ({changed} changed). "
                 + $"Only the owner {(isOfGroup ? "and the group have" : "has")} permissions now.");

@@ -1,5 +1,3 @@
-using System.Security.Authentication;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using System.Security.Authentication;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Connects to a member, and again whenever the link has ended.</summary>

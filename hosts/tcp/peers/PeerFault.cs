@@ -1,5 +1,3 @@
-using System.Security.Authentication;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Why two members are not linked. The numbers are part of the protocol, so that both sides can log the reason.</summary>

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The handshake on a new connection between two members: their ids, and the proof that both know the secret.</summary>

@@ -1,5 +1,3 @@
-using System.Security.Authentication;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Accepts connections from other members. The constructor binds the port.</summary>

@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The memory for an image of the kernel's state. Bytes beyond its capacity are only counted.</summary>

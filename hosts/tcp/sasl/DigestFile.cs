@@ -1,5 +1,4 @@
 using System.Buffers.Text;
-using System.Security.Cryptography;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -13,20 +12,22 @@ internal static class DigestFile
     public static Reloadable<HashSet<string>> Read(string path, string algorithm) =>
         new($"quorate.digestFile={path}", [path], isWatched: true, () => Parse(path, algorithm));
 
+    /// <summary>Says how to make an identity if no password can yield this one; otherwise null.</summary>
+    public static string? FaultOf(string identity, string algorithm) => identity.Split(':') is [_, var hash]
+        && Base64.IsValid(hash, out var bytes) && bytes == CryptographicOperations.HashData(new(algorithm), []).Length ? null
+        : $"expected USER:HASH, with a HASH from: printf USER:PASSWORD | openssl {algorithm.ToLowerInvariant()} -binary | base64 -w0";
+
     private static HashSet<string> Parse(string path, string algorithm)
     {
-        var hashBytes = CryptographicOperations.HashData(new(algorithm), []).Length;
         var digests = new HashSet<string>(StringComparer.Ordinal);
         var text = ConfigValue.ReadFile(path, $"quorate.digestFile={path}");
         foreach (var (index, line) in text.Split('\n', StringSplitOptions.TrimEntries).Index())
             if (line is "" or ['#', ..])
                 continue;
-            else if (line.Split(':') is [_, var hash] && Base64.IsValid(hash, out var bytes) && bytes == hashBytes)
-                digests.Add(line);
+            else if (FaultOf(line, algorithm) is { } fault)
+                throw new StartRefusedException($"{path}, line {index + 1}: {fault}");
             else
-                throw new StartRefusedException(
-                    $"{path}, line {index + 1}: expected USER:HASH, with a HASH from: "
-                    + $"printf USER:PASSWORD | openssl {algorithm.ToLowerInvariant()} -binary | base64 -w0");
+                digests.Add(line);
         return digests;
     }
 }

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using System.Text.Unicode;
 
 namespace Quorate.Hosts.Tcp;

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Hosts.Tcp;

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using System.Threading.Channels;
 
 namespace Quorate.Hosts.Tcp;
@@ -18,18 +17,30 @@ internal sealed class AuditCursor : IDisposable
 {
     private const string Name = "quorate.journal-audited";
     private const int BegunAt = 0, MadeAt = 24, WrittenAt = 32, Bytes = 40;
+    private const int StallMax = 5000;   // milliseconds
 
     private readonly Channel<AuditPosition> _made =
         Channel.CreateBounded<AuditPosition>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
     private FileStream? _file;
     private Task? _storing;
     private (long Zxid, long Index) _applied;
+    private long _triedAt;   // when the log began its first write since the last successful one; 0 if there is none
 
     /// <summary>Whether the log calls <see cref="Writing"/> and <see cref="Written"/> itself, because it has a queue.</summary>
     public bool IsQueued { get; set; }
 
     /// <summary>The last line that was made.</summary>
     public AuditPosition Last { get; private set; }
+
+    /// <summary>Says what to do if the log has taken no line for some seconds; otherwise null.</summary>
+    public string? Problem => _file is not null && Volatile.Read(ref _triedAt) is > 0 and var at && Environment.TickCount64 - at > StallMax
+        ? "The audit log cannot be written, so lines wait or are dropped. Check the device or the program that gets the standard error "
+            + "of the server. A restart before that loses the lines that wait."
+        : null;
+
+    /// <summary>Records that the log tries to write, or that a write has succeeded.</summary>
+    public void Tries(bool hasSucceeded) =>
+        Volatile.Write(ref _triedAt, hasSucceeded ? 0 : _triedAt > 0 ? _triedAt : Environment.TickCount64);
 
     /// <summary>Opens the file in a locked data folder. Returns how many lines the last process had not written for certain.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used.</exception>

@@ -19,7 +19,7 @@ internal static class AuditLine
     /// <summary>Returns the path, the beginning of a long one, or a dash.</summary>
     public static string PathOf(in AuditedRequest request) => request.Path.IsEmpty ? "-" : Quote(request.Path.Length <= PathBytesMax
         ? Encoding.UTF8.GetString(request.Path)
-        : Encoding.UTF8.GetString(request.Path[..PathBytesMax]) + "…");
+        : Encoding.UTF8.GetString(request.Path[..PathBytesMax]).TrimEnd('\ufffd') + "…");   // the cut may divide a character
 
     /// <summary>Returns success, or failure with the error.</summary>
     public static string ResultOf(in AuditedRequest request) =>

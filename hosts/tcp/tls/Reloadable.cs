@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A value that is read from files, and can be read again while it is in use.</summary>

@@ -162,10 +162,11 @@ internal sealed class AuditTrail(ITrace trace)
 
     private static void Append(StringBuilder text, ReadOnlySpan<byte> kind, ReadOnlySpan<byte> name, int lengthMax)
     {
-        var shown = Encoding.UTF8.GetString(name[..Math.Min(name.Length, lengthMax)]);
+        // The cut may divide a character.
+        var shown = name.Length > lengthMax
+            ? Encoding.UTF8.GetString(name[..lengthMax]).TrimEnd('\ufffd') + "…" : Encoding.UTF8.GetString(name);
         text.Append(',').Append(Encoding.UTF8.GetString(kind)).Append(name.IsEmpty ? "" : ":")
-            .Append(shown.Replace("%", "%25", StringComparison.Ordinal).Replace(",", "%2C", StringComparison.Ordinal))
-            .Append(name.Length > lengthMax ? "…" : "");
+            .Append(shown.Replace("%", "%25", StringComparison.Ordinal).Replace(",", "%2C", StringComparison.Ordinal));
     }
 
     private static ReadOnlySpan<byte> PathOf(OpCode op, ReadOnlySpan<byte> record) => Operations.IsInternal(op)

@@ -427,6 +427,46 @@ public sealed class HostileInputTests : IDisposable
         });
     }
 
+    [Theory(Timeout = 300_000)]
+    [InlineData("exec"), InlineData("exec 2> /dev/full")]
+    public async Task The_status_reports_an_audit_log_that_cannot_be_written(string prefix)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await Audit(prefix, async (client, log) =>
+        {
+            await WriteOften(client);
+            while (!await IsReported())
+                await Task.Delay(200, cancel);
+            if (prefix != "exec")
+                return;
+            _ = log.BaseStream.CopyToAsync(Stream.Null, cancel);
+            while (await IsReported())
+                await Task.Delay(200, cancel);
+        });
+
+        async Task<bool> IsReported() => await QuorateProcess.Run(cancel, "status", _folder["data"]) is (1, var output, _)
+            && output.Contains("The audit log cannot be written", StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_command_with_a_folder_ignores_the_chroot_in_the_environment()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = await RunningServer.Start(_folder["data"], cancel);
+        using var shell = Shell($"QUORATE_SERVER=elsewhere:2181/zookeeper \"$@\" ls / --dir {_folder["data"]}");
+        Assert.Equal("zookeeper\n", await shell.StandardOutput.ReadToEndAsync(cancel));
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Without_keyTab_the_server_reads_the_file_in_the_environment()
+    {
+        var jaas = _folder.Write("jaas.conf", "Server { com.sun.security.auth.module.Krb5LoginModule required principal=\"a/b@C\"; };");
+        using var shell = Shell($"KRB5_KTNAME=FILE:{_folder["missing"]} \"$@\" serve --dataDir {_folder["data"]} "
+            + $"--clientPort {ServerProcess.FreePort()} --java.security.auth.login.config {jaas}");
+        var errors = await shell.StandardError.ReadToEndAsync(TestContext.Current.CancellationToken);
+        Assert.Contains(_folder["missing"], errors, StringComparison.Ordinal);
+    }
+
     /// <summary>The file of the log has room for one more byte, until the test empties it.</summary>
     [Fact(Timeout = 300_000)]
     public async Task After_its_file_was_full_the_log_says_how_many_lines_are_missing()

@@ -53,7 +53,7 @@ public sealed class PrivateFilesTests : IDisposable
     {
         SetMode(_folder.Path, (UnixFileMode)0b1_111_111_111);
         SetMode(_folder.Write("superblock", ""), (UnixFileMode)0b110_100_100);
-        Assert.NotNull(PrivateFiles.Tighten(_folder.Path, "dataDir"));
+        Assert.Contains("can create files there", PrivateFiles.Tighten(_folder.Path, "dataDir")?.Text, StringComparison.Ordinal);
         Assert.Equal([_folder.Path], OpenToOthers(_folder.Path));
     }
 

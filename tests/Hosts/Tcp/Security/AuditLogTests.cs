@@ -181,6 +181,16 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
+    public async Task A_long_name_or_path_is_cut_between_characters()
+    {
+        await using var server = await Start();
+        using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+        await Authenticate(client, "digest", new string('€', 100) + ":x");
+        await client.Delete("/" + new string('€', 200), Cancel);
+        Assert.Matches("^user=unverified:€{21}… operation=delete znode=/€{170}… ", Audited.Last());
+    }
+
+    [Fact]
     public async Task Long_names_long_paths_and_repeated_packets_make_few_bytes()
     {
         await using var server = await Start();

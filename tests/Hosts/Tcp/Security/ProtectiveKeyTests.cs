@@ -162,6 +162,13 @@ public sealed class ProtectiveKeyTests : IDisposable
     }
 
     [Theory]
+    [InlineData("super:password", "SHA1", true), InlineData("super:lK75jTNcA+U9vtVEw5vB51mj/w4=", "SHA256", true)]
+    [InlineData("super:lK75jTNcA+U9vtVEw5vB51mj/w4=", "SHA1", false)]
+    public void The_log_warns_about_a_super_user_whom_no_password_matches(string identity, string algorithm, bool warns) => Assert.Equal(
+        warns, Config($"DigestAuthenticationProvider.superDigest={identity}\nDigestAuthenticationProvider.digestAlg={algorithm}")
+            .Build().Notes.Any(static note => note.Text.StartsWith("No password matches", StringComparison.Ordinal)));
+
+    [Theory]
     [InlineData(Tls, ""), InlineData(Tls, "="), InlineData(MemberTls, "file:")]
     public void Security_properties_of_Java_are_refused_if_they_restrict_TLS(string tls, string prefix)
     {
