@@ -34,6 +34,8 @@ internal static class TrustAnchors
     private static bool CanBeForged(X509Certificate2 certificate, bool needsSignature) =>
         (certificate.GetKeyAlgorithm() is "1.2.840.113549.1.1.1" or "1.2.840.113549.1.1.10"
             && certificate.GetPublicKey().Length < RsaKeyBytesMin)
-        || (needsSignature
-            && certificate.SignatureAlgorithm.Value is "1.2.840.113549.1.1.2" or "1.2.840.113549.1.1.3" or "1.2.840.113549.1.1.4");
+        || (needsSignature && HasBrokenHash(certificate.SignatureAlgorithm.Value));
+
+    /// <summary>Whether the OID of a signature algorithm is that of RSA with MD2, MD4 or MD5.</summary>
+    public static bool HasBrokenHash(string? oid) => oid is "1.2.840.113549.1.1.2" or "1.2.840.113549.1.1.3" or "1.2.840.113549.1.1.4";
 }

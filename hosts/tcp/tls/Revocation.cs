@@ -1,8 +1,14 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography.X509Certificates;
+using Org.BouncyCastle.Asn1;
+using Org.BouncyCastle.Asn1.Pkcs;
 using Org.BouncyCastle.Asn1.X509;
+using Org.BouncyCastle.Crypto.Engines;
+using Org.BouncyCastle.Crypto.Parameters;
+using Org.BouncyCastle.Crypto.Signers;
 using Org.BouncyCastle.Math;
 using Org.BouncyCastle.Ocsp;
+using Org.BouncyCastle.Security;
 using Org.BouncyCastle.X509;
 using Certificate = Org.BouncyCastle.X509.X509Certificate;
 
@@ -14,7 +20,8 @@ namespace Quorate.Hosts.Tcp;
 /// </remarks>
 internal static class Revocation
 {
-    private const int AnswersMax = 100_000;
+    private const int AnswersMax = 100_000, CrlSign = 6;
+    private const string NotSigned = "the authority has not signed it, or the signature depends on MD5 or on RSA below 1024 bits";
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
@@ -108,7 +115,7 @@ internal static class Revocation
                 var answer = await Task.Run(query);
                 if (answer.Issued > DateTime.UtcNow + ClockSkew)
                     throw new FormatException("its date is in the future: compare the clocks of this machine and of the authority");
-                return newest = answer.Issued < newest?.Issued ? newest : answer;
+                return newest = newest?.With(answer) ?? answer;
             }
             catch (Exception e)
             {
@@ -122,7 +129,10 @@ internal static class Revocation
         var bytes = await Http.GetByteArrayAsync(new Uri(url));
         await Task.Yield();   // a list can be long, and this may be a thread that serves sockets
         var list = new X509CrlParser().ReadCrl(bytes) ?? throw new FormatException("it is no revocation list");
-        list.Verify(issuer.GetPublicKey());
+        if (!IsSigned(list.CertificateList, issuer))
+            throw new FormatException(NotSigned);
+        if (issuer.GetKeyUsage() is { } usages && !usages[CrlSign])
+            throw new FormatException("the certificate of the authority lacks the keyUsage cRLSign");
         // The authority has also signed its other lists, and they do not name the certificate (RFC 5280, 6.3.3).
         var scope = IssuingDistributionPoint.GetInstance(list.GetExtensionValue(X509Extensions.IssuingDistributionPoint)?.GetOctets());
         if (list.GetExtensionValue(X509Extensions.DeltaCrlIndicator) is not null
@@ -132,7 +142,8 @@ internal static class Revocation
             || (scope?.DistributionPoint?.Name is GeneralNames names && !names.GetNames().Intersect(points).Any()))
             throw new FormatException("it is not the complete list for this certificate");
         var revoked = list.GetRevokedCertificates()?.Select(static it => it.SerialNumber) ?? [];
-        return new([.. revoked], list.ThisUpdate, list.NextUpdate ?? DateTime.MaxValue);
+        var number = DerInteger.GetInstance(list.GetExtensionValue(X509Extensions.CrlNumber)?.GetOctets())?.Value;
+        return new([.. revoked], list.ThisUpdate, list.NextUpdate ?? DateTime.MaxValue, number);
     }
 
     private static async Task<Answer> AskResponder(string url, BigInteger serial, Certificate issuer)
@@ -145,15 +156,51 @@ internal static class Revocation
         var bytes = await reply.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync();
         await Task.Yield();
         var response = new OcspResp(bytes).GetResponseObject() as BasicOcspResp ?? throw new FormatException("it refuses the request");
-        var delegates = response.GetCerts().Where(signer => signer.IsValidNow && signer.IsSignatureValid(issuer.GetPublicKey())
+        var delegates = response.GetCerts().Where(signer => signer.IsValidNow && IsSigned(signer.CertificateStructure, issuer)
             && signer.GetExtendedKeyUsage()?.Contains(KeyPurposeID.id_kp_OCSPSigning) == true);
-        if (!delegates.Append(issuer).Any(signer => response.Verify(signer.GetPublicKey())))
-            throw new FormatException("the authority has not signed it");
+        if (!delegates.Append(issuer).Any(signer => IsSigned(Asn1Object.FromByteArray(response.GetEncoded()), signer)))
+            throw new FormatException(NotSigned);
         var single = response.Responses.FirstOrDefault(it => id.Equals(it.GetCertID()) && it.GetCertStatus() is not UnknownStatus)
             ?? throw new FormatException("it does not know the certificate");
         var expires = single.NextUpdate ?? single.ThisUpdate + DefaultValidity;
         return new(single.GetCertStatus() is RevokedStatus ? [serial] : [], single.ThisUpdate, expires);
     }
 
-    private sealed record Answer(HashSet<BigInteger> Revoked, DateTime Issued, DateTime Expires);
+    /// <summary>Checks a certificate, a list or a response. Each begins with its content, an algorithm and a signature.</summary>
+    private static bool IsSigned(Asn1Encodable signed, Certificate signer)
+    {
+        try
+        {
+            var (parts, key) = (Asn1Sequence.GetInstance(signed), signer.GetPublicKey());
+            var algorithm = AlgorithmIdentifier.GetInstance(parts[1]);
+            // The library would ignore the parameters of PSS, such as the length of the salt.
+            var verifier = !algorithm.Algorithm.Equals(PkcsObjectIdentifiers.IdRsassaPss) ? SignerUtilities.GetSigner(algorithm.Algorithm)
+                : Pss(RsassaPssParameters.GetInstance(algorithm.Parameters));
+            verifier.Init(forSigning: false, key);
+            verifier.BlockUpdate(parts[0].GetDerEncoded());
+            return !TrustAnchors.HasBrokenHash(algorithm.Algorithm.Id) && key is not RsaKeyParameters { Modulus.BitLength: < 1024 }
+                && verifier.VerifySignature(DerBitString.GetInstance(parts[2]).GetOctets());
+        }
+        catch (Exception)
+        {
+            return false;   // the library throws if the key is of another type, and the next signer may have the right one
+        }
+
+        static PssSigner Pss(RsassaPssParameters given) => new(new RsaEngine(), DigestUtilities.GetDigest(given.HashAlgorithm.Algorithm),
+            DigestUtilities.GetDigest(AlgorithmIdentifier.GetInstance(given.MaskGenAlgorithm.Parameters).Algorithm),
+            given.SaltLength.IntValueExact);
+    }
+
+    private sealed record Answer(HashSet<BigInteger> Revoked, DateTime Issued, DateTime Expires, BigInteger? Number = null)
+    {
+        /// <summary>Returns the newer of two answers. If their dates and numbers leave that open, the revocations of both count.</summary>
+        public Answer With(Answer next) =>
+            (next.Issued.CompareTo(Issued) + (Number is null || next.Number is null ? 0 : Math.Sign(next.Number.CompareTo(Number)))) switch
+            {
+                > 0 => next,
+                < 0 => this,
+                _ => new([.. Revoked, .. next.Revoked], next.Issued > Issued ? next.Issued : Issued,
+                    next.Expires > Expires ? next.Expires : Expires, Number?.Max(next.Number ?? Number)),
+            };
+    }
 }

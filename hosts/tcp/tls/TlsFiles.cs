@@ -152,7 +152,7 @@ internal static partial class TlsFiles
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
             throw new FormatException(FaultOfProtection(bytes, "file", "pkcs12 -legacy") ??
-                $"the file is not PEM or PKCS#12 or JKS, {key}.password is wrong, or the key is not RSA or ECDSA ({e.Message})", e);
+                $"the file is not PEM or PKCS#12 or JKS, {key}.password is wrong, or a key is EdDSA or RSA-PSS ({e.Message})", e);
         }
     }
 

@@ -11,6 +11,8 @@ namespace Quorate.Tests.Hosts;
 [Slow]
 public sealed class RevocationTests : IAsyncDisposable
 {
+    private const string Rsa = "rsa:2048", Ec = "ec -pkeyopt ec_paramgen_curve:P-256";
+
     private readonly TlsPort _port = new();
     private readonly HttpListener _web = new();
     private readonly string _url = $"http://127.0.0.1:{ServerProcess.FreePort()}/";
@@ -61,6 +63,63 @@ public sealed class RevocationTests : IAsyncDisposable
         }
         while (Volatile.Read(ref asked) < 2);
         Assert.False(await _port.Serves(TlsPort.As(revoked)));
+    }
+
+    /// <summary>The authority sends a list without the revocation, then one with it, then the first again.</summary>
+    [Theory]
+    [InlineData(4, 1, 2), InlineData(0, 1, 2), InlineData(0, 1, 1), InlineData(-4, 9, 1)]
+    public async Task A_revocation_counts_if_its_list_is_newer_by_date_or_by_number(int firstMinutesAhead, int firstNumber, int number)
+    {
+        var (revoked, now, builder) = (Listed("CN=revoked"), DateTimeOffset.UtcNow, new CertificateRevocationListBuilder());
+        var first = Build(firstNumber, now.AddMinutes(firstMinutesAhead));
+        builder.AddEntry(revoked);
+        var served = first;
+        _ = Answer(_ => Task.FromResult(served));
+        Assert.Null(await FaultOf(revoked, _port.Authority.Authority));
+        served = Build(number, now);
+        while (await FaultOf(revoked, _port.Authority.Authority) is null)
+            await Task.Delay(100, Cancel);
+        served = first;
+        Assert.Equal("has been revoked", await FaultOf(revoked, _port.Authority.Authority));
+
+        byte[] Build(int crlNumber, DateTimeOffset date) =>
+            builder.Build(_port.Authority.Authority, crlNumber, now.AddDays(7), HashAlgorithmName.SHA256, null, date);
+    }
+
+    /// <summary>OpenSSL makes an authority below a root with another type of key, and its answer that a certificate is revoked.</summary>
+    [Theory]
+    [InlineData("has been revoked", Ec, Rsa, "ocsp -rsigner ca.pem"), InlineData("has been revoked", Rsa, Ec, "ocsp -rsigner ca.pem")]
+    [InlineData("has been revoked", Rsa, Rsa, "ocsp -rsigner responder.pem", Ec), InlineData("has been revoked", Ec, "ed25519", "list")]
+    [InlineData("has been revoked", Ec, Rsa, "list -sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:max")]
+    [InlineData("has been revoked", Ec, Rsa, "ocsp -rsigner ca.pem -rsigopt rsa_padding_mode:pss -rsigopt rsa_pss_saltlen:max")]
+    [InlineData("MD5", Ec, Rsa, "list -md md5"), InlineData("MD5", Ec, Rsa, "ocsp -rsigner ca.pem -rmd md5")]
+    [InlineData("MD5", Ec, Rsa, "ocsp -rsigner responder.pem", $"{Ec} -md5")]
+    [InlineData("below 1024 bits", Ec, Ec, "ocsp -rsigner responder.pem", "rsa:512")]
+    [InlineData("cRLSign", Ec, $"{Ec} -addext keyUsage=keyCertSign", "list")]
+    public async Task An_answer_counts_with_any_signature_that_is_safe(
+        string expected, string rootKey, string key, string answer, string responderKey = Ec)
+    {
+        Tools.NeedOpenSsl();
+        var isList = answer.StartsWith("list", StringComparison.Ordinal);
+        _port.Folder.Write("index", "R\t491231000000Z\t250101000000Z\t07\tx\t/CN=client\n");
+        _port.Folder.Write("ca.cnf", "[ca]\ndatabase=index\ndefault_md=sha256\n");
+        var (exit, output) = await Script.Run(new ProcessStartInfo("sh", ["-ec", $$"""
+            issue() { name=$1; shift; "$0" req -x509 -nodes -subj /CN=$name -keyout - -newkey "$@" > $name.pem; }
+            issue root {{rootKey}}
+            issue ca {{key}} -CA root.pem
+            issue responder {{responderKey}} -CA ca.pem -addext extendedKeyUsage=OCSPSigning
+            issue client {{Ec}} -CA ca.pem -set_serial 7 \
+                -addext '{{(isList ? "crlDistributionPoints=" : "authorityInfoAccess=OCSP;")}}URI:{{_url}}'
+            list() { "$0" ca -config ca.cnf -name ca -cert ca.pem -keyfile ca.pem -gencrl -crldays 1 -out answer "$@"; }
+            ocsp() { "$0" ocsp -index index -CA ca.pem -issuer ca.pem -cert client.pem -noverify -respout answer "$@"; }
+            {{answer}}
+            """, Tools.OpenSsl!])
+        { WorkingDirectory = _port.Folder.Path }, Cancel);
+        Assert.True(exit == 0, output);
+        _ = Answer(_ => File.ReadAllBytesAsync(_port.Folder["answer"], Cancel));
+        Assert.Contains(expected, await FaultOf(Read("client.pem"), Read("ca.pem")), StringComparison.Ordinal);
+
+        X509Certificate2 Read(string name) => X509Certificate2.CreateFromPem(File.ReadAllText(_port.Folder[name]));
     }
 
     [Fact]
@@ -244,6 +303,9 @@ public sealed class RevocationTests : IAsyncDisposable
         Assert.True(await TlsPort.Serves(secure, TlsPort.As(Listed("CN=good"))), server.Output);
         Assert.Equal([("/list", true)], asked);
     }
+
+    private static Task<string?> FaultOf(X509Certificate2 certificate, X509Certificate2 issuer) =>
+        Revocation.FindFault([certificate, issuer], 1, TimeSpan.Zero, isDoubtEnough: true, Cancel);
 
     private X509Certificate2 Listed(string name, string list = "list")
     {
