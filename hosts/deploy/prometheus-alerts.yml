@@ -79,7 +79,7 @@ groups:
           description: A server whose journal finds no space stops.
 
       - alert: QuorateDescriptors
-        expr: open_file_descriptor_count / max_file_descriptor_count > 0.8
+        expr: open_file_descriptor_count / max_file_descriptor_count > 0.7
         for: 5m
         labels:
           severity: warning

@@ -2,5 +2,8 @@ global using System.CommandLine;
 global using System.Diagnostics;
 global using System.Globalization;
 global using System.Text;
+global using System.Text.Json;
+global using Quorate.Cli.Data;
+global using Quorate.Cli.Operator;
 global using Quorate.Hosts.Tcp;
 global using Quorate.Kernel;

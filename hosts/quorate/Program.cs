@@ -1,9 +1,7 @@
 using System.CommandLine.Help;
 using Quorate.Cli;
-using Quorate.Cli.Data;
 using Quorate.Cli.Jobs;
 using Quorate.Cli.NameServer;
-using Quorate.Cli.Operator;
 using Quorate.Cli.Shell;
 
 // Socket callbacks then run on the threads that poll the sockets, which halves the cost of a wake-up. A few such threads with many requests

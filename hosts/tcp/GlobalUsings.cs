@@ -1,5 +1,7 @@
+global using System.Buffers.Binary;
 global using System.Globalization;
 global using System.Net;
+global using System.Net.Security;
 global using System.Net.Sockets;
 global using System.Runtime.InteropServices;
 global using System.Security.Authentication;

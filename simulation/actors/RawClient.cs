@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using Quorate.Kernel.Ground;
-using Quorate.Simulation.Net;
 using static Quorate.Simulation.Actors.RequestGenerator;
 
 namespace Quorate.Simulation.Actors;

@@ -1,4 +1,3 @@
-using Quorate.Simulation.Actors;
 using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;

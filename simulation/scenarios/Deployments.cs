@@ -1,4 +1,3 @@
-using Quorate.Simulation.Net;
 using static Quorate.Simulation.Swarm;
 
 namespace Quorate.Simulation;

@@ -1,5 +1,4 @@
 using Quorate.Simulation.Disks;
-using Quorate.Simulation.Net;
 
 namespace Quorate.Simulation;
 

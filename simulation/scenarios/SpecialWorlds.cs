@@ -1,4 +1,3 @@
-using Quorate.Simulation.Actors;
 using static Quorate.Simulation.FaultText;
 using static Quorate.Simulation.Swarm;
 using static Quorate.Simulation.SwarmWorlds;

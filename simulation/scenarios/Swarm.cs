@@ -1,6 +1,4 @@
-using Quorate.Simulation.Actors;
 using Quorate.Simulation.Disks;
-using Quorate.Simulation.Net;
 
 namespace Quorate.Simulation;
 

@@ -1,4 +1,3 @@
-using Quorate.Simulation.Actors;
 using Quorate.Simulation.Disks;
 
 namespace Quorate.Simulation;

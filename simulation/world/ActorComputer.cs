@@ -1,6 +1,4 @@
 using Quorate.Kernel.Ground;
-using Quorate.Simulation.Actors;
-using Quorate.Simulation.Net;
 
 namespace Quorate.Simulation;
 

@@ -3,7 +3,6 @@ using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Storage;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Disks;
-using Quorate.Simulation.Net;
 
 namespace Quorate.Simulation;
 

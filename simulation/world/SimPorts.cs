@@ -1,5 +1,3 @@
-using Quorate.Simulation.Net;
-
 namespace Quorate.Simulation;
 
 /// <summary>The host functions that a simulated server and its scheduler call. The calls of the server only schedule events.</summary>

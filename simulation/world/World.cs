@@ -1,7 +1,5 @@
-using Quorate.Simulation.Actors;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
-using Quorate.Simulation.Net;
 
 namespace Quorate.Simulation;
 

@@ -1,5 +1,4 @@
 using System.Net.Security;
-using Quorate.Cli.Operator;
 
 namespace Quorate.Cli.Data;
 

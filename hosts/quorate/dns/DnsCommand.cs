@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
-using Quorate.Cli.Data;
 using Quorate.Hosts.Http;
 
 namespace Quorate.Cli.NameServer;

@@ -1,5 +1,3 @@
-using Quorate.Cli.Operator;
-
 namespace Quorate.Cli;
 
 /// <summary>quorate export: writes the data of an ensemble as the data folder of a ZooKeeper server.</summary>

@@ -1,5 +1,3 @@
-using Quorate.Cli.Data;
-using Quorate.Cli.Operator;
 using Quorate.Kernel.Machines;
 using Command = System.CommandLine.Command;
 

@@ -1,6 +1,3 @@
-using System.Text.Json;
-using Quorate.Cli.Operator;
-
 namespace Quorate.Cli;
 
 /// <summary>quorate inspect: shows the content of a stopped server's data folder, and checks it for damage.</summary>

@@ -1,3 +1,5 @@
+using System.Text.RegularExpressions;
+
 namespace Quorate.Cli;
 
 /// <summary>Writes the first files of a data folder, for an import or a restore.</summary>
@@ -7,7 +9,8 @@ internal static class NewFolder
 
     /// <summary>Says that a command has not filled a folder. Returns the exit code.</summary>
     public static int Fail(DataFolder folder, string? failure, string done) => CommandLines.Fail(
-        $"{failure ?? "The data folder could not be written."} Nothing was {done}; delete what was written to {folder.Path}.", Failed);
+        Regex.Replace(failure ?? "The data folder could not be written.", "[,.] [Tt]hen start the server again", "")   // none has run
+        + $" Nothing was {done}; delete what was written to {folder.Path}, and repeat the command.", Failed);
 
     /// <summary>Performs the disk requests with which a job begins, and those that their completions add.</summary>
     public static void Write(DataFolder folder, Action<Effects> begin, Action<DiskTicket, DiskOutcome, Effects> completed)

@@ -1,5 +1,3 @@
-using Quorate.Cli.Operator;
-
 namespace Quorate.Cli;
 
 /// <summary>quorate restore: creates a new data folder from a backup, for the start of a new ensemble.</summary>

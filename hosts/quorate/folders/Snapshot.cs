@@ -1,5 +1,3 @@
-using Quorate.Cli.Operator;
-
 namespace Quorate.Cli;
 
 /// <summary>quorate snapshot: makes a backup of a running ensemble through any of its members, or of a single stopped member.</summary>

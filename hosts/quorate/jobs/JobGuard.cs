@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.ComponentModel;
-using Quorate.Cli.Data;
 
 namespace Quorate.Cli.Jobs;
 

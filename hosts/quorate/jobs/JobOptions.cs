@@ -1,6 +1,5 @@
 using System.CommandLine.Parsing;
 using System.ComponentModel;
-using Quorate.Cli.Data;
 
 namespace Quorate.Cli.Jobs;
 

@@ -1,4 +1,3 @@
-using Quorate.Cli.Data;
 using Quorate.Kernel.Consensus;
 
 namespace Quorate.Cli.Operator;
@@ -161,7 +160,7 @@ internal static class Members
         {
             var status = await Changeable(member, cancel);
             var replaced = status.Members.FirstOrDefault(listed => listed.Id == id) ?? throw new ArgumentException(
-                $"Server {id} is not a member. To add it: quorate members add \"server.{id}=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"");
+                $"Server {id} is not a member. To add it as a voter: {Diagnosis.CommandToAdd(id, isObserver: false)}");
             if (id == status.Id)
                 throw new ArgumentException($"This is member {id} itself. Run the command on the machine of another member.");
             if (replaced.HasOtherEnsemble || (!isAccepted && replaced is { Mode: not null, HasOtherDisk: false }))
@@ -246,7 +245,7 @@ internal static class Members
                 : $"{line} is not a server line. Expected: quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"");
         return !HostName.IsUnspecified(HostName.Of(server.Member.PeerAddress)) ? server : throw new ArgumentException(
             $"{line} has an address for listening. Name the host at which the others reach the server: "
-            + $"quorate members add \"server.{server.Member.Id}=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"");
+            + Diagnosis.CommandToAdd(server.Member.Id.Value, server.IsObserver));
     }
 
     /// <summary>The result of an attempt to change the members.</summary>

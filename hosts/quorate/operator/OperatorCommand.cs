@@ -1,5 +1,3 @@
-using Quorate.Cli.Data;
-
 namespace Quorate.Cli.Operator;
 
 /// <summary>A command for the operator of a running server, through the socket in its data folder.</summary>

@@ -1,6 +1,3 @@
-using System.Text.Json;
-using Quorate.Cli.Data;
-
 namespace Quorate.Cli.Operator;
 
 /// <summary>quorate status: shows the members of an ensemble, and what is wrong.</summary>

@@ -1,6 +1,3 @@
-using System.Text.Json;
-using Quorate.Cli.Data;
-
 namespace Quorate.Cli.Operator;
 
 /// <summary>quorate top: shows the requests of a server's clients as they come.</summary>

@@ -1,6 +1,3 @@
-using System.Text.Json;
-using Quorate.Cli.Data;
-
 namespace Quorate.Cli.Operator;
 
 /// <summary>quorate upgrade: shows and commits the format version of an ensemble.</summary>

@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using Quorate.Cli.Data;
 
 namespace Quorate.Cli.Operator;
 

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Quorate.Cli.Data;
 using Quorate.Cli.Jobs;
 
 namespace Quorate.Cli.Shell;

@@ -1,5 +1,4 @@
 using System.CommandLine.Completions;
-using Quorate.Cli.Data;
 
 namespace Quorate.Cli.Shell;
 

@@ -53,7 +53,11 @@ internal static class Diagnosis
     public static string Misplaced(MemberStatus member, string from) =>
         $"The server that has connected from {from} claims to be member {member.Id}, but has another data folder and does not answer at "
         + $"{member.PeerAddress}. If its myid is wrong, correct it and restart that server. If the member has moved there: "
-        + $"quorate members add \"server.{member.Id}=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"";
+        + CommandToAdd(member.Id, member.IsObserver);
+
+    /// <summary>Returns the command that adds a member or changes its address. Without its role, an observer becomes a voter.</summary>
+    public static string CommandToAdd(int id, bool isObserver) =>
+        $"quorate members add \"server.{id}=HOST:PEERPORT:ELECTIONPORT{(isObserver ? ":observer" : "")};CLIENTPORT\"";
 
     /// <summary>Describes a server line that has changed since the start, and at whose address the running member is not.</summary>
     public static string Misleading(EnsembleMember line, string why) =>
@@ -118,6 +122,13 @@ internal static class Diagnosis
             && PeerAddress.TryParse(next.Settings.Ensemble.FirstOrDefault(it => it.Id == next.Settings.Id)?.PeerAddress ?? "", out var own)
             && new PeerTls(tls, after.VerifyHostNames) { OwnHost = own.Host }.Problem is { } problem)
             throw new StartRefusedException(problem);
+        if (after is { Tls: not null, DialsPlain: false } && Demands(before) != Demands(after)
+            && links.ProbeAllWith(new(after.Tls, after.VerifyHostNames)).GetAwaiter().GetResult() is { } failure)
+            throw new StartRefusedException($"With the changed configuration, it would not connect to the member at {failure.Address}: "
+                + $"{failure.Why}. Undo the change, or first correct that member.");
+
+        static (string?, bool?, bool, bool) Demands(PeerOptions peers) =>
+            (peers.Tls?.TrustStore, peers.Tls?.CheckRevocation, peers.VerifyHostNames, peers.DialsPlain);
 
         static string[] Folders(ServerOptions options) => [options.DataDir, options.DataLogDir ?? options.DataDir];
 
@@ -147,13 +158,14 @@ internal static class Diagnosis
             ? "This server belongs to no ensemble yet. A new ensemble begins when all its members run and are connected."
         : status.Self is not { } self
             ? "This server is not a member of the ensemble, and serves no clients. Stop it, or add it on the machine of a member: "
-                + $"quorate members add \"server.{status.Id}=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\""
+                + CommandToAdd(status.Id, status.IsConfiguredAsObserver)
         : status.Leader is null && status.Members.Any(static member => member.HasOtherEnsemble)
             ? "This server has no leader, and other members have the data of another ensemble. Run quorate status on their machines. If "
                 + $"they have a leader and the right data, stop this server, {EmptyIt}, and run there: quorate members replace {status.Id}"
         : status.Missing is { } missing
-            ? $"{missing} It takes no writes until it reaches enough of them. If they run, check the network. If their data folders are "
-                + $"lost for good: {LostMajority}."
+            ? $"{missing} It takes no writes until it reaches enough of them. " + (status.Members.Any(static it => it.HasOtherDisk)
+                ? "If their former data folders are not mounted, mount them and restart those members. " : "")
+                + $"If their data folders are lost for good: {LostMajority}."
         : status.Leader is null && status.Members.FirstOrDefault(static member => member.Mode is "leader") is { } leader
             ? $"This member does not follow the leader. Run quorate status on the machine of member {leader.Id}."
         : self.Mode is "" && !self.HasOtherDisk
@@ -195,8 +207,7 @@ internal static class Diagnosis
         { NotReachedBy: [_, ..] others } =>
             $"has not been reached at its new address {member.PeerAddress} by member {string.Join(", ", others)}, so a restart may cut it "
             + "off. If that lasts and its server line differs between the members, correct the wrong ones and restart them. "
-            + "Otherwise check the firewall, or correct the address: "
-            + $"quorate members add \"server.{member.Id}=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"",
+            + "Otherwise check the firewall, or correct the address: " + CommandToAdd(member.Id, member.IsObserver),
         { Lag: > LagMax } => $"lacks {member.Lag} entries. It catches up, or its disk or network is too slow.",
         { IsBehind: true } => "does not keep up with the leader: it catches up or is being repaired, or its disk hangs. "
             + "If that lasts, read its log, and run quorate status on the machine of the leader.",

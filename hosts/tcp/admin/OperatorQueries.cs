@@ -165,6 +165,7 @@ internal sealed class OperatorQueries(
             ProbationUntil = DateTimeOffset.FromUnixTimeMilliseconds(options.Settings.ProbationEnd.Milliseconds) is var end
                 && end > DateTimeOffset.UtcNow ? end : null,
             Missing = report.Missing,
+            IsConfiguredAsObserver = options.Settings.Ensemble.Any(line => line.Id == report.Id && line.IsObserver),
             FailuresSurvived = report.FailuresSurvived - stuck is >= 0 and var survived ? survived : null,
             DataDir = folder.Path,
             DataLogDir = folder.LogPath == folder.Path ? null : folder.LogPath,

@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Counts the requests of each client and for each path, while an operator watches. Kernel thread only.</summary>

@@ -47,6 +47,10 @@ internal sealed record ServerStatus
     /// <summary>What is wrong, and what to do.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 
+    /// <summary>Whether its own server line has the role observer.</summary>
+    [JsonIgnore]
+    public bool IsConfiguredAsObserver { get; init; }
+
     /// <summary>What the server says about itself; null while it belongs to no ensemble.</summary>
     [JsonIgnore]
     public MemberStatus? Self => Members.FirstOrDefault(member => member.Id == Id);

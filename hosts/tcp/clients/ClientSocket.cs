@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Reasons for which reading from a connection is paused.</summary>

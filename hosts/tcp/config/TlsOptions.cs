@@ -1,5 +1,3 @@
-using System.Net.Security;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Whether clients need a certificate.</summary>

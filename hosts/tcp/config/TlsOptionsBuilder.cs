@@ -1,5 +1,3 @@
-using System.Net.Security;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Builds the TLS options of a kind of connection from the configuration.</summary>

@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The kind of a handshake record.</summary>

@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A sequence of frames between members, each preceded by its length in 4 bytes, little-endian.</summary>

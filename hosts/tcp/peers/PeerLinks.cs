@@ -132,6 +132,17 @@ internal sealed class PeerLinks : IDisposable
     public Task<LinkFailure?> Probe(ServerId id, PeerAddress address) =>
         new NewAddressCheck(SlotOf(id), address, _services).FindProblemOrDuplicate();
 
+    /// <summary>Returns why a linked member cannot be reached with other TLS options, but with the present ones; otherwise null.</summary>
+    public async Task<LinkFailure?> ProbeAllWith(PeerTls tls)
+    {
+        var changed = _services with { Tls = tls, DialsPlain = false };
+        var probes = from slot in _slots.OfType<PeerSlot>()
+                     where slot.LinkedAddress is not null
+                     from address in slot.Addresses
+                     select Task.WhenAll(Probe(slot.Id, address), new NewAddressCheck(slot, address, changed).FindProblem());
+        return (await Task.WhenAll(probes)).FirstOrDefault(static failures => failures is [null, not null])?[1];
+    }
+
     /// <summary>Stops connecting, and waits for the links to end, up to a timeout.</summary>
     public async Task Disconnect(TimeSpan waitMax)
     {

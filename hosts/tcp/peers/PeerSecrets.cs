@@ -4,7 +4,7 @@ namespace Quorate.Hosts.Tcp;
 /// <remarks>
 /// The setting or file has one secret on each line. A member proves that it knows the first, and accepts a proof with any of them. So the
 /// secret can be changed while the members run: add the new one as the second line everywhere, then put it first everywhere, then remove
-/// the old one.
+/// the old one. A line that begins with # is a comment.
 /// </remarks>
 /// <param name="text">The text of the setting or file; null if there is none.</param>
 internal sealed class PeerSecrets(string? text)
@@ -12,7 +12,8 @@ internal sealed class PeerSecrets(string? text)
     private const int LengthMin = 16;
 
     /// <summary>What a secret must be, for error messages.</summary>
-    public static readonly string Expected = $"a secret of at least {LengthMin} characters, for example from openssl rand -base64 32";
+    public static readonly string Expected = $"a secret of at least {LengthMin} characters on each line, for example from "
+        + "openssl rand -base64 32. Other text, such as a comment, must begin with #";
 
     /// <summary>The secret that this member proves to know; empty if there is none.</summary>
     public byte[] Own => Accepted[0];
@@ -23,11 +24,9 @@ internal sealed class PeerSecrets(string? text)
     public bool HasSecret => Own.Length > 0;
 
     /// <summary>Whether a text has secrets, and each is long enough.</summary>
-    public static bool AreValid(string text)
-    {
-        var lines = Lines(text);
-        return lines.Length > 0 && Array.TrueForAll(lines, static line => line.Length >= LengthMin);
-    }
+    /// <remarks>A stranger could guess a comment of another syntax, or the first line of a PEM file, and one line is enough.</remarks>
+    public static bool AreValid(string text) => Lines(text) is [_, ..] lines && Array.TrueForAll(lines, static line =>
+        line.Length >= LengthMin && line.Any(char.IsLetterOrDigit) && (char.IsLetterOrDigit(line[0]) || !line.Any(char.IsWhiteSpace)));
 
     /// <summary>Reads the secrets from a file, and again when it has changed.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used.</exception>
@@ -36,5 +35,5 @@ internal sealed class PeerSecrets(string? text)
             ? new(text) : throw new StartRefusedException($"{file} is not allowed: {Expected}."));
 
     private static string[] Lines(string? text) =>
-        text?.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
+        Array.FindAll(text?.Split('\n', StringSplitOptions.TrimEntries) ?? [], static line => line is not ("" or ['#', ..]));
 }

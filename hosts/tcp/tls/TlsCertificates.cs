@@ -1,4 +1,3 @@
-using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Quorate.Kernel.Consensus;
 
@@ -39,7 +38,7 @@ internal sealed class TlsCertificates
         }
         using var chain = Build(_chain, []);
         var needed = chain.ChainElements.Take(TrustAnchors.Verify(chain).Length).Select(static element => element.Certificate);
-        _firstToExpire = needed.Prepend(own).MinBy(static certificate => certificate.NotAfter)!;
+        _firstToExpire = needed.Select(Renewal).Prepend(own).MinBy(static certificate => certificate.NotAfter)!;
         if (options.Clients != ClientCertificates.None
             && Policy.CustomTrustStore.MaxBy(static certificate => certificate.NotAfter) is { } last
             && last.NotAfter < _firstToExpire.NotAfter)
@@ -65,8 +64,14 @@ internal sealed class TlsCertificates
 
     /// <summary>Orders the keys of a key store. As in Java, one that is valid now and fit for a server comes first.</summary>
     public static (bool, bool, bool, bool, bool) Flaws(X509Certificate2 own) => (TlsFiles.FaultOfKeyType(own) is not null,
-        own.NotAfter < DateTime.Now || own.NotBefore > DateTime.Now, Lacks(own, ServerUsage) || !MaySign(own), IsWeak(own),
-        Lacks(own, ClientUsage));
+        !IsValidNow(own), Lacks(own, ServerUsage) || !MaySign(own), IsWeak(own), Lacks(own, ClientUsage));
+
+    private static bool IsValidNow(X509Certificate2 own) => own.NotBefore <= DateTime.Now && DateTime.Now <= own.NotAfter;
+
+    /// <summary>Returns the trusted certificate that renews another one with the same key and without a gap, or else that one.</summary>
+    private X509Certificate2 Renewal(X509Certificate2 former) => Policy.CustomTrustStore.Where(it =>
+            it.Subject == former.Subject && it.NotBefore <= former.NotAfter && it.GetPublicKey().SequenceEqual(former.GetPublicKey()))
+        .Prepend(former).MaxBy(static it => it.NotAfter)!;
 
     /// <summary>Whether the key is RSA below 2048 bits, or the signature has MD5 or SHA-1. OpenSSL refuses these by default.</summary>
     private static bool IsWeak(X509Certificate2 own)
@@ -125,12 +130,13 @@ internal sealed class TlsCertificates
     }
 
     /// <summary>Describes the faults of a certificate, as the end of a sentence; null if there are none.</summary>
-    public string? Describe(X509ChainStatusFlags faults) => faults switch
+    public string? Describe(X509ChainStatusFlags faults, X509Certificate2 certificate) => faults switch
     {
         X509ChainStatusFlags.NoError => null,
         _ when (faults & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0 =>
             $"is not from a trusted authority ({TrustKey})",
-        _ when faults.HasFlag(X509ChainStatusFlags.NotTimeValid) => "has expired, or is not valid yet",
+        _ when faults.HasFlag(X509ChainStatusFlags.NotTimeValid) => !IsValidNow(certificate) ? "has expired, or is not valid yet"
+            : $"depends on an authority that has expired, or is not valid yet (in its chain or in {TrustKey})",
         _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) =>
             "is not valid for this use (keyUsage, extendedKeyUsage or nsCertType)",
         _ when faults.HasFlag(X509ChainStatusFlags.HasWeakSignature) => "depends on MD5, or on RSA below 1024 bits. Issue a new one",
@@ -139,11 +145,11 @@ internal sealed class TlsCertificates
 
     /// <summary>Describes why a member with this trust store would refuse the certificate, apart from its dates; otherwise null.</summary>
     public string? FaultAsMember(string? host) => host is not null && !IsFor(host) ? $"does not name {host}"
-        : Describe(Verify(_chain, ServerUsage, ClientUsage) & ~X509ChainStatusFlags.NotTimeValid);
+        : Describe(Verify(_chain, ServerUsage, ClientUsage) & ~X509ChainStatusFlags.NotTimeValid, _chain[0]);
 
     /// <summary>Describes why members with these files would refuse one that starts with others; null if they would not.</summary>
     public string? FaultOfSuccessor(TlsOptions now, TlsOptions then, TlsCertificates next, string[] hosts) =>
-        next.FaultAfter(this, isMember: true, hosts) ?? Describe(Verify(next._chain) & ~Verify(_chain))
+        next.FaultAfter(this, isMember: true, hosts) ?? Describe(Verify(next._chain) & ~Verify(_chain), next._chain[0])
         ?? (next.TryHandshake(then, now) is not null ? "is offered with no TLS version or cipher suite that they allow"
             : then.CheckRevocation && (!now.CheckRevocation || then.KeyStore != now.KeyStore) ? next.FindRevoked() : null);
 
@@ -214,7 +220,7 @@ internal sealed class TlsCertificates
         string[] usages = isMember ? [ServerUsage, ClientUsage] : [ServerUsage];
         var (had, has, hadWithNew) = (former.Verify(former._chain, usages), Verify(_chain, usages), former.Verify(_chain, usages));
         // The trust store of the client port is about clients: it may drop the authority of the server.
-        return Describe((isMember ? has : has & hadWithNew) & ~had)
+        return Describe((isMember ? has : has & hadWithNew) & ~had, _chain[0])
             ?? (isMember && (hadWithNew & Verify(former._chain) & ~had).HasFlag(X509ChainStatusFlags.UntrustedRoot)
                 ? $"and {TrustKey} change the authority at once, which cuts this member off from those with the former files"
                 : null)

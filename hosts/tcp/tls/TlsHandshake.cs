@@ -1,4 +1,3 @@
-using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Quorate.Hosts.Tcp;
@@ -93,7 +92,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
         {
             var (faults, length) = TlsCertificates.VerifySigner(chain);
             (_chain, _issued) = ([.. chain.ChainElements.Select(static it => new X509Certificate2(it.Certificate))], length - 1);
-            Refusal = About(_certificates.Describe(faults));
+            Refusal = About(_certificates.Describe(faults, _chain[0]));
         }
         return Refusal is null;
     }

@@ -1,5 +1,3 @@
-using System.Net.Security;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A TLS session over a TCP connection, after its handshake.</summary>

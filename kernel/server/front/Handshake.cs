@@ -100,6 +100,8 @@ internal sealed class Handshake(
             return null;
         if (outcome.Error != ErrorCode.Ok)
         {
+            if (command.Kind == CommandKind.CreateSession)
+                context.Statistics.ConnectionsRejected++;
             connections.Report(connection, context.Machine.Exceeded);
             Refuse(connection, effects);
             return null;

@@ -254,7 +254,8 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         Obstruct(from, ref _isUnwanted, NoteLevel.Warning, _agreement!.OwnStatus.HoldsImage
             ? $"Member {from} already belongs to an ensemble of {membership}, but this member holds a state for a new ensemble. "
                 + "To keep that ensemble and its data, stop this member, move everything but myid out of its data folder, and start it. "
-                + $"To replace the ensemble, and lose its data, do that with member {from}."
+                + $"To replace the ensemble, and lose its data, do that with member {from}. If more of its members run, stop and empty "
+                + "all before you start one. Give all the server lines of this member."
             : membership.Find(_settings.Id) is null
             ? $"Member {from} belongs to an ensemble of {membership}, which does not include this member. "
                 + $"Add this member on the machine of member {from}: quorate members add"

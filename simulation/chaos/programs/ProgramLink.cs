@@ -1,5 +1,3 @@
-using Quorate.Simulation.Net;
-
 namespace Quorate.Simulation.Programs;
 
 /// <summary>A connection of a program. It connects the simulated network, the real client and the recorded history.</summary>

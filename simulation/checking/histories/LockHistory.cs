@@ -1,4 +1,3 @@
-using Quorate.Simulation.Actors;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Resources;
 

@@ -1,5 +1,3 @@
-using Quorate.Simulation.Net;
-
 namespace Quorate.Simulation.Checking;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using Quorate.Simulation.Actors;
-
 namespace Quorate.Simulation.Checking;
 
 /// <summary>The facts about servers and clients that decide replies, but are in no log entry.</summary>

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
-using Quorate.Simulation.Actors;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Drawing;
 

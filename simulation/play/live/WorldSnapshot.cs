@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using Quorate.Simulation.Actors;
 using static System.Text.Json.Serialization.JsonNumberHandling;
 
 namespace Quorate.Simulation.Live;

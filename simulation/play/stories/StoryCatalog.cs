@@ -1,4 +1,3 @@
-using Quorate.Simulation.Actors;
 using Quorate.Simulation.Live;
 
 namespace Quorate.Simulation.Stories;

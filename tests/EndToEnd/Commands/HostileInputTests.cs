@@ -458,6 +458,19 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task A_restore_without_room_is_to_be_repeated()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = await RunningServer.Start(_folder["data"], cancel);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", _folder["data"], "--to", _folder["backup"])).Code);
+        using var shell = Shell($"ulimit -f 1; trap '' XFSZ; DOTNET_EnableWriteXorExecute=0 \"$@\" restore {_folder["backup"]} "
+            + $"--to {_folder["new"]} --no-wait");
+        var errors = await shell.StandardError.ReadToEndAsync(cancel);
+        Assert.Contains("and repeat the command.", errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("start the server", errors, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task Without_keyTab_the_server_reads_the_file_in_the_environment()
     {
         var jaas = _folder.Write("jaas.conf", "Server { com.sun.security.auth.module.Krb5LoginModule required principal=\"a/b@C\"; };");

@@ -158,6 +158,33 @@ public sealed class DisagreementTests : IAsyncDisposable
         Assert.Equal(differ, SharedSettings.Differences(members.Select((files, id) => Member(id + 1, "", files))).Any());
     }
 
+    /// <summary>Member 1 changes its configuration. Its own certificate fits that, and the one of member 3 does not.</summary>
+    [Theory]
+    [InlineData("ssl.quorum.hostnameVerification", "does not name"), InlineData("ssl.quorum.trustStore.location", "is not from a trusted")]
+    public async Task A_restart_that_would_refuse_another_member_is_reported(string key, string words)
+    {
+        using Certificates common = new(extraDays: 300), other = new("CN=other", extraDays: 300);
+        common.IssuesUntil = other.IssuesUntil = DateTimeOffset.UtcNow.AddDays(200);
+        _operator[1].ChecksRestart = true;
+        foreach (var machine in Three)
+        {
+            var own = machine.Id == 3 ? other.Issue("CN=member", "elsewhere") : common.Issue("CN=member");
+            (machine.Settings["sslQuorum"], machine.Settings["ssl.quorum.hostnameVerification"]) = ("true", "false");
+            machine.Settings["ssl.quorum.keyStore.location"] = machine.Files.Write("key", Certificates.Pem(own));
+            machine.Settings["ssl.quorum.trustStore.location"] =
+                machine.Files.Write("trust", common.Authority.ExportCertificatePem() + "\n" + other.Authority.ExportCertificatePem());
+        }
+        await _operator.StartThree();
+        await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 1);
+        var value = key.EndsWith("location", StringComparison.Ordinal)
+            ? _operator[1].Files.Write("fewer", common.Authority.ExportCertificatePem()) : "true";
+        var lines = await File.ReadAllTextAsync(_operator[1].Config, TestContext.Current.CancellationToken);
+        _operator[1].Files.Write(
+            "zoo.cfg", lines.Replace($"{key}={_operator[1].Settings[key]}", $"{key}={value}", StringComparison.Ordinal));
+        var address = _operator[3].Address[.._operator[3].Address.LastIndexOf(':')];
+        await _operator.Reads(at: 1, $"would not connect to the member at {address}: its certificate CN=member {words}");
+    }
+
     /// <summary>Members still connect without TLS, so only the next step would show these faults.</summary>
     [Theory]
     [InlineData("elsewhere", true, "does not name 127.0.0.1"), InlineData("localhost", false, "is not from a trusted authority")]

@@ -58,6 +58,8 @@ internal sealed class LiteralOperator : IAsyncDisposable
             _machines.Count(static it => it.IsLost) >= 2 && !_steps.Contains("lost majority") ? () => RestoreFrom(at) : null),
         ("mount", @"Member (\d) runs with another data folder.* If the former one is not mounted, mount it and restart", (_, words) =>
             Of(words).Files["data"] is var former && Of(words).Data != former ? () => Mount(Of(words), former) : null),
+        ("mount", "If their former data folders are not mounted, mount them and restart", (_, _) =>
+            _machines.Find(static it => !it.IsLost && it.Data != it.Files["data"]) is { } odd ? () => Mount(odd, odd.Files["data"]) : null),
         ("replace", @"If it is lost, accept the new one: quorate (members replace (\d))", (at, words) =>
             this[Number(words.Groups[2])].IsLost ? () => Run(at, words.Groups[1].Value.Split(' ')) : null),
         ("same setting", @"The members differ in (\S+): .* at member (\d)\. .* Make it the same on all members", (_, words) =>

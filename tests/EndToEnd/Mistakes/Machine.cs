@@ -63,6 +63,9 @@ internal sealed class Machine : IAsyncDisposable
     /// <summary>Why the last start was refused; null if it was not.</summary>
     public string? Refusal { get; private set; }
 
+    /// <summary>Whether its status reads the configuration again, as that of the command does.</summary>
+    public bool ChecksRestart { get; set; }
+
     public bool IsRunning => _running is not null;
 
     public LogLines Log { get; } = new();
@@ -87,12 +90,16 @@ internal sealed class Machine : IAsyncDisposable
         {
             Refusal = null;
             _running = await RunningServer.Start(
-                Data, TestContext.Current.CancellationToken, _ => new ZooConfig().AddFile(Config).Build(), Log);
+                Data, TestContext.Current.CancellationToken, _ => Read() with { FindRefusal = ChecksRestart ? FindRefusal : null }, Log);
         }
         catch (StartRefusedException e)
         {
             Refusal = e.Message;
         }
+
+        ServerOptions Read() => new ZooConfig().AddFile(Config).Build();
+
+        string? FindRefusal(Action<ServerOptions> check) => Record.Exception(() => check(Read()))?.Message;
     }
 
     public async Task Stop()

@@ -143,6 +143,21 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_volumes_of_two_members_are_not_mounted()
+    {
+        foreach (var machine in new[] { _operator[2], _operator[3] })
+        {
+            await machine.Stop();
+            machine.Data = Directory.CreateDirectory(machine.Files["mount point"]).FullName;
+            machine.MyId = $"{machine.Id}";
+        }
+        await _operator[2].Start();
+        await _operator[3].Start();
+        await _operator.Reads(at: 1, "finds other data folders at 2, 3.");
+        await _operator.Recovers(at: 1, "mount");
+    }
+
+    [Fact]
     public async Task A_volume_that_was_replaced_is_mounted_again()
     {
         await _operator[3].Stop();

@@ -61,6 +61,19 @@ public sealed class DiagnosisTests : IDisposable
     }
 
     [Fact]
+    public void The_advice_to_add_or_move_an_observer_keeps_its_role()
+    {
+        var observer = new MemberStatus { Id = 4, PeerAddress = "a:1:2", ClientAddress = "", IsObserver = true, IsConnected = true };
+        var status = new ServerStatus { Id = 4, DataDir = "/data", Members = [observer with { Id = 1 }], IsConfiguredAsObserver = true };
+        string?[] advice =
+        [
+            Diagnosis.Problems(status, joinObstacle: null, awaited: []).First(), Diagnosis.Misplaced(observer, "b:1"),
+            Diagnosis.ProblemOf(observer with { Mode = "observer", NotReachedBy = [1] }, status),
+        ];
+        Assert.All(advice, static it => Assert.EndsWith("=HOST:PEERPORT:ELECTIONPORT:observer;CLIENTPORT\"", it, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void An_unreached_address_may_come_from_a_wrong_server_line() => Assert.Contains(
         "its server line differs between the members",
         Diagnosis.ProblemOf(

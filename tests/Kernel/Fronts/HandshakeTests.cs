@@ -208,6 +208,7 @@ public class HandshakeTests
         client.Send(RequestFrames.Connect());
         world.Settle();
         Refused(client);
+        Assert.Equal(1, world.Front.Statistics.ConnectionsRejected);
     }
 
     [Fact]

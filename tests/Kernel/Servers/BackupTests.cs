@@ -158,6 +158,7 @@ public class BackupTests
             backup = Backups.Take(ensemble, 0, old[0]);
         Assert.Throws<InvalidOperationException>(() => Start([Backups.Restore(backup), new(), old[2]]));
         Assert.True(_notes.Contains("To replace the ensemble, and lose its data, do that with member 3."), _notes.ToString());
+        Assert.True(_notes.Contains("stop and empty all before you start one. Give all the server lines"), _notes.ToString());
     }
 
     [Theory]

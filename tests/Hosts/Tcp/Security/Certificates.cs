@@ -48,6 +48,14 @@ internal sealed class Certificates : IDisposable
         return issued.CopyWithPrivateKey(key);
     }
 
+    /// <summary>Returns a root with the name and the key of this one, which is valid for a year from some days after today.</summary>
+    public X509Certificate2 Renew(int fromDay)
+    {
+        var request = new CertificateRequest(Authority.SubjectName, _key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(Authority.Extensions[0]);
+        return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(fromDay), DateTimeOffset.UtcNow.AddDays(fromDay + 365));
+    }
+
     /// <summary>Returns a certificate without an authority that expires after some days, with its key.</summary>
     public static string SelfSignedPem(int days, string name = "CN=localhost")
     {

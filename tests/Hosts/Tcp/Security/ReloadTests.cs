@@ -334,6 +334,48 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Theory]
+    [InlineData("# Secret of the members", true), InlineData("  ####################", true), InlineData("#", true)]
+    [InlineData("// Secret of the members", false), InlineData("; Secret of the members", false)]
+    [InlineData("-----BEGIN PRIVATE KEY-----", false), InlineData("====================", false)]
+    public void A_line_that_a_stranger_can_guess_is_no_secret(string line, bool isComment)
+    {
+        Assert.Throws<StartRefusedException>(() => PeerSecrets.Read(_folder.Write("alone", line)));
+        var file = _folder.Write("secret", $"{line}\n{Old}\n");
+        if (isComment)
+            Assert.Equal(Old, System.Text.Encoding.UTF8.GetString(Assert.Single(PeerSecrets.Read(file).Current.Accepted)));
+        else
+            Assert.Contains("must begin with #", Assert.Throws<StartRefusedException>(() => PeerSecrets.Read(file)).Message);
+    }
+
+    [Theory]
+    [InlineData(-1, true), InlineData(29, true), InlineData(31, false)]
+    public void An_authority_expires_with_its_renewal_if_that_follows_without_a_gap(int fromDay, bool isRenewed)
+    {
+        _authority.IssuesUntil = DateTimeOffset.UtcNow.AddYears(2);
+        using var renewed = _authority.Renew(fromDay);
+        var (former, trust) = (_authority.Authority, _authority.Authority.ExportCertificatePem() + "\n" + renewed.ExportCertificatePem());
+        var options = new TlsOptions
+        {
+            KeyStore = _folder.Write("server.pem", Certificates.Pem(_authority.Issue("CN=own"))),
+            TrustStore = _folder.Write("ca.pem", trust),
+        };
+        Assert.Equal((isRenewed ? renewed : former).NotAfter, TlsCertificates.Read(options, "ssl.").Current.Expires);
+    }
+
+    [Theory]
+    [InlineData(-400), InlineData(1)]
+    public void A_valid_certificate_is_not_blamed_for_the_dates_of_its_authority(int fromDay)
+    {
+        var trust = _folder.Write("ca.pem", _authority.Authority.ExportCertificatePem());
+        var key = _folder.Write("member.pem", Certificates.Pem(_authority.Issue("CN=own")));
+        var certificates = new PeerTls(new() { KeyStore = key, TrustStore = trust }, verifyHosts: false).Certificates;
+        _folder.Write("ca.pem", _authority.Renew(fromDay).ExportCertificatePem());
+        Assert.Matches(
+            "CN=own depends on an authority that .*ssl.quorum.trustStore.location",
+            Assert.Throws<StartRefusedException>(() => certificates.Reload()).Message);
+    }
+
+    [Theory]
     [InlineData("true")]
     [InlineData("false")]
     public void Watching_the_files_can_be_disabled_for_clients_and_members(string value)

@@ -31,7 +31,7 @@ public sealed class WeakCertificateTests
         var (key, trust) = (folder.Write("key", Certificates.Pem(server)), folder.Write("trust", root.Authority.ExportCertificatePem()));
         var certificates = TlsCertificates.Read(new() { KeyStore = key, TrustStore = trust }, "ssl.").Current;
 
-        var fault = certificates.Describe(certificates.Verify([client, issuer]));
+        var fault = certificates.Describe(certificates.Verify([client, issuer]), client);
 
         Assert.Equal(isRefused ? "depends on MD5, or on RSA below 1024 bits. Issue a new one" : null, fault);
     }
