@@ -23,7 +23,10 @@ internal static class CommandLines
         try
         {
             foreach (var token in parsed.CommandResult.Children.Where(NamesFiles).SelectMany(static result => result.Tokens))
-                SafePaths.RefusePlanted(token.Value);
+                if (SessionOptions.Shared is not null && (token.Value is "-" || PrivateFiles.DescriptorOf(token.Value) is "0"))
+                    throw new StartRefusedException($"In the shell, {token.Value} would take its input or output. Name a file.");
+                else
+                    SafePaths.RefusePlanted(token.Value);
             var code = await parsed.InvokeAsync(new() { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
             if (parsed.Action is ParseErrorAction)
                 code = FailureOf(parsed, code);

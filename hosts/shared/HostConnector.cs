@@ -13,6 +13,7 @@ internal static class HostConnector
     /// <summary>How long a name server or an address may be silent before the last answer or the next address is used.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
 
+    private static readonly ConcurrentDictionary<string, IPAddress[]> Former = new(StringComparer.OrdinalIgnoreCase);
     private static readonly ConcurrentDictionary<string, CachedLookup<IPAddress[]>> Names = new(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Returns the first connection that one of the host's addresses accepts.</summary>
@@ -53,6 +54,9 @@ internal static class HostConnector
         }
     }
 
+    /// <summary>Returns the last addresses of a name, also if it has none now. They may belong to others since.</summary>
+    public static IPAddress[] FormerAddresses(string host) => Former.GetValueOrDefault(host, []);
+
     /// <summary>Resolves a name ahead of its use. A failure is left to the attempt to connect.</summary>
     public static void Prefetch(string host) =>
         _ = Resolve(host, CancellationToken.None).ContinueWith(static lookup => lookup.Exception, TaskScheduler.Default);
@@ -77,7 +81,7 @@ internal static class HostConnector
     {
         try
         {
-            return Dns.GetHostAddresses(name);
+            return Former[name] = Dns.GetHostAddresses(name);
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData)
         {

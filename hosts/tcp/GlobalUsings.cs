@@ -6,6 +6,7 @@ global using System.Net.Sockets;
 global using System.Runtime.InteropServices;
 global using System.Security.Authentication;
 global using System.Security.Cryptography;
+global using System.Security.Cryptography.X509Certificates;
 global using System.Text;
 global using Microsoft.Extensions.Logging;
 global using Quorate.Kernel;

@@ -5,7 +5,7 @@ internal sealed class DataInput
 {
     private readonly Argument<string?> _text = new("DATA")
     {
-        Description = "The data as text. Use - for the standard input.",
+        Description = "The data as text. Outside of the shell, - is the standard input.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
@@ -20,7 +20,7 @@ internal sealed class DataInput
         var (text, file) = (parsed.GetValue(_text), parsed.GetValue(_file));
         if (text is not null && file is not null)
             throw new StartRefusedException("DATA and --file exclude each other.");
-        if (file is null && text is not "-")
+        if (file is null && (text is not "-" || SessionOptions.Shared is not null))   // the input of a shell has its commands
             return text is null ? null : Encoding.UTF8.GetBytes(text);
         try
         {

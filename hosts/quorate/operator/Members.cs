@@ -78,9 +78,13 @@ internal static class Members
             if (listed is null && await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
                 return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. Check its line, and start it first. "
                     + "It needs the server lines of all members. If it runs with them, run quorate status on its machine.");
+            var found = listed is null ? null : await member.Probe(server.Id.Value, server.PeerAddress, cancel);
+            if (found == PeerFaults.Describe(PeerFault.WrongMember) && status.Members.All(it => it.PeerAddress != server.PeerAddress))
+                return new($"Server {server.Id} is a member, and a server with another id answers at {server.PeerAddress}. "
+                    + "To add that one, use the id in its myid. To move the member there, stop that one first.");
             // The links prefer the process at the address of a member, so that server would lock the working member out.
             if (listed is { IsConnected: true, HasOtherDisk: false, HasOtherEnsemble: false }
-                && await member.Probe(server.Id.Value, server.PeerAddress, cancel) == PeerFaults.Describe(PeerFault.DuplicateId))
+                && found == PeerFaults.Describe(PeerFault.DuplicateId))
                 return new($"Member {server.Id} runs, and another server with its id answers at {server.PeerAddress}. For a new member, "
                     + "write an unused id into its myid and its server line, and restart it. To replace the member, stop that first.");
         }
@@ -90,7 +94,8 @@ internal static class Members
         var hasPortKeys = status.Self is { ClientAddress: "" } or { Host.Clients: null };
         var configured = lines.Select(line => hasPortKeys ? line with { Address = line.Address.Split(';')[0] } : line);
         var done = configured.Select(static line => $"Server {line.Id} is a member. Put {line} into the configuration of all members.");
-        return await TryChange(member, new() { Joining = lines }, cancel)
+        var voters = VotersBut(status, joining.Select(static it => (int)it.Member.Id.Value)) + joining.Count(static it => !it.IsObserver);
+        return await TryChange(member, new() { Joining = lines }, voters, cancel)
             ? new(string.Join('\n', done), IsDone: true)
             : joining.Any(server => !server.IsObserver && !status.Members.Any(it => it.Id == server.Member.Id.Value && !it.IsObserver))
             ? new("A new voter is not connected or still copies the data, or too few voters work. Run quorate status on its machine.")
@@ -135,8 +140,12 @@ internal static class Members
             throw new ArgumentException($"Server {unknown} is not a member.");
         var done = leaving.Select(static id =>
             $"Server {id} is no longer a member. Stop it, and remove its line from the configuration of all members.");
-        return await TryChange(member, new() { Leaving = leaving }, cancel) ? new(string.Join('\n', done), true) : new(TooFewVoters);
+        return await TryChange(member, new() { Leaving = leaving }, VotersBut(status, leaving), cancel)
+            ? new(string.Join('\n', done), true) : new(TooFewVoters);
     }
+
+    private static int VotersBut(ServerStatus status, IEnumerable<int> ids) =>
+        status.Members.Count(it => !it.IsObserver && !ids.Contains(it.Id));
 
     private static Command Replace()
     {
@@ -170,7 +179,7 @@ internal static class Members
             if (replaced.Obstacle is { } obstacle)
                 return new(obstacle);
             // A line without addresses accepts the server that runs with this id.
-            if (replaced.HasOtherDisk && !await TryChange(member, new() { Joining = [new(id, "")] }, cancel))
+            if (replaced.HasOtherDisk && !await TryChange(member, new() { Joining = [new(id, "")] }, VotersBut(status, []), cancel))
                 return new("Too few of the other voters work. See: quorate status");
             isAccepted |= replaced.HasOtherDisk;
             return !isAccepted || !replaced.IsConnected ? new($"Waiting for the new server {id}. Start it with an empty data folder.")
@@ -211,7 +220,7 @@ internal static class Members
     };
 
     /// <summary>Changes the members. Returns false if too few voters of the new ensemble work, or another change is under way.</summary>
-    private static async Task<bool> TryChange(RunningMember member, EnsembleChange change, CancellationToken cancel)
+    private static async Task<bool> TryChange(RunningMember member, EnsembleChange change, int voters, CancellationToken cancel)
     {
         try
         {
@@ -225,10 +234,12 @@ internal static class Members
         }
         catch (ZooException e) when (e.Code == ErrorCode.BadArguments)
         {
-            throw new ArgumentException(
-                "The members were not changed. At least two voters must remain"
-                + (change.Joining is { Count: > 0 } ? ", and each port of a host can have only one use. The leader's log may say more."
-                    : ", unless all members have standaloneEnabled=false."), e);
+            const string Ports = "a port of a host can have only one use: see quorate members list. If a member has a wrong line there, "
+                + "first add it again with the right one. The leader's log may say more.";
+            throw new ArgumentException("The members were not changed, because " + (voters == 0 ? "no voter would remain. Add one first."
+                : voters > 1 ? Ports
+                : "the ensemble would have one voter. Add another voter first, or set standaloneEnabled=false on all members and restart "
+                    + "them one at a time." + (change.Joining is { Count: > 0 } ? $" If they have that setting, {Ports}" : "")), e);
         }
         catch (ConnectionLossException)
         {

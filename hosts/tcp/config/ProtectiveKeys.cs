@@ -22,6 +22,8 @@ internal static class ProtectiveKeys
             options.Tls is null || value.Value == "x509" ? null : "x509. Java classes cannot check certificates here",
         ["serverCnxnFactory"] = static (value, _, _) => OwnClass(value, "may refuse clients that Quorate would serve"),
         ["audit.impl.class"] = static (value, _, options) => options.AuditsRequests ? OwnClass(value, "would get no audit events") : null,
+        ["ssl.quorum.enabled"] = static (value, _, options) =>
+            Is(value, "true") && options.Peers is { Tls: null } or { DialsPlain: true } ? "set sslQuorum=true instead" : null,
         ["ssl.revocationEnabled"] = static (value, _, options) =>
             Is(value, "true") && options.Tls is { CheckRevocation: false } ? "set ssl.crl=true instead" : null,
         ["ssl.quorum.revocationEnabled"] = static (value, _, options) =>

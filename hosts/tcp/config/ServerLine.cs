@@ -26,7 +26,8 @@ internal sealed record ServerLine(
     public bool IsUnspecified => IsAny(Host);
 
     /// <summary>Whether an address means the same as the line's address for clients.</summary>
-    public bool ServesClientsAt(string host) => ClientHost is null ? IsAny(host) : host == ClientHost;
+    public bool ServesClientsAt(string host) => ClientHost is null ? IsAny(host)
+        : host == ClientHost || AddressesOf(host).Intersect(AddressesOf(ClientHost)).Any();
 
     /// <summary>Whether the host is a loopback address, so that the member is on this machine.</summary>
     public bool IsLoopback => Host == "localhost" || (IPAddress.TryParse(Host, out var address) && IPAddress.IsLoopback(address));
@@ -59,6 +60,18 @@ internal sealed record ServerLine(
         });
         var (clientHost, clientPort) = parts.Length == 2 ? Client(line, parts[1]) : (null, null);
         return new(new(id), fields[0], Port(line, fields[1]), Port(line, fields[2]), isObserver, clientHost, clientPort, line);
+    }
+
+    private static IPAddress[] AddressesOf(string host)
+    {
+        try
+        {
+            return Dns.GetHostAddresses(host);
+        }
+        catch (Exception e) when (e is SocketException or ArgumentException)
+        {
+            return [];
+        }
     }
 
     private static (string? Host, int? Port) Client(ConfigValue line, string text) => Fields(text) switch

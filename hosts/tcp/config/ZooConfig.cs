@@ -259,7 +259,9 @@ public sealed class ZooConfig
     private void Ignore(ConfigValue value)
     {
         // A pasted -D option is no typo, and gets its own advice.
-        var meant = KeyLike(value.Key) ?? KeyLike(value.Key, allowsTypo: value.Key is not ['-', ..]);
+        var meant = KeyLike(value.Key) ?? KeyLike(value.Key, allowsTypo: value.Key is not ['-', ..])
+            ?? (value.Key.ToUpperInvariant().Split(['.', '_'], 2) is ["QUORATE" or "QUORUM" or "ZK" or "ZOO", var rest]
+                ? KeyLike(rest) : null);
         var unset = _values.Exists(other => other.Key == meant) ? null : meant;
         if (unset is not null && ProtectiveKeys.Tightens(unset, value))
             throw value.Refused($"the key is spelled {meant}. Correct it, or the server would run without this protection");

@@ -63,7 +63,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         using var slow = CancellationTokenSource.CreateLinkedTokenSource(stop);
         try
         {
-            socket = await HostConnector.Connect(address.Host, address.Port, ConnectTimeout, stop);
+            socket = await Open(address, stop);
             slow.CancelAfter(PeerLinks.HandshakeTimeout);
             using var cut = slow.Token.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
             return link = await Handshake(socket, address);
@@ -83,6 +83,26 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
                 socket?.Dispose();
         }
         return null;
+    }
+
+    /// <summary>Tries the former addresses of a name that no longer exists. The handshake shows whether the member is there.</summary>
+    private static async Task<Socket> Open(PeerAddress address, CancellationToken stop)
+    {
+        try
+        {
+            return await HostConnector.Connect(address.Host, address.Port, ConnectTimeout, stop);
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.HostNotFound)
+        {
+            foreach (var former in HostConnector.FormerAddresses(address.Host))
+            {
+                var attempt = HostConnector.Connect($"{former}", address.Port, ConnectTimeout, stop);
+                await ((Task)attempt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (attempt.IsCompletedSuccessfully)
+                    return await attempt;
+            }
+            throw;
+        }
     }
 
     private async Task<PeerSocket?> Handshake(Socket socket, PeerAddress address)

@@ -13,7 +13,7 @@ internal sealed class PeerSecrets(string? text)
 
     /// <summary>What a secret must be, for error messages.</summary>
     public static readonly string Expected = $"a secret of at least {LengthMin} characters on each line, for example from "
-        + "openssl rand -base64 32. Other text, such as a comment, must begin with #";
+        + "openssl rand -base64 32. It has no space, and begins with a letter, a digit, or one of +/-_. Other text must begin with #";
 
     /// <summary>The secret that this member proves to know; empty if there is none.</summary>
     public byte[] Own => Accepted[0];
@@ -24,9 +24,10 @@ internal sealed class PeerSecrets(string? text)
     public bool HasSecret => Own.Length > 0;
 
     /// <summary>Whether a text has secrets, and each is long enough.</summary>
-    /// <remarks>A stranger could guess a comment of another syntax, or the first line of a PEM file, and one line is enough.</remarks>
+    /// <remarks>A stranger could guess a heading, a placeholder, or the first line of an encrypted file. One line is enough.</remarks>
     public static bool AreValid(string text) => Lines(text) is [_, ..] lines && Array.TrueForAll(lines, static line =>
-        line.Length >= LengthMin && line.Any(char.IsLetterOrDigit) && (char.IsLetterOrDigit(line[0]) || !line.Any(char.IsWhiteSpace)));
+        line.Length >= LengthMin && line.Any(char.IsLetterOrDigit) && !line.Any(char.IsWhiteSpace)
+        && (char.IsLetterOrDigit(line[0]) || line[0] is '+' or '/' or '-' or '_'));
 
     /// <summary>Reads the secrets from a file, and again when it has changed.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used.</exception>

@@ -1,5 +1,3 @@
-using System.Security.Cryptography.X509Certificates;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>TLS between members. Both sides present a certificate from the trusted authority.</summary>

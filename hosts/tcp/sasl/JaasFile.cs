@@ -71,7 +71,7 @@ internal sealed partial class JaasFile(string text)
     {
         if (!_isQuoted && _token is "" or "{" or "}" or ";" or "=")
             throw Fault($"{what} is missing");
-        if (_isQuoted && _token.Contains("${", StringComparison.Ordinal))
+        if (_isQuoted && Regex.IsMatch(_token, @"\$\{(?!\{).*\}"))   // Java keeps ${ without an end, and ${{
             throw Fault("variables such as ${user.home} are not supported; write the value");
         var word = _token;
         Advance();

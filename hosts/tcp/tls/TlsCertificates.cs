@@ -1,4 +1,3 @@
-using System.Security.Cryptography.X509Certificates;
 using Quorate.Kernel.Consensus;
 
 namespace Quorate.Hosts.Tcp;

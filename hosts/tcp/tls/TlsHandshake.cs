@@ -1,5 +1,3 @@
-using System.Security.Cryptography.X509Certificates;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A TLS handshake with a client or a member: its options, and the checks of the other side's certificate.</summary>

@@ -94,10 +94,14 @@ public sealed class DataCommandTests : IAsyncLifetime
             get /a
             set /a #fff
             get /a
+            set /a -
+            set /a --file /dev/stdin
+            inspect -
+            get /a
             """);
         shell.StandardInput.Close();
         var lines = (await shell.StandardOutput.ReadToEndAsync(cancel)).Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.Equal(["""{"k":"v"}""", """{"k": "# v"}""", "it's # so", "#fff"], lines.Where(static line => line[0] != '/'));
+        Assert.Equal(["""{"k":"v"}""", """{"k": "# v"}""", "it's # so", "#fff", "-"], lines.Where(static line => line[0] != '/'));
     }
 
     [Theory(Timeout = 300_000)]

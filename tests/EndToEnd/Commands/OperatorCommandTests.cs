@@ -284,7 +284,7 @@ public sealed class OperatorCommandTests
         (string Line, string Fault)[] changes =
         [
             ($"ssl.quorum.keyStore.location={foreign}", "is not from a trusted authority"),
-            ("quorate.peerSecret=the secret of another ensemble", "it has another secret"),
+            ("quorate.peerSecret=the-secret-of-another-ensemble", "it has another secret"),
             ("sslQuorum=false", "only one side uses TLS"),
         ];
         foreach (var (line, fault) in changes)

@@ -18,7 +18,7 @@ internal sealed class FaultyEnsemble(FaultOptions options, RecordedHistory histo
         ["initLimit"] = "20",
         ["syncLimit"] = "4",
         ["skipACL"] = "yes",
-        ["quorate.peerSecret"] = "members of the same test",
+        ["quorate.peerSecret"] = "members-of-the-same-test",
     };
 
     public List<FaultyMember> Members { get; } = [];

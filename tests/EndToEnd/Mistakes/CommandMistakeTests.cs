@@ -46,6 +46,27 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_new_server_is_added_under_the_id_of_a_member()
+    {
+        await _operator[4].Start();
+        var line = _operator[4].Line.Replace("server.4", "server.3", StringComparison.Ordinal);
+        Assert.Contains("use the id in its myid", await _operator.Refused(at: 1, "members", "add", line, "--wait", "0"));
+        Assert.DoesNotContain((await _operator[1].Status()).Members, member => member.PeerAddress == _operator[4].Address);
+        await _operator.Recovers(at: 4, "add");
+    }
+
+    [Fact]
+    public async Task A_change_that_is_refused_names_its_own_reason()
+    {
+        Assert.Contains("no voter would remain", await _operator.Refused(at: 1, "members", "remove", "1", "2", "3"));
+        string[] observers =
+            [.. Enumerable.Range(2, 2).Select(id => _operator[id].Line.Replace(";", ":observer;", StringComparison.Ordinal))];
+        Assert.Contains("set standaloneEnabled=false", await _operator.Refused(at: 1, ["members", "add", .. observers]));
+        var line = $"server.3={_operator[3].Address};127.0.0.1:{_operator[2].ClientPort}";
+        Assert.Contains("because a port of a host can have only one use", await _operator.Refused(at: 1, "members", "add", line));
+    }
+
+    [Fact]
     public async Task Two_lines_have_one_id()
     {
         var message = await _operator.Refused(at: 1, "members", "add", _operator[2].Line, "server.2=127.0.0.1:1:2;3", "--wait", "0");
@@ -132,7 +153,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     public async Task A_server_is_added_that_only_some_members_reach()
     {
         // The secrets stand for a firewall between the members 2 and 3: only member 1 knows both.
-        const string Other = "the secret of the third member";
+        const string Other = "the-secret-of-the-third-member";
         _operator[1].Settings.Remove(Machine.SecretKey);
         _operator[1].Settings["quorate.peerSecretFile"] = _operator[1].Files.Write("secret", $"{Machine.Secret}\n{Other}");
         _operator[3].Settings[Machine.SecretKey] = Other;
@@ -197,7 +218,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     [Fact]
     public async Task A_server_with_another_secret_is_added()
     {
-        _operator[4].Settings[Machine.SecretKey] = "the secret of another ensemble";
+        _operator[4].Settings[Machine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[4].Start();
         var message = await _operator.Refused(at: 1, "members", "add", _operator[4].Line, "--wait", "0");
         Assert.Contains("Run quorate status on its machine", message, StringComparison.Ordinal);
@@ -207,7 +228,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     [Fact]
     public async Task An_observer_with_another_secret_is_added()
     {
-        _operator[4].Settings[Machine.SecretKey] = "the secret of another ensemble";
+        _operator[4].Settings[Machine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[4].Start();
         await IsNotAdded(at: 1, $"server.4={_operator[4].Address}:observer;127.0.0.1:{_operator[4].ClientPort}", "the same secret");
     }

@@ -121,11 +121,11 @@ public sealed class DisagreementTests : IAsyncDisposable
         foreach (var machine in Three.Take(2))
         {
             machine.Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
-            machine.Files.Write("secret", "the secret from now on\n" + Machine.Secret);
+            machine.Files.Write("secret", "the-secret-from-now-on\n" + Machine.Secret);
             machine.Reload();
         }
         await DiffersIn(@"the first line of quorate.peerSecretFile: variant 1 at member 1, 2; variant 2 at member 3\.");
-        _operator[3].Files.Write("secret", "the secret from now on\n" + Machine.Secret);
+        _operator[3].Files.Write("secret", "the-secret-from-now-on\n" + Machine.Secret);
         _operator[3].Reload();
         await DiffersIn();
 
@@ -137,7 +137,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         static void Change(Machine machine, params Certificates[] trusted)
         {
             machine.Files.Write("trust", string.Join('\n', trusted.Select(static it => it.Authority.ExportCertificatePem())));
-            machine.Files.Write("secret", Machine.Secret + "\nthe secret from now on");
+            machine.Files.Write("secret", Machine.Secret + "\nthe-secret-from-now-on");
             machine.Files.Write("users", $"{Bob}\n{Super}");
             machine.Reload();
         }

@@ -7,7 +7,7 @@ namespace Quorate.Tests.Mistakes;
 /// <summary>The machine that is meant to run a member: its files, and its server in this process.</summary>
 internal sealed class Machine : IAsyncDisposable
 {
-    public const string SecretKey = "quorate.peerSecret", Secret = "the secret of all members";
+    public const string SecretKey = "quorate.peerSecret", Secret = "the-secret-of-all-members";
 
     private readonly IReadOnlyList<Machine> _all;
     private readonly int _peerPort = ServerProcess.FreePort(), _electionPort = ServerProcess.FreePort();

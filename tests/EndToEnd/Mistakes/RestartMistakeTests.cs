@@ -43,7 +43,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     [InlineData(3)]
     public async Task A_member_has_another_secret(int at)
     {
-        _operator[3].Settings[Machine.SecretKey] = "the secret of another ensemble";
+        _operator[3].Settings[Machine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[3].Start();
         await _operator.Recovers(at, "same secret");
     }

@@ -22,6 +22,8 @@ public sealed class ManifestTests
         using var hosts = new ContainerHosts(5);
         await StartPods(hosts, chart, cancel);
         Assert.False(await Answers(hosts.All[0], chart, "/api/znode/", cancel));
+        Assert.Contains("\"level\":", hosts.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("unknown key log", hosts.Output, StringComparison.OrdinalIgnoreCase);
 
         // A pod that is replaced has its volume and its name again, and another member may lead by then.
         hosts.All[0].Restart();

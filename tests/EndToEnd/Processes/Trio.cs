@@ -136,7 +136,7 @@ internal sealed class Trio : IAsyncDisposable
         var ports = FreePorts();
         var links = lay(ports);
         return Make((settings, i) => new QuorateProcess(settings, links.AddressOf(i), links.NamespaceOf(i)), ports, links,
-            [("quorate.peerSecret", "members of the same test"), KeepsClients, .. more]);
+            [("quorate.peerSecret", "members-of-the-same-test"), KeepsClients, .. more]);
     }
 
     private static Trio Make(

@@ -127,6 +127,9 @@ public sealed class EnsembleConfigTests : IDisposable
         Refuses(Lines + "clientPort=2181\n", "2",
             "zoo.cfg:3: server.2=127.0.0.1:3:4;2182 is not allowed: its client address differs from clientPort");
         Refuses(Lines + "clientPortAddress=10.0.0.1\n", "2", "its client address differs from clientPort");
+        const string Named = "server.1=127.0.0.1:1:2;2181\nserver.2=127.0.0.1:3:4;localhost:2182\n";
+        Assert.Equal("localhost", Read(Named + "clientPortAddress=127.0.0.1\n", "2").Clients!.Host);
+        Refuses(Named + "clientPortAddress=10.0.0.1\n", "2", "its client address differs from clientPort");
         Refuses("server.1=127.0.0.1:1:2\nserver.2=127.0.0.1:3:4\n", "2", "neither clientPort nor secureClientPort is set");
     }
 

@@ -62,7 +62,8 @@ spec:
             - { name: QUORATE_METRICS_PROVIDER_CLASS_NAME, value: org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider }
             - { name: QUORATE_METRICS_PROVIDER_HTTP_PORT, value: "8080" }
             - { name: QUORATE_METRICS_PROVIDER_HTTP_HOST, value: 0.0.0.0 }
-            {{- range $key, $value := merge (dict) .Values.config (dict "quorate.logFormat" "json") }}
+            - { name: QUORATE_LOG_FORMAT, value: json }
+            {{- range $key, $value := .Values.config }}
             {{- /* Helm reads all numbers as floats, and would print a million as 1e+06. */}}
             {{- $text := kindIs "float64" $value | ternary (int64 $value) $value }}
             - { name: QUORATE_{{ $key | trimPrefix "quorate." | replace "." "_" }}, value: {{ quote $text }} }

@@ -46,9 +46,15 @@ def start(member, settings):
     with open(f"{member}/myid", "w") as myid, open(f"{member}.cfg", "w") as config:
         myid.write(member)
         config.write(f"dataDir={member}\nserver.1=one.test:2001:3001;2181\nserver.2=two.test:2002:3002;2182\n"
-                     f"quorate.peerSecret=0123456789abcdef\npreAllocSize=4096\n{settings}")
+                     f"quorate.peerSecretFile=secret\npreAllocSize=4096\n{settings}")
     with open(f"{member}.log", "w") as log:
         return subprocess.Popen([*QUORATE, "serve", f"{member}.cfg"], stdout=log, stderr=log)
+
+
+def write_secret(secret):
+    with open("secret.new", "w") as file:
+        file.write(secret)
+    os.rename("secret.new", "secret")
 
 
 def log_of(member):
@@ -60,9 +66,9 @@ def status_at(member):
     return subprocess.run([*QUORATE, "status", member], capture_output=True, text=True)
 
 
-def wait_for(member, text):
+def wait_for(member, text, times=1):
     deadline = time.monotonic() + 120
-    while text not in log_of(member):
+    while log_of(member).count(text) < times:
         assert time.monotonic() < deadline and all(server.poll() is None for server in servers), f"no {text}"
         time.sleep(0.1)
 
@@ -76,6 +82,7 @@ udp.bind(("127.0.0.1", 53))
 threading.Thread(target=mirror, args=[tun], daemon=True).start()
 threading.Thread(target=name_server, args=[udp], daemon=True).start()
 
+write_secret("the-first-of-two-secrets")
 servers = [start("1", "admin.serverAddress=one.test"), start("2", "quorumListenOnAllIPs=true")]
 try:
     # Member 2 cannot resolve member 1 yet. So this link comes from a slow answer whose first address is dead.
@@ -95,6 +102,11 @@ try:
     wait_for("1", f"Listening for other members on {LOCAL}:2001")
     wait_for("1", f"http://{LOCAL}:8080/")
     assert urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{LOCAL}:8080/livez").status == 200
+    # A new secret ends the link, while the names of both members do not exist.
+    known, links = {name: names.pop(name) for name in (b"one", b"two")}, log_of("1").count("Linked with member 2")
+    write_secret("the-second-of-two-secrets")
+    wait_for("1", "Linked with member 2", links + 1)
+    names.update(known)
     add = [*QUORATE, "members", "add", "server.3=failing.test:2003:3003;2183", "--wait", "0", "--dir", "2"]
     deadline = time.monotonic() + 120
     while "no name server answers for failing.test" not in (added := subprocess.run(add, capture_output=True, text=True)).stderr:

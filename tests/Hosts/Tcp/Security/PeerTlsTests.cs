@@ -26,7 +26,7 @@ public sealed class PeerTlsTests : IDisposable
     [Fact]
     public async Task Members_with_certificates_of_the_trusted_authority_are_linked_and_frames_arrive_in_order()
     {
-        const string Secret = "and a secret besides";
+        const string Secret = "and-a-secret-besides";
         var (one, two) = (End(1, Options(_authority) with { Secret = Secret }), End(2, Options(_authority) with { Secret = Secret }));
         Start(one, two);
         await one.Until(InputKind.PeerConnected, two, 1, Cancel);
@@ -191,7 +191,7 @@ public sealed class PeerTlsTests : IDisposable
                 dataDir={_folder.Path}
                 server.1=127.0.0.1:1:2;3
                 server.2=127.0.0.1:4:5;6
-                quorate.peerSecret=the secret until today
+                quorate.peerSecret=the-secret-until-today
                 ssl.quorum.keyStore.location={files.KeyStore}
                 ssl.quorum.trustStore.location={files.TrustStore}
                 portUnification={step is 1 or 2}

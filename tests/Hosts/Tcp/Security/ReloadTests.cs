@@ -9,7 +9,7 @@ namespace Quorate.Tests.Hosts;
 /// <summary>Certificates and secrets that change while a server runs.</summary>
 public sealed class ReloadTests : IDisposable
 {
-    private const string Old = "the secret until today", New = "the secret from now on", Other = "a secret of others";
+    private const string Old = "the-secret-until-today", New = "the-secret-from-now-on", Other = "a-secret-of-others";
 
     private readonly TempFolder _folder = new();
     private readonly Certificates _authority = new();
@@ -337,6 +337,8 @@ public sealed class ReloadTests : IDisposable
     [InlineData("# Secret of the members", true), InlineData("  ####################", true), InlineData("#", true)]
     [InlineData("// Secret of the members", false), InlineData("; Secret of the members", false)]
     [InlineData("-----BEGIN PRIVATE KEY-----", false), InlineData("====================", false)]
+    [InlineData("Secret of the members", false), InlineData("[quorate-members]", false), InlineData("${PEER_SECRET_VALUE}", false)]
+    [InlineData("$ANSIBLE_VAULT;1.1;AES256", false), InlineData("{{quorate_peer_secret}}", false)]
     public void A_line_that_a_stranger_can_guess_is_no_secret(string line, bool isComment)
     {
         Assert.Throws<StartRefusedException>(() => PeerSecrets.Read(_folder.Write("alone", line)));

@@ -34,6 +34,11 @@ public sealed class SaslAccountsTests : IDisposable
     public void Escapes_in_a_password_mean_what_they_mean_in_Java() => Assert.Equal(
         "\a\b\f\n\r\t\vq", Read("""Server { Digest required user_bob="\a\b\f\n\r\t\v\q"; };""").Passwords["bob"]);
 
+    [Theory]
+    [InlineData("x${y"), InlineData("}${"), InlineData("${{a}}")]
+    public void A_password_without_a_variable_stays_as_it_is(string password) =>
+        Assert.Equal(password, Read($$"""Server { Digest required user_bob="{{password}}"; };""").Passwords["bob"]);
+
     [Fact]
     public void Control_characters_between_words_are_space_as_in_Java() =>
         Assert.Equal("pw", Read("Server { Digest required user_bob=pw\u0001; };\r\n\u001A\0").Passwords["bob"]);

@@ -142,10 +142,10 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Theory]
-    [InlineData("quorate.peerSecretFile=", "the secret"), InlineData("quorate.peerSecret=longer than ", "zoo.cfg")]
+    [InlineData("quorate.peerSecretFile=", "the secret"), InlineData("ssl.keyStore.password=", "zoo.cfg")]
     public async Task The_advice_for_a_public_secret_of_another_user_leaves_it_readable_for_the_server(string line, string file)
     {
-        File.WriteAllText(_folder["the secret"], "a secret of sufficient length");
+        File.WriteAllText(_folder["the secret"], "a-secret-of-sufficient-length");
         File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=data", "clientPort=2181", line + _folder["the secret"]]);
         await Shell($"chown 1234:1234 '{file}'; chmod 604 '{file}'");
         var notes = new ZooConfig().AddFile(_folder["zoo.cfg"]).Build().Notes;
