@@ -62,7 +62,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         string[] observers =
             [.. Enumerable.Range(2, 2).Select(id => _operator[id].Line.Replace(";", ":observer;", StringComparison.Ordinal))];
         Assert.Contains("set standaloneEnabled=false", await _operator.Refused(at: 1, ["members", "add", .. observers]));
-        var line = $"server.3={_operator[3].Address};127.0.0.1:{_operator[2].ClientPort}";
+        var line = $"server.3={_operator[2].Address};127.0.0.1:{_operator[3].ClientPort}";
         Assert.Contains("because a port of a host can have only one use", await _operator.Refused(at: 1, "members", "add", line));
     }
 
