@@ -118,9 +118,13 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         var files = new DiskFiles(_folder.Path, _folder.LogPath, settings.SegmentBytes, options.SlowFlush, log) { Folders = _folder };
         _disk = new(files, _mailbox);
         _backups = new(_mailbox);
-        if (options.AuditsRequests && Audit.Open(_folder.Path) is > 0 and var unwritten)
-            HostLog.Note(log, LogLevel.Error, $"The audit log lacks up to {unwritten} lines: the last process ended before it had written "
-                + "them. Those of writes that it had not begun to write follow from the journal, unless a snapshot has replaced them.");
+        if (options.AuditsRequests)
+            Audit.Open(_folder.Path);
+        if (Audit is { IsQueued: false, Notice: { } notice })
+        {
+            HostLog.Note(log, LogLevel.Error, notice);
+            Audit.Reported();
+        }
         var trace = new LoggerTrace(log, _clientLog, Leaders, options.AuditsRequests ? Audit : null);
         var server = new Server(settings, options.Limits, RandomNumber(), trace);
         Queries = new(_mailbox);

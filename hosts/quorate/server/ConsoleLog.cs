@@ -29,7 +29,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     private readonly Stream _output = Console.OpenStandardError();
     private readonly Thread _writer;
     private long _waitingBytes, _dropped;
-    private bool _isTorn;
+    private bool _isTorn = EndsWithinLine();
     private AuditCursor? _audit;
 
     public ConsoleLog(LogFormat format)
@@ -71,6 +71,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     private void WriteLines()
     {
         var batch = new ArrayBufferWriter<byte>(2 * WriteBytes);
+        AuditPosition? unsettled = null;   // the last line that has left the queue, while missing ones are not reported
         for (var isOver = false; !isOver; batch.ResetWrittenCount())
         {
             var (count, audited) = (0, default(AuditPosition?));
@@ -82,15 +83,22 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
                 count += isOver ? 0 : 1;
             }
             Interlocked.Add(ref _waitingBytes, -batch.WrittenCount);
+            if (_audit?.Notice is { } notice && Write(Line(new(LogLevel.Error, default, notice)), count: 0))
+                _audit.Reported();
             if (count > 0)
                 Write(batch.WrittenSpan, count, audited);
             if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
                 Write(Line(new(LogLevel.Error, default, $"Dropped {dropped} lines: the log could not be written.")), dropped);
+            if ((unsettled = audited ?? unsettled) is { } last && Volatile.Read(ref _dropped) == 0 && _audit!.Notice is null)
+            {
+                _audit.Written(last);
+                unsettled = null;
+            }
         }
     }
 
     /// <summary>Writes lines. If that fails, they all count as dropped, since the stream does not say how much it has taken.</summary>
-    private void Write(ReadOnlySpan<byte> lines, long count, AuditPosition? audited = null)
+    private bool Write(ReadOnlySpan<byte> lines, long count, AuditPosition? audited = null)
     {
         _audit?.Tries(hasSucceeded: false);
         // The lines count from the write on. If that had to wait for room, a kill would lose them.
@@ -108,13 +116,29 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
             _output.Write(lines);
             _isTorn = false;
             _audit?.Tries(hasSucceeded: true);
-            if (audited is not null)
-                _audit!.Written(audited.Value);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)   // the last: ulimit -f
         {
             _isTorn = true;
             Interlocked.Add(ref _dropped, count);
+        }
+        return !_isTorn;
+    }
+
+    /// <summary>Whether the stream is a file that ends within a line, as after an earlier process on a full disk.</summary>
+    private static bool EndsWithinLine()
+    {
+        const string Own = "/proc/self/fd/2";
+        try
+        {
+            using var file = FileStatus.Of(Own) is { IsRegular: true, Length: > 0 }
+                ? new FileStream(Own, FileMode.Open, FileAccess.Read, FileShare.ReadWrite) : null;
+            file?.Seek(-1, SeekOrigin.End);
+            return file?.ReadByte() is >= 0 and not '\n';
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
         }
     }
 

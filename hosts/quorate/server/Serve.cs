@@ -48,7 +48,8 @@ internal static class Serve
                 if (parsed.GetValue(key) is { } value)
                     given.Add((key.Name[2..], value, null));
             foreach (var set in parsed.GetValue(sets) ?? [])
-                given.Add(set.Split('=', 2) is [var key, var value] ? (key, value, sets.Name) : (set, "", sets.Name));
+                given.Add(set.Split('=', 2) is [var key, var value] ? (key, value, sets.Name)
+                    : throw new StartRefusedException($"A {sets.Name} has no equals sign. Write: {sets.Name} KEY=VALUE"));
             return Run(() => Configure(parsed.GetValue(file), given), logging => log.Configure(logging, parsed), cancellation);
         });
         return command;
@@ -147,7 +148,10 @@ internal static class Serve
             throw new StartRefusedException($"{path} is a pipe or a device, and not a file. Remove it.");
         try
         {
-            return new ConfigurationBuilder().AddJsonFile(path, optional: true).Build().GetSection(ZooConfig.Section);
+            var root = new ConfigurationBuilder().AddJsonFile(path, optional: true).Build();
+            return root.GetChildren().FirstOrDefault(static it => it.Key.ToUpperInvariant().Split('.') is ["QUORATE", _, ..]) is { } key
+                ? throw new StartRefusedException($"{path} has {key.Key} outside of the section {ZooConfig.Section}. Move it there.")
+                : root.GetSection(ZooConfig.Section);
         }
         catch (InvalidDataException e)
         {

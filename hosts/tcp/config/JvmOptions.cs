@@ -13,8 +13,8 @@ internal static partial class JvmOptions
     public static readonly string[] OfJava = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
 
     /// <summary>These, and the variables of the scripts of ZooKeeper, Debian and Kafka.</summary>
-    public static readonly string[] Variables = [.. OfJava, "SERVER_JVMFLAGS", "JVMFLAGS", "JAVA_OPTS", "EXTRA_ARGS",
-        "KAFKA_OPTS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_JMX_OPTS", "KAFKA_LOG4J_OPTS"];
+    public static readonly string[] Variables = [.. OfJava, "SERVER_JVMFLAGS", "JVMFLAGS", "JAVA_OPTS", "EXTRA_ARGS", "ZOOKEEPER_OPTS",
+        "ZOOKEEPER_SERVER_OPTS", "KAFKA_OPTS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_JMX_OPTS", "KAFKA_LOG4J_OPTS"];
 
     private static readonly string[] Files = ["java.env", "zookeeper-env.sh", "environment"];
 

@@ -83,7 +83,7 @@ public sealed class ZooConfig
         if (variables[OtlpVariable] is string { Length: > 0 } collector)
             Add(OtlpKey, collector, $"environment variable {OtlpVariable}");
         foreach (var name in variables.Keys.OfType<string>().Order(StringComparer.Ordinal))
-            if (name.StartsWith(EnvironmentPrefix, StringComparison.Ordinal) && !CommandVariables.Contains(name)
+            if (name.StartsWith(EnvironmentPrefix, StringComparison.OrdinalIgnoreCase) && !CommandVariables.Contains(name)
                 && variables[name] is string value)
                 AddLoosely(name[EnvironmentPrefix.Length..], value, $"environment variable {name}");
         return this;
@@ -244,6 +244,11 @@ public sealed class ZooConfig
 
     private void Apply(ConfigValue value)
     {
+        // A line that was appended to a file without a last line end, or one with a word before its key.
+        foreach (var name in ConfigKeys.Honoured.Select(static it => it.Name).Where(name => !_values.Exists(it => it.Key == name)))
+            if (value.Value.Split(name + "=", 2) is [var before, var rest] && !before.Contains("-D", StringComparison.Ordinal)
+                && ProtectiveKeys.Tightens(name, value with { Value = rest }))
+                throw value.Refused($"{name} is in its value, where it protects nothing. Put each key at the beginning of its own line");
         if (SecretExposure.Check(value) is { } note)
             _builder.Note(note.Level, note.Text);
         if (ConfigKeys.Find(NameOf(value)) is { } key)

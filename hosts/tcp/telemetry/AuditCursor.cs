@@ -23,6 +23,7 @@ internal sealed class AuditCursor : IDisposable
         Channel.CreateBounded<AuditPosition>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
     private FileStream? _file;
     private Task? _storing;
+    private AuditPosition _opened;
     private (long Zxid, long Index) _applied;
     private long _triedAt;   // when the log began its first write since the last successful one; 0 if there is none
 
@@ -42,9 +43,12 @@ internal sealed class AuditCursor : IDisposable
     public void Tries(bool hasSucceeded) =>
         Volatile.Write(ref _triedAt, hasSucceeded ? 0 : _triedAt > 0 ? _triedAt : Environment.TickCount64);
 
-    /// <summary>Opens the file in a locked data folder. Returns how many lines the last process had not written for certain.</summary>
+    /// <summary>Says how many lines earlier processes have not written for certain; null if none, or the log has said it.</summary>
+    public string? Notice { get; private set; }
+
+    /// <summary>Opens the file in a locked data folder.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used.</exception>
-    public long Open(string folder)
+    public void Open(string folder)
     {
         var (path, bytes) = (Path.Combine(folder, Name), new byte[Bytes]);
         try
@@ -60,9 +64,17 @@ internal sealed class AuditCursor : IDisposable
         }
         var begun = MemoryMarshal.Read<AuditPosition>(bytes.AsSpan(BegunAt));
         Last = begun with { Number = Math.Max(begun.Number, BitConverter.ToInt64(bytes, MadeAt)) };
-        Written(Last);
-        _storing = Task.Run(StoreMade);
-        return Last.Number - BitConverter.ToInt64(bytes, WrittenAt);
+        (_opened, _storing) = (Last, Task.Run(StoreMade));
+        if (Last.Number - BitConverter.ToInt64(bytes, WrittenAt) is > 0 and var unwritten)
+            Notice = $"The audit log lacks up to {unwritten} lines: the last process ended before it had written them. "
+                + "Those of writes that it had not begun to write follow from the journal, unless a snapshot has replaced them.";
+    }
+
+    /// <summary>Records that the log has written <see cref="Notice"/>. Until then its lines count at each start.</summary>
+    public void Reported()
+    {
+        Written(_opened);
+        Notice = null;
     }
 
     /// <summary>Counts a line, unless the write was applied before and has its line. Returns whether it is new.</summary>

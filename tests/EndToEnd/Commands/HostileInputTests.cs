@@ -505,6 +505,36 @@ public sealed class HostileInputTests : IDisposable
         });
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task Missing_lines_count_over_restarts_until_the_log_has_reported_them()
+    {
+        var (cancel, log) = (TestContext.Current.CancellationToken, _folder.Write("log", "a line that ends too ear"));
+        await Audit("exec 2> /dev/full", async (client, _) =>
+        {
+            await WriteOften(client);
+            await Stop();
+        });
+        await Audit("exec 2> /dev/full", (_, _) => Stop());
+        await Audit($"exec 2>> {log}", (_, _) => Stop());
+        await Audit($"exec 2>> {log}", (_, _) => Stop());
+
+        var lines = await File.ReadAllLinesAsync(log, cancel);
+        Assert.Equal("a line that ends too ear", lines[0]);
+        Assert.Contains($"lacks up to {Operations + 2} lines", Assert.Single(lines, static line => line.Contains("lacks")));
+
+        // Only the line of /n is new at each start.
+        Task Stop() => Script.Run(new("sh", ["-c", $"kill $(cat {_folder["data/quorate.pid"]}); flock {_folder["data"]} true"]), cancel);
+    }
+
+    [Theory(Timeout = 300_000)]
+    [InlineData("{}", "--set quorate.closed:true", "no equals sign"), InlineData("{\"quorate.closed\": true}", "", "Move it there")]
+    public async Task A_misplaced_setting_starts_no_server(string settings, string arguments, string advice)
+    {
+        _folder.Write("appsettings.json", settings);
+        using var shell = Shell($"cd {_folder.Path}; \"$@\" serve --clientPort {ServerProcess.FreePort()} {arguments}");
+        Assert.Contains(advice, await shell.StandardError.ReadLineAsync(TestContext.Current.CancellationToken));
+    }
+
     /// <summary>The log is a named pipe, whose reader has ended before the server starts.</summary>
     [Fact(Timeout = 300_000)]
     public async Task A_new_reader_of_its_pipe_learns_how_many_lines_are_missing()

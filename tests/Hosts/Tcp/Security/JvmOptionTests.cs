@@ -14,6 +14,7 @@ public sealed class JvmOptionTests : IDisposable
     [InlineData("JVMFLAGS", "zookeeper.audit.enable=true")]
     [InlineData("KAFKA_OPTS", "java.security.auth.login.config=/etc/jaas.conf")]
     [InlineData("KAFKA_HEAP_OPTS", "zookeeper.audit.enable=true")]
+    [InlineData("ZOOKEEPER_OPTS", "zookeeper.audit.enable=true")]
     [InlineData("JAVA_TOOL_OPTIONS", "zookeeper.superUser.2=admin")]
     [InlineData("java.env", "zookeeper.DigestAuthenticationProvider.enabled=false")]
     [InlineData("zookeeper-env.sh", "zookeeper.enforce.auth.schemes=digest")]
@@ -41,6 +42,11 @@ public sealed class JvmOptionTests : IDisposable
         var refusal = Assert.Throws<StartRefusedException>(() => Read("", [])).Message;
         Assert.Contains("more: audit.enable=true is not allowed", refusal, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("Quorate__closed"), InlineData("quorate_closed")]
+    public void The_prefix_of_a_variable_may_have_any_case(string name) =>
+        Assert.True(Read("", new() { [name] = "true" }).Settings.ClosedRoot);
 
     [Fact]
     public void A_key_without_effect_is_checked_as_in_the_configuration() => Assert.Contains(

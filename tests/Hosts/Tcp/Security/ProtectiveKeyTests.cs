@@ -32,6 +32,8 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("zk.enforce.auth.enabled=true", "spelled enforce.auth.enabled"), InlineData("QUORATE_SSL_CRL=true", "spelled ssl.crl")]
     [InlineData(Three + "quorate.weight.1=0", "the quorum would change"), InlineData(Three + "quorate.server.4=a:1:2", "spelled server.4")]
     [InlineData(Three + "ssl.quorum.enabled=true", "set sslQuorum=true")]
+    [InlineData("syncLimit=5sessionRequireClientSASLAuth=true", "sessionRequireClientSASLAuth is in its value")]
+    [InlineData("4lw.commands.whitelist=srvrquorate.closed=true", "own line"), InlineData("export audit.enable=true", "own line")]
     [InlineData("AuthProvider.1=com.example.Ldap", "spelled authProvider.1")]
     [InlineData("digestAuthenticationProvider.digestAlg=SHA256", "spelled DigestAuthenticationProvider.digestAlg")]
     [InlineData(Three + "db.autocreate=false", "members that are all empty begin a new ensemble")]
