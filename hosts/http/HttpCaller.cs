@@ -1,5 +1,3 @@
-using System.Net;
-using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Trees;
 
 namespace Quorate.Hosts.Http;

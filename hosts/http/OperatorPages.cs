@@ -1,6 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Net;
-using Quorate.Kernel.Fronts;
 
 namespace Quorate.Hosts.Http;
 

@@ -1,8 +1,5 @@
 using System.Globalization;
-using System.Text;
-using System.Text.Json;
 using System.Text.Unicode;
-using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Trees;
 using Quorate.Kernel.Wire;
 

@@ -1,8 +1,13 @@
 global using System.CommandLine;
 global using System.Diagnostics;
 global using System.Globalization;
+global using System.Net;
+global using System.Net.Sockets;
+global using System.Runtime.InteropServices;
 global using System.Text;
 global using System.Text.Json;
+global using System.Text.RegularExpressions;
+global using Microsoft.Extensions.Logging;
 global using Quorate.Cli.Data;
 global using Quorate.Cli.Operator;
 global using Quorate.Hosts.Tcp;

@@ -1,4 +1,6 @@
+global using System.Buffers;
 global using System.Buffers.Binary;
+global using System.Diagnostics.CodeAnalysis;
 global using System.Globalization;
 global using System.Net;
 global using System.Net.Security;
@@ -8,5 +10,7 @@ global using System.Security.Authentication;
 global using System.Security.Cryptography;
 global using System.Security.Cryptography.X509Certificates;
 global using System.Text;
+global using System.Text.RegularExpressions;
 global using Microsoft.Extensions.Logging;
+global using Microsoft.Win32.SafeHandles;
 global using Quorate.Kernel;

@@ -1,5 +1,4 @@
 using Quorate.Kernel.Storage;
-using Quorate.Simulation.Disks;
 
 namespace Quorate.Simulation.Checking;
 

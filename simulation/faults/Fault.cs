@@ -1,5 +1,4 @@
 using Quorate.Kernel.Consensus;
-using Quorate.Simulation.Disks;
 
 namespace Quorate.Simulation;
 

@@ -1,6 +1,5 @@
 using Quorate.Kernel.Storage;
 using Quorate.Simulation.Checking;
-using Quorate.Simulation.Disks;
 
 namespace Quorate.Simulation;
 

@@ -1,5 +1,3 @@
-using Quorate.Simulation.Disks;
-
 namespace Quorate.Simulation;
 
 /// <summary>A named value in the text of a scenario.</summary>

@@ -1,5 +1,3 @@
-using Quorate.Simulation.Disks;
-
 namespace Quorate.Simulation;
 
 /// <summary>

@@ -2,7 +2,6 @@ using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Storage;
 using Quorate.Simulation.Checking;
-using Quorate.Simulation.Disks;
 
 namespace Quorate.Simulation;
 

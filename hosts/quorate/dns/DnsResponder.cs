@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using ARSoft.Tools.Net;
 using ARSoft.Tools.Net.Dns;

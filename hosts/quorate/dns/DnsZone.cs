@@ -1,6 +1,4 @@
 using System.Buffers;
-using System.Net;
-using System.Text.RegularExpressions;
 using ARSoft.Tools.Net;
 using ARSoft.Tools.Net.Dns;
 

@@ -11,6 +11,7 @@ internal sealed class BackupFile : IDisk
     private const int HeaderBytes = BackupReader.HeaderBytes;
     private const int CopyBytes = 1 << 20;
 
+    private readonly Guid _id = Guid.NewGuid();
     private readonly string _path;
     private readonly bool _replaces;
     private readonly SafeFileHandle _handle;
@@ -32,15 +33,17 @@ internal sealed class BackupFile : IDisk
             throw new StartRefusedException($"{_path} exists. Choose another name, or replace the file with --force.");
         try
         {
-            _handle = PrivateFiles.Replace(PartPath, FileShare.ReadWrite | FileShare.Delete).SafeFileHandle;
+            DeleteAbandonedParts();
+            _handle = PrivateFiles.Open(PartPath, FileMode.CreateNew, FileShare.ReadWrite | FileShare.Delete).SafeFileHandle;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartRefusedException($"{PartPath} cannot be written: {e.Message}", e);
+            throw new StartRefusedException($"{_path} cannot be written: {e.Message}", e);
         }
     }
 
-    private string PartPath => _path + ".part";
+    /// <summary>The temporary name. Commands that overlap, also on several machines, must not share it.</summary>
+    private string PartPath => $"{_path}.{_id:N}.part";
 
     /// <summary>Reads a backup.</summary>
     /// <param name="path">The file or pipe; - for standard input.</param>
@@ -121,5 +124,21 @@ internal sealed class BackupFile : IDisk
         _handle.Dispose();
         if (!_isFinished)
             SafePaths.Delete(PartPath);
+    }
+
+    /// <summary>Deletes the temporary files that killed commands have left for the same name.</summary>
+    private void DeleteAbandonedParts()
+    {
+        try
+        {
+            foreach (var part in new FileInfo(_path).Directory!.GetFiles("*.part"))
+                if (Regex.IsMatch(part.FullName, $@"^{Regex.Escape(_path)}\.[0-9a-f]{{32}}\.part\z")
+                    && part.LastWriteTimeUtc < DateTime.UtcNow.AddHours(-1))
+                    SafePaths.Delete(part.FullName);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The backup does not depend on it.
+        }
     }
 }

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Microsoft.Extensions.Logging;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Importing;
 using Quorate.Kernel.Storage;

@@ -1,5 +1,3 @@
-using System.Text.RegularExpressions;
-
 namespace Quorate.Cli;
 
 /// <summary>Writes the first files of a data folder, for an import or a restore.</summary>

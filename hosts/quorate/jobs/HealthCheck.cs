@@ -1,5 +1,3 @@
-using System.Net.Sockets;
-
 namespace Quorate.Cli.Jobs;
 
 /// <summary>The check whether a program serves: a GET for an HTTP URL that the user names, or else a connection to its port.</summary>

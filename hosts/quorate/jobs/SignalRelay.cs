@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace Quorate.Cli.Jobs;
 
 /// <summary>The signals to the holder. They go to the program while it runs, and end the command at other times.</summary>

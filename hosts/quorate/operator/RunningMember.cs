@@ -1,5 +1,3 @@
-using System.Net.Sockets;
-
 namespace Quorate.Cli;
 
 /// <summary>A running server on this machine, reached through the socket in its data folder.</summary>

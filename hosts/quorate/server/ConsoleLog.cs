@@ -1,7 +1,5 @@
 using System.Buffers;
 using System.Collections.Concurrent;
-using System.Runtime.InteropServices;
-using Microsoft.Extensions.Logging;
 
 namespace Quorate.Cli;
 

@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Quorate.Cli.Jobs;
 
 namespace Quorate.Cli.Shell;
@@ -56,10 +55,13 @@ internal static partial class ShellCommand
             }
             if ((prompt is null ? Console.ReadLine()?.TrimStart(ByteOrderMark) : await prompt.Read()) is not { } line)
                 return 0;
-            string[] words = [.. Word().Matches(line).SelectMany(static it => it.Groups["word"].Captures).Select(static it => it.Value)];
+            var matches = Word().Matches(line);
+            string[] words = [.. matches.SelectMany(static it => it.Groups["word"].Captures).Select(static it => it.Value)];
             if (words is [Quit or "exit"])
                 return 0;
-            if (words is ["addauth", var scheme, var credential])
+            if (matches.Any(static it => it.Groups["open"].Success))
+                await Console.Error.WriteLineAsync("quorate: a quote is not closed, so the line did not run. Keep a command on one line.");
+            else if (words is ["addauth", var scheme, var credential])
                 await AddAuth(SessionOptions.Shared, scheme, credential);
             else if (words.Length > 0)
                 await CommandLines.Run(root.Parse(ZkCliVerbs.Translate(words), CommandLines.Literal));
@@ -84,6 +86,6 @@ internal static partial class ShellCommand
     }
 
     /// <summary>A comment or a word. As in zkCli.sh, only a quote that begins a word is special, so that JSON keeps its quotes.</summary>
-    [GeneratedRegex("""^\s*#.*|#\s.*|"(?<word>[^"]*)"|'(?<word>[^']*)'|(?<word>\S+)""")]
+    [GeneratedRegex("""^\s*#.*|#\s.*|"(?<word>[^"]*)"|'(?<word>[^']*)'|(?<open>["'])|(?<word>\S+)""")]
     private static partial Regex Word();
 }

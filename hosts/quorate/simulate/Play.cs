@@ -1,6 +1,5 @@
 using System.ComponentModel;
 using System.IO.Compression;
-using System.Net;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quorate.Hosts.Http;

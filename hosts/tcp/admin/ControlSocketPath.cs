@@ -1,5 +1,3 @@
-using Microsoft.Win32.SafeHandles;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The path of the control socket: in the data folder, so only users with access to that folder can connect.</summary>

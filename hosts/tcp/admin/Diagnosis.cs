@@ -55,6 +55,12 @@ internal static class Diagnosis
         + $"{member.PeerAddress}. If its myid is wrong, correct it and restart that server. If the member has moved there: "
         + CommandToAdd(member.Id, member.IsObserver);
 
+    /// <summary>Describes a member that works with its own data, while nothing listens at its address.</summary>
+    public static string Elsewhere(MemberStatus member, string from) =>
+        $"Member {member.Id} has connected from {from}, but {member.PeerAddress} refuses connections. If a copy of the member has "
+        + "connected, stop it, and treat the disk of the member as lost. Otherwise check the firewall, or, if the member has moved: "
+        + CommandToAdd(member.Id, member.IsObserver);
+
     /// <summary>Returns the command that adds a member or changes its address. Without its role, an observer becomes a voter.</summary>
     public static string CommandToAdd(int id, bool isObserver) =>
         $"quorate members add \"server.{id}=HOST:PEERPORT:ELECTIONPORT{(isObserver ? ":observer" : "")};CLIENTPORT\"";
@@ -101,6 +107,10 @@ internal static class Diagnosis
             if (named != used && (FileStatus.Of(named) is not { } folder || folder.Identity != FileStatus.Of(used)?.Identity))
                 throw new StartRefusedException($"It writes to {used}, and would look for those files in {named}. A copy there would "
                     + "lack the last writes. Undo the change. To move files, stop the server before you copy them and change the key.");
+        if (next.Settings.SegmentBytes is var segment && segment > now.Settings.SegmentBytes
+            && new DriveInfo(Path.GetFullPath(Folders(now)[1])).AvailableFreeSpace is var free && free < 2 * segment)
+            throw new StartRefusedException($"The journal needs room for two segments of {Bytes(segment)}, and {Bytes(free)} are free. "
+                + "Lower preAllocSize, which is in kilobytes.");
         var (held, wanted) = (MemberListPorts.All(now, list), MemberListPorts.All(next, list));
         ListenAddress.RefuseShared(wanted);
         // Of a port that this server holds, only the host can be tried.

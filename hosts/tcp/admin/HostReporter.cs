@@ -47,7 +47,7 @@ internal sealed class HostReporter(
                 .Concat([links?.Tls?.Problem ?? links?.Tls?.RevocationProblem, clients.Problem, audit.Problem]);
             return new(_free, files.FirstExpiry, [.. unusable.OfType<string>(), .. setAside, .. files.Warnings()],
                 options.Settings.Priority, SharedSettings.Of(options, files.Values), listeners.BoundClients, links?.TrustedContacts(),
-                _cannotWrite);
+                _cannotWrite, listeners.BoundSecureClients);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,5 +1,3 @@
-using System.Text.RegularExpressions;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Parses Java properties files, the format of zoo.cfg.</summary>

@@ -1,5 +1,3 @@
-using Microsoft.Win32.SafeHandles;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
@@ -14,6 +12,7 @@ internal sealed class DataFolder : IDisposable
 {
     internal const string LockName = "quorate.lock";
     private const string HolderName = "quorate.pid";
+    internal const string MakeRoom = "Free some space or inodes on its device.";
     private const string ZooKeeperName = "version-2";
 
     // The HResult that .NET returns for a file locked by another process.
@@ -164,7 +163,8 @@ internal sealed class DataFolder : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartRefusedException($"{key}={path} cannot be created: {e.Message} Choose a folder this user may write to.", e);
+            throw new StartRefusedException($"{key}={path} cannot be created: {e.Message} "
+                + (DiskErrors.IsFull(e) ? MakeRoom : "Choose a folder this user may write to."), e);
         }
     }
 
@@ -240,8 +240,8 @@ internal sealed class DataFolder : IDisposable
         catch (IOException e)
         {
             throw new StartRefusedException(
-                !IsHeld(e) ? $"{key}={folder} cannot be written: {e.Message} Check the device and the system log: "
-                    + "a file system that lost writes stays read-only until it is mounted again."
+                !IsHeld(e) ? $"{key}={folder} cannot be written: {e.Message} " + (DiskErrors.IsFull(e) ? MakeRoom
+                    : "Check the device and the system log: a file system that lost writes stays read-only until it is mounted again.")
                 : $"{key}={folder} is in use by another server, {Holder(folder)}. Stop that server, or choose another folder.", e);
         }
     }

@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Processes the outcome of a disk request, and adds further requests.</summary>

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Hosts.Tcp;
 

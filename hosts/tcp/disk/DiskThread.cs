@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>

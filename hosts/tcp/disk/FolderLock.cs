@@ -1,5 +1,3 @@
-using Microsoft.Win32.SafeHandles;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A lock of Linux on a folder itself, which stays when somebody deletes the files in it.</summary>

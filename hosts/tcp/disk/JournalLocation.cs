@@ -41,7 +41,7 @@ internal static class JournalLocation
         {
             throw new StartRefusedException(
                 $"{LocationFile} in {dataDir} or {IdFile} in {dataLogDir} cannot be read or written: {e.Message} "
-                + "Check the device and the permissions of both files.", e);
+                + (DiskErrors.IsFull(e) ? DataFolder.MakeRoom : "Check the device and the permissions of both files."), e);
         }
     }
 

@@ -1,5 +1,3 @@
-using Microsoft.Win32.SafeHandles;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Uses paths without following a link that another user has made to what is not theirs. It needs Linux to see that.</summary>

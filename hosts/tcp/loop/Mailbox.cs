@@ -1,5 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A bounded queue with many producers and one consumer, which takes all items at once and waits inside the queue.</summary>

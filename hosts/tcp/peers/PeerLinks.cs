@@ -118,7 +118,10 @@ internal sealed class PeerLinks : IDisposable
                        select HostStatus.Contact(slot.Id, address)];
     }
 
-    public bool IsLinked(ServerId id) => SlotOf(id).LinkedAddress is not null;
+    public bool IsLinked(ServerId id) => LinkedFrom(id) is not null;
+
+    /// <summary>Returns the address of a server on its link; null if there is none.</summary>
+    public string? LinkedFrom(ServerId id) => SlotOf(id).LinkedAddress;
 
     /// <summary>Returns why the last attempt to connect to a server failed; null if there was a link since.</summary>
     public LinkFailure? FailureOf(ServerId id) => SlotOf(id).Failure;

@@ -1,5 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The slot of another member: its addresses, and the single link with it.</summary>

@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Inputs for the writer of a recording, in blocks from the shared pool. Growth copies nothing.</summary>

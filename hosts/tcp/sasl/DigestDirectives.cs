@@ -1,5 +1,3 @@
-using System.Text.RegularExpressions;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Parses the directives of DIGEST-MD5, such as <c>username="bob",qop=auth</c>.</summary>

@@ -1,6 +1,3 @@
-using System.Buffers;
-using System.Diagnostics.CodeAnalysis;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The server's side of GSSAPI with Kerberos (RFC 4752) without a security layer.</summary>

@@ -1,5 +1,3 @@
-using System.Text.RegularExpressions;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A login module in a section of a JAAS file.</summary>

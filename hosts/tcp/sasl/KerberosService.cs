@@ -1,5 +1,3 @@
-using Microsoft.Win32.SafeHandles;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The Kerberos service that clients authenticate to, from a Krb5LoginModule.</summary>

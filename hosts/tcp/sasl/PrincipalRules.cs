@@ -1,5 +1,3 @@
-using System.Text.RegularExpressions;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The rules of auth_to_local, which map Kerberos principals to short names. The first rule that applies counts.</summary>

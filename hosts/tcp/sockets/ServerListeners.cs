@@ -33,6 +33,9 @@ internal sealed class ServerListeners(
     /// <summary>That port as host:port; empty while it is not bound, and null if the server has none.</summary>
     public string? BoundClients => _clients?.Bound;
 
+    /// <summary>The same for the port with TLS.</summary>
+    public string? BoundSecureClients => _secureClients?.Bound;
+
     /// <summary>The listeners that the server has.</summary>
     public IEnumerable<RebindableListener> All => new[] { _peers, _clients, _secureClients }.OfType<RebindableListener>();
 

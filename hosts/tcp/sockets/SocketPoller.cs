@@ -1,6 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
-using Microsoft.Win32.SafeHandles;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>An epoll instance of Linux, in which the kernel thread waits for the sockets of clients and for other threads.</summary>

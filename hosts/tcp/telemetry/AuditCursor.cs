@@ -60,7 +60,8 @@ internal sealed class AuditCursor : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartRefusedException($"audit.enable=true needs {path}: {e.Message} Check the device, and the owner of the file.", e);
+            throw new StartRefusedException($"audit.enable=true needs {path}: {e.Message} "
+                + (DiskErrors.IsFull(e) ? DataFolder.MakeRoom : "Check the device, and the owner of the file."), e);
         }
         var begun = MemoryMarshal.Read<AuditPosition>(bytes.AsSpan(BegunAt));
         Last = begun with { Number = Math.Max(begun.Number, BitConverter.ToInt64(bytes, MadeAt)) };

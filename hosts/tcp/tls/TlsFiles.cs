@@ -1,5 +1,4 @@
 using System.Formats.Asn1;
-using System.Text.RegularExpressions;
 using Org.BouncyCastle.Pkcs;
 using Org.BouncyCastle.Security;
 

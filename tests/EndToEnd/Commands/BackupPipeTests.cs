@@ -7,6 +7,24 @@ namespace Quorate.Tests.Processes;
 public sealed class BackupPipeTests
 {
     [Fact]
+    public async Task Backups_under_one_name_at_the_same_time_all_succeed_and_delete_only_abandoned_parts()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        await using var server = await RunningServer.Start(folder["data"], cancel);
+        string[] kept = [folder.Write("backup.part", ""), folder.Write($"backup.{Guid.NewGuid():N}.part", "")];
+        foreach (var old in (string[])[kept[0], folder.Write($"backup.{Guid.NewGuid():N}.part", "")])
+            File.SetLastWriteTimeUtc(old, DateTime.UtcNow.AddHours(-2));
+
+        var runs = await Task.WhenAll(Enumerable.Range(0, 4)
+            .Select(_ => QuorateProcess.Run(cancel, "snapshot", folder["data"], "--to", folder["backup"], "--force")));
+
+        Assert.All(runs, static run => Assert.True(run.Code == 0, run.Errors));
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "inspect", folder["backup"])).Code);
+        Assert.Equal(kept.Order(), Directory.GetFiles(folder.Path, "*.part").Order());
+    }
+
+    [Fact]
     public async Task Backups_go_through_pipes_and_special_files_stay_what_they_are()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "the script is for Linux");

@@ -97,6 +97,7 @@ public sealed class DataCommandTests : IAsyncLifetime
             set /a -
             set /a --file /dev/stdin
             inspect -
+            set /a '{
             get /a
             """);
         shell.StandardInput.Close();

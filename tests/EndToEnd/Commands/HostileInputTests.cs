@@ -67,10 +67,10 @@ public sealed class HostileInputTests : IDisposable
     {
         var victim = _folder.Write("victim", "intact");
         Directory.CreateDirectory(_folder["data"]);
-        foreach (var name in (string[])["data/quorate.pid", "backup.part", "run.html", "run.scenario"])
+        foreach (var name in (string[])["data/quorate.pid", "backup", "run.html", "run.scenario"])
             File.CreateSymbolicLink(_folder[name], victim);
         await using (var server = await RunningServer.Start(_folder["data"], Cancel))
-            Assert.Equal(0, (await QuorateProcess.Run(Cancel, "snapshot", _folder["data"], "--to", _folder["backup"])).Code);
+            Assert.Equal(0, (await QuorateProcess.Run(Cancel, "snapshot", _folder["data"], "--to", _folder["backup"], "--force")).Code);
         var scenario = _folder.Write("short.scenario", "seed 1\nmembers 1\nwarm-up 1s\nstorm 1s\ncalm 1s\n");
         var run = await QuorateProcess.Run(
             Cancel, "simulate", "--replay", scenario, "--draw", _folder["run.html"], "--save", _folder["run.scenario"]);

@@ -143,6 +143,18 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_member_is_moved_to_another_address_that_only_its_own_line_has()
+    {
+        await _operator[3].Stop();
+        _operator[4].Data = _operator[3].Data;
+        _operator[4].Lines = [1, 2, 3];
+        await _operator[4].Start();
+        await _operator.Reads(at: 1, $"but {_operator[3].Address} refuses connections. If a copy of the member has connected, stop it");
+        await _operator[4].Stop();
+        await _operator.Recovers(at: 1, "start");
+    }
+
+    [Fact]
     public async Task The_volumes_of_two_members_are_not_mounted()
     {
         foreach (var machine in new[] { _operator[2], _operator[3] })

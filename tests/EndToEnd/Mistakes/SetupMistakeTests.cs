@@ -122,6 +122,8 @@ public sealed class SetupMistakeTests : IAsyncDisposable
             "members", "add", $"{added.Line};{added.ClientPort}", "--wait", "120", "--dir", _operator[1].Config);
         Assert.Equal(0, code);
         Assert.Contains($"Put {added.Line} into the configuration", output, StringComparison.Ordinal);
+        var list = await QuorateProcess.Run(TestContext.Current.CancellationToken, "members", "list", "--dir", _operator[1].Config);
+        Assert.Contains($"127.0.0.1:{_operator[1].ClientPort} ", list.Output, StringComparison.Ordinal);
     }
 
     [Fact]

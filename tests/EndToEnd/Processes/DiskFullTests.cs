@@ -38,6 +38,29 @@ public sealed class DiskFullTests
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task The_advice_for_a_small_device_is_to_make_room_or_to_reserve_less()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(Settings);
+        Assert.SkipUnless(OperatingSystem.IsLinux() && await Mounts("-t", "tmpfs", "-o", "size=400m,nr_inodes=1", "none", server.Data),
+            "may not mount a small device");
+        try
+        {
+            foreach (var folder in (string[])[server.Data, Path.Combine(server.Data, "new")])
+                Assert.Contains("Free some space or inodes", (await QuorateProcess.Run(cancel, "serve", "--dataDir", folder)).Errors);
+
+            Assert.True(await Mounts("-o", "remount,nr_inodes=1000", server.Data));
+            await server.Start(cancel);
+            await File.AppendAllTextAsync(server.Config, "\npreAllocSize=1048576\n", cancel);
+            Assert.Contains("Lower preAllocSize", (await QuorateProcess.Run(cancel, "status", server.Data)).Output);
+        }
+        finally
+        {
+            await Script.Run(new("umount", ["--lazy", server.Data]), CancellationToken.None);
+        }
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task A_full_device_stops_the_server_with_a_reason_and_prevents_a_start_until_there_is_space()
     {
         var cancel = TestContext.Current.CancellationToken;
