@@ -12,6 +12,7 @@ internal sealed class HostReporter(
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1), DiskTimeout = TimeSpan.FromSeconds(5);
 
+    private readonly Lock _gate = new();
     private long? _free = FreeBytes(folder);   // when the folders could last be examined
     private volatile bool _cannotWrite;
     private byte[] _described = [];
@@ -49,8 +50,8 @@ internal sealed class HostReporter(
             var unusable = ports.Select(static port => port.Problem ?? port.FindLostAddress()).Prepend(obstacle ?? FolderProblem())
                 .Concat([links?.Tls?.Problem ?? links?.Tls?.RevocationProblem, clients.Problem, audit.Problem]);
             return new(_free, files.FirstExpiry, [.. unusable.OfType<string>(), .. setAside, .. files.Warnings()],
-                options.Settings.Priority, SharedSettings.Of(options, files.Values), listeners.BoundClients, links?.TrustedContacts(),
-                _cannotWrite, listeners.BoundSecureClients, obstacle is not null || _free < options.Settings.SegmentBytes);
+                options.Settings.Priority, SharedSettings.Of(options, files.Values), listeners.BoundClients, _cannotWrite,
+                listeners.BoundSecureClients, obstacle is not null || _free < options.Settings.SegmentBytes);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -62,6 +63,7 @@ internal sealed class HostReporter(
     public async Task Run(Task kernelEnded)
     {
         var status = ExamineMember();
+        links?.OnReached = () => Describe(status);
         for (var round = 1; !kernelEnded.IsCompleted; round++)
         {
             Describe(status);
@@ -76,7 +78,7 @@ internal sealed class HostReporter(
             if (await Task.WhenAny(work, Task.Delay(DiskTimeout)) != work)
             {
                 _cannotWrite = true;
-                Describe(status is null ? null : status with { CannotWrite = true });
+                Describe(status = status is null ? null : status with { CannotWrite = true });
             }
             status = await work;
         }
@@ -91,9 +93,12 @@ internal sealed class HostReporter(
     {
         if (status is null)
             return;
-        var report = JsonSerializer.SerializeToUtf8Bytes(status, ControlJson.Default.HostStatus);
-        if (!report.AsSpan().SequenceEqual(_described))
-            mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.DescribeHost, new ReadOnlySpan<byte>(_described = report)));
+        lock (_gate)
+        {
+            var report = JsonSerializer.SerializeToUtf8Bytes(status with { Contacts = links?.Contacts() }, ControlJson.Default.HostStatus);
+            if (!report.AsSpan().SequenceEqual(_described))
+                mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.DescribeHost, new ReadOnlySpan<byte>(_described = report)));
+        }
     }
 
     /// <summary>Finds what a server with open files does not notice until it needs a new file.</summary>

@@ -85,7 +85,10 @@ internal sealed class OperatorQueries(
         await AskMembers();
         // The wait for a leader that stands still outlasts the election. Its successor has then answered before it was elected.
         var first = await queries.Ask(static server => server.ReportEnsemble());
-        if (first.Members.Any(member => member.Member.Id == first.Leader && member.State?.Mode is "follower"))
+        var isEarly = first.IsComplete && first.Members.Any(it => NotReaching(it.Member, first) is [_, ..]);
+        if (isEarly)
+            await Task.Delay(ProbeTimeout);   // the others reach a member a moment after it has connected
+        if (isEarly || first.Members.Any(member => member.Member.Id == first.Leader && member.State?.Mode is "follower"))
             await AskMembers();
         var (report, list, sessions, guessable, znodes, isStopped) = await queries.Ask(static server => (server.ReportEnsemble(),
             server.MemberList, server.SessionCount, server.GuessableSessionCount, server.ZnodeCount, server.WritesAreStopped));
@@ -190,10 +193,7 @@ internal sealed class OperatorQueries(
                 HasOtherEnsemble = member.HasOtherEnsemble,
                 IsBehind = member.IsBehind,
                 NotConnectedTo = member.State is null ? null : [.. member.NotConnectedTo.Select(static id => (int)id.Value)],
-                NotReachedBy = !PeerAddress.TryParse(member.Member.PeerAddress, out var address) ? null : [.. hosts
-                    .Where(it => it.Key != member.Member.Id
-                        && it.Value?.Contacts?.Contains(HostStatus.Contact(member.Member.Id, address)) == false)
-                    .Select(static it => (int)it.Key.Value)],
+                NotReachedBy = NotReaching(member.Member, report),
                 Host = hosts[member.Member.Id],
                 SendsOlderFormat = member.SendsOlderFormat,
                 Mode = member.State?.Mode,
@@ -204,6 +204,12 @@ internal sealed class OperatorQueries(
             })],
         };
     }
+
+    private int[]? NotReaching(EnsembleMember member, EnsembleReport report) => links?.ContactOf(member) is not { } contact ? null :
+        [.. from other in report.Members
+            let contacts = other.Member.Id == report.Id ? links.Contacts() : HostReporter.Parse(other.HostReport.Span)?.Contacts
+            where other.Member.Id != member.Id && contacts?.Contains(contact) == false
+            select (int)other.Member.Id.Value];
 
     private static UpgradeStatus UpgradeOf(EnsembleReport report) => new(
         report.Format, report.NewestFormat, report.Format < report.NewestFormat ? report.UpgradeObstacles : [],

@@ -108,7 +108,7 @@ internal sealed record MemberStatus
     /// <summary>Whether it did not answer, and sends frames in a format version older than the committed version.</summary>
     public bool SendsOlderFormat { get; init; }
 
-    /// <summary>The members that have answered, and cannot open a new connection to its address.</summary>
+    /// <summary>The members that have answered, and have not reached it at its address lately, or since its start.</summary>
     public IReadOnlyList<int>? NotReachedBy { get; init; }
 
     // What the member says about itself; null if it did not answer.
@@ -139,20 +139,17 @@ internal sealed record MemberStatus
 /// <param name="Priority">Its priority for the leadership.</param>
 /// <param name="Settings">Its <see cref="SharedSettings"/>. They contain hashes of secrets, so only members get them.</param>
 /// <param name="Clients">Its <see cref="ServerListeners.BoundClients"/>.</param>
-/// <param name="Contacts">Its <see cref="PeerLinks.TrustedContacts"/>. A report from before a reconfig lacks the new address.</param>
 /// <param name="CannotWrite">Whether its last test of the disks has failed, or hangs.</param>
 /// <param name="SecureClients">Its <see cref="ServerListeners.BoundSecureClients"/>.</param>
 /// <param name="CannotCreate">Whether it would stop, or could not start again, when it needs its next file.</param>
+/// <param name="Contacts">Its <see cref="PeerLinks.Contacts"/>. A report from before a reconfig or a restart lacks the new one.</param>
 internal sealed record HostStatus(
     long? FreeBytes, DateTimeOffset? CertificateExpires, IReadOnlyList<string>? Problems, int Priority = 0,
-    Dictionary<string, string>? Settings = null, string? Clients = null, IReadOnlyList<string>? Contacts = null, bool CannotWrite = false,
-    string? SecureClients = null, bool CannotCreate = false)
+    Dictionary<string, string>? Settings = null, string? Clients = null, bool CannotWrite = false, string? SecureClients = null,
+    bool CannotCreate = false, IReadOnlyList<string>? Contacts = null)
 {
     /// <summary>Whether the server must not count for a majority because of its disk.</summary>
     public bool IsStuck() => CannotWrite || CannotCreate;
-
-    /// <summary>Formats an element of <see cref="Contacts"/>.</summary>
-    public static string Contact(ServerId id, PeerAddress address) => $"{id}={address}";
 }
 
 /// <summary>The requests of a server's clients in a short time.</summary>

@@ -7,14 +7,15 @@ namespace Quorate.Hosts.Tcp;
 internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServices services)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10), RetryInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan LinkPollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The member may be about to stop, or apply the same reconfig later than this one.</summary>
     private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(5);
 
     private ulong _foundProcess;
 
-    /// <summary>Whether the member has answered there lately. An address from the configuration begins as trusted.</summary>
-    public bool IsTrusted { get; set; }
+    /// <summary>The process of the member that has answered there lately; 0 if none has. After a restart, it must answer again.</summary>
+    public ulong Reached { get; private set; }
 
     /// <summary>Returns whether a process listens at one of the addresses of a member.</summary>
     public static async Task<bool> Listens(PeerSlot slot, ulong process, PeerServices services)
@@ -29,7 +30,7 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
     }
 
     /// <summary>Tries regularly while the member has the address. Reports the address if the member does not answer for a while.</summary>
-    public async Task Run()
+    public async Task Run(Action onReached)
     {
         var (begun, isReported) = (SystemClock.Instant(), false);
         while (slot.Checks.GetValueOrDefault(address) == this)
@@ -37,26 +38,27 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
             // A member without a link may be down. It can come back by a connection of its own, which proves nothing about its address.
             if (slot.LinkedAddress is null)
                 begun = SystemClock.Instant();
-            else if (await FindProblem() is not { } problem)
+            else if (await FindProblemOrDuplicate() is not { } problem)
             {
-                (IsTrusted, isReported) = (true, false);
-                for (begun = SystemClock.Instant() + Interval; IsTrusted && SystemClock.Instant() < begun;)
-                    await Task.Delay(RetryInterval * 4);
+                (Reached, isReported) = (_foundProcess, false);
+                onReached();
+                for (begun = SystemClock.Instant() + Interval; Reached == slot.LinkedProcess && SystemClock.Instant() < begun;)
+                    await Task.WhenAny(slot.LinkEnded, Task.Delay(RetryInterval * 4));
             }
             else if (!isReported && SystemClock.Instant() - begun >= WarningDelay)
             {
-                (IsTrusted, isReported) = (false, true);
+                (Reached, isReported) = (0, true);
                 HostLog.AddressUnreached(services.Log, slot.Id, address.ToString(), problem.Why);
             }
-            await Task.Delay(isReported ? RetryInterval * 4 : RetryInterval);
+            await Task.Delay(slot.LinkedAddress is null ? LinkPollInterval : isReported ? RetryInterval * 4 : RetryInterval);
         }
     }
 
-    /// <summary>Tries a trusted address at once. If that fails, <see cref="Run"/> tries until the member answers again.</summary>
+    /// <summary>Tries a reached address at once. If that fails, <see cref="Run"/> tries until the member answers again.</summary>
     public async Task Confirm()
     {
-        if (IsTrusted && await FindProblem() is not null && slot.LinkedAddress is not null)
-            IsTrusted = false;
+        if (Reached != 0 && await FindProblem() is not null && slot.LinkedAddress is not null)
+            Reached = 0;
     }
 
     /// <summary>Tries once, as <see cref="FindProblem"/>. Another process than the linked one does not count as the member.</summary>

@@ -56,11 +56,14 @@ internal sealed class PeerLinks : IDisposable
     /// <summary>The TLS of the links; null if they have none.</summary>
     public PeerTls? Tls => _services.Tls;
 
+    /// <summary>Called when <see cref="Contacts"/> may have grown.</summary>
+    public Action? OnReached { get; set; }
+
     /// <summary>Binds a port for other members.</summary>
     /// <exception cref="StartRefusedException">The port cannot be bound. The message says what to change.</exception>
     public IListener Listen(ListenAddress address) => new PeerListener(address, _services, SlotOf);
 
-    /// <summary>Takes the members of the configuration. Any other address is not trusted before its member has answered there.</summary>
+    /// <summary>Takes the members of the configuration, whose certificates must name their hosts.</summary>
     public void Configure(IReadOnlyList<EnsembleMember> members)
     {
         foreach (var member in members)
@@ -96,10 +99,10 @@ internal sealed class PeerLinks : IDisposable
                 {
                     var slot = SlotOf(new((byte)id));
                     var former = slot.Checks;
-                    (slot.Addresses, slot.Checks) = (known, known.ToDictionary(static it => it, it =>
-                        former.GetValueOrDefault(it) ?? new(slot, it, _services) { IsTrusted = slot.Addresses.Contains(it) }));
+                    slot.Addresses = known;
+                    slot.Checks = known.ToDictionary(static it => it, it => former.GetValueOrDefault(it) ?? new(slot, it, _services));
                     foreach (var check in slot.Checks.Values.Except(former.Values))
-                        _ = Task.Run(check.Run);
+                        _ = Task.Run(() => check.Run(() => OnReached?.Invoke()));
                     if (_dialers[id] is null)
                         Dial(new((byte)id));
                 }
@@ -108,18 +111,16 @@ internal sealed class PeerLinks : IDisposable
         }
     }
 
-    /// <summary>Returns the addresses at which members can be reached: see <see cref="AddressCheck.IsTrusted"/>.</summary>
-    /// <returns>Texts of <see cref="HostStatus.Contact"/>.</returns>
-    public string[] TrustedContacts()
-    {
-        lock (_gate)
-            return [.. from slot in _slots.OfType<PeerSlot>()
-                       from address in slot.Addresses
-                       where slot.Checks.GetValueOrDefault(address)?.IsTrusted != false
-                       select HostStatus.Contact(slot.Id, address)];
-    }
+    /// <summary>Returns a text for each process of a member that has answered lately, with the address at which it has.</summary>
+    public string[] Contacts() =>
+        [.. _slots.OfType<PeerSlot>().SelectMany(static slot => slot.Checks).Select(static it => Contact(it.Value.Reached, it.Key))];
 
-    /// <summary>Tries the addresses of a member at once, so that <see cref="TrustedContacts"/> is up to date.</summary>
+    /// <summary>Returns what the <see cref="Contacts"/> of those contain who reach a member; null if it is not connected.</summary>
+    public string? ContactOf(EnsembleMember member) =>
+        (member.Id == _services.Self.Id ? _services.Self.ProcessId : SlotOf(member.Id).LinkedProcess) is { } process
+        && PeerAddress.TryParse(member.PeerAddress, out var address) ? Contact(process, address) : null;
+
+    /// <summary>Tries the addresses of a member at once, so that <see cref="Contacts"/> is up to date.</summary>
     public Task Confirm(ServerId id) => Task.WhenAll(SlotOf(id).Checks.Values.Select(static it => it.Confirm()));
 
     public bool IsLinked(ServerId id) => SlotOf(id).LinkedAddress is not null;
@@ -169,6 +170,8 @@ internal sealed class PeerLinks : IDisposable
             }
         }
     }
+
+    private static string Contact(ulong process, PeerAddress address) => $"{process:x}@{address}";
 
     private void Dial(ServerId id)
     {

@@ -253,6 +253,16 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         drops = false;
         await _operator.Recovers(at: 1);
 
+        // The member connects by itself after its restart. The gate must not pass on the evidence about its former process.
+        await _operator[1].Stop();
+        drops = true;
+        await _operator[1].Start();
+        await _operator.Until(async () => await _operator[1].Status() is var status
+            && status.Members.All(static it => it is { Mode.Length: > 0, NotConnectedTo: [] }));
+        Assert.Equal([2, 3], (await _operator[1].Status()).Members[0].NotReachedBy!);
+        drops = false;
+        await _operator.Recovers(at: 1);
+
         async Task Relay()
         {
             while (true)
