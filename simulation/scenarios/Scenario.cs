@@ -200,13 +200,16 @@ internal sealed record Scenario
                     + $"{string.Join(", ", LockWorkload.Names)}";
         if (Faults.Any(static it => it.Kind == FaultKind.Restore) && Clients.Any(static it => it is { Workload: "probe", Program: null }))
             return "a restore loses writes, which the workload probe reports: choose another workload";
-        if (Slowdown < 1 || Links.Any(static link => link.Plan.BytesPerSecond < 1))
-            return "slowdown and bandwidth must be at least 1";
+        if (Slowdown < 1 || BatchInputs < 1 || Clients.Any(static it => it.NameCount < 1)
+            || Links.Select(static link => link.Plan).Append(Network).Any(static it => it.BytesPerSecond < 1) || Disk.BytesPerSecond < 1)
+            return "inputs, names, slowdown and bandwidth must be at least 1";
         foreach (var client in Clients)
             if (client.Count != 1 && (client.Count is < 1 or > FleetMax || !FleetClient.Runs(client) || client.Witness != default))
                 return $"client {client.Number} cannot be a fleet, which is 1 to {FleetMax} providers, consumers or waiters alone";
             else if (client.Start < TimeSpan.Zero || client.Start + client.Spread > WarmUp + Storm)
                 return $"client {client.Number} must start before the storm ends";
+            else if (client.SessionTimeout.TotalMilliseconds is < 1 or > int.MaxValue)
+                return $"the session of client {client.Number} must be from 1ms to 24 days";
         foreach (var expectation in Expectations)
             if (!Expectation.Names.Contains(expectation.What))
                 return $"unknown expectation {expectation.What}. Known ones: {string.Join(", ", Expectation.Names)}";

@@ -200,7 +200,8 @@ internal static class ScenarioText
             var knob = Array.Find(knobs, knob => knob.Name == name)
                 ?? throw new FormatException(
                     $"unknown name '{name}'. Known names: {string.Join(", ", knobs.Select(static knob => knob.Name))}");
-            record = knob.Set(record, value);
+            record = value is ['-', ..] && record is not Settings ? throw new FormatException($"{name} must not be negative")
+                : knob.Set(record, value);
         }
         return record;
     }

@@ -77,7 +77,8 @@ internal sealed class World : IEventTarget
             _members[node] = new(this, MemberIds[node], node, NewClock($"clock {node}"));
         _actors = [.. scenario.Processes.Select(plan => plan.Program is null
             ? NewActor(plan)
-            : newProgram!(this, plan, NodeOf(plan), NewClock($"clock {NodeOf(plan)}")))];
+            : newProgram?.Invoke(this, plan, NodeOf(plan), NewClock($"clock {NodeOf(plan)}"))
+                ?? throw new FormatException($"The scenario has the program {plan.Program}. Replay it in its chaos test."))];
         Computers = [.. _members, .. _actors.Take(scenario.Clients.Count)];
         _fleets = new(this);
         ActiveCheckers = checkers ?? StandardCheckers();
