@@ -20,9 +20,10 @@ internal static class SecretExposure
         return null;
     }
 
-    // A server that does not own the file may be reading it as one of the others.
+    // A server that does not own the file may be reading it as one of the others. The next one may share only the group of a volume.
     private static string Remedy(string path) => FileStatus.Of(path) is { } file && file.Owner != FileStatus.User()
-        ? $"As root, run: chgrp {FileStatus.UserGroup()} {DataFolder.Quoted(path)} && chmod g+r,o= {DataFolder.Quoted(path)}"
+        ? $"As root, run: chgrp {(FileStatus.IsInGroup(file.Group) ? file.Group : FileStatus.UserGroup())} {DataFolder.Quoted(path)} "
+            + $"&& chmod g+r,o= {DataFolder.Quoted(path)}"
         : $"Run: chmod o= {DataFolder.Quoted(path)}";
 
     private static string Instead(string key) => key switch

@@ -44,6 +44,10 @@ internal readonly partial struct FileStatus
     [LibraryImport("libc", EntryPoint = "getegid")]
     public static partial uint UserGroup();
 
+    /// <summary>Whether a group is a supplementary one of this process. Not supported on Windows.</summary>
+    public static bool IsInGroup(uint group) =>
+        new uint[Groups(0, [])] is var groups && Groups(groups.Length, groups) > 0 && groups.Contains(group);
+
     /// <summary>Returns the status of a path; null if it does not exist, or the system does not tell it.</summary>
     public static FileStatus? Of(string path, bool followsLink = true) => At(CurrentFolder, path, followsLink ? 0 : OfLink);
 
@@ -62,6 +66,9 @@ internal readonly partial struct FileStatus
             return null;   // an old C library
         }
     }
+
+    [LibraryImport("libc", EntryPoint = "getgroups")]
+    private static partial int Groups(int count, [Out] uint[] groups);
 
     [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Read(int folder, string path, int flags, int wanted, out FileStatus status);

@@ -225,6 +225,15 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
+    public async Task The_advice_for_a_public_secret_keeps_the_group_of_a_volume()
+    {
+        var output = await Shell("echo a-secret-of-sufficient-length > secret; chown 1234:2000 secret; chmod 644 secret; touch file; "
+            + $"! setpriv --groups 2000 '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir file "
+            + "--quorate.peerSecretFile secret 2>&1");
+        Assert.Contains("chgrp 2000 ", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Root_hands_nothing_over_through_planted_links_and_folders()
     {
         await Shell("install -d -o 1234 server; touch a b; ln -s ../a server/soft; ln b server/hard; "
