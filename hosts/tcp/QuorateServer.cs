@@ -18,7 +18,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
 
     private static readonly TimeSpan ClientLinesEvery = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RepliesTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan FramesTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FramesTimeout = TimeSpan.FromSeconds(1), LookupTimeout = TimeSpan.FromSeconds(2);
 
     private readonly RateLimitedLogger _clientLog = new(log, ClientLines, ClientLinesEvery);
     private readonly OutputBudget _budget = new(CongestionBytes, options.Limits.UnreadBytesPerConnection, options.Limits.UnreadBytes);
@@ -90,6 +90,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
 
         FileDescriptors.RaiseLimit();
         SafePaths.RefusePlanted(options.Recording?.Folder);
+        var wrongId = HostConnector.OnOwnThread(() => Diagnosis.FindWrongId(options));
+        if (await Task.WhenAny(wrongId, Task.Delay(LookupTimeout, cancellationToken)) == wrongId && await wrongId is { } mistake)
+            throw new StartRefusedException(mistake);
         var settings = options.Settings;
         var tls = options.Tls is null ? null : new TlsAcceptor(options.Tls with { OwnHosts = MemberListPorts.OwnHosts(options) },
             settings.HandshakeTimeout, options.Limits.TlsHandshakes, _clientLog);

@@ -99,6 +99,22 @@ internal static class Diagnosis
     public static string LacksLines(string folder) =>
         $"{folder} belongs to an ensemble with other members, which the configuration does not name. Add the server lines of all members.";
 
+    /// <summary>
+    /// Describes a server that would listen on all addresses of another member's machine; otherwise null. With a copy of a member's data
+    /// folder, it would take that member's place, and make the original an older copy. It can wait for a name server.
+    /// </summary>
+    public static string? FindWrongId(ServerOptions options)
+    {
+        var (id, listen) = (options.Settings.Id, options.Peers?.Listen);
+        var lines = options.Settings.Ensemble.Select(it =>
+            (it.Id, Host: PeerAddress.TryParse(it.PeerAddress, out var address) && address.Port == listen?.Port ? address.Host : null));
+        return listen is { Host: null } && lines.FirstOrDefault(it => it.Id == id).Host is { } own && ListenAddress.IsLocal(own) == false
+            && lines.FirstOrDefault(static it => it.Host is not null && ListenAddress.IsLocal(it.Host) == true) is (var other, { } host)
+            ? $"This server has the id {id}, but this machine is {host} of server.{other}, and not {own} of server.{id}. If it is to be "
+                + $"member {other}, write {other} into the file myid in {options.DataDir}. Otherwise correct those lines, or the names."
+            : null;
+    }
+
     /// <summary>Checks that the changed configuration of a running server fits its machine, its member list and its links.</summary>
     /// <exception cref="StartRefusedException">A start with <paramref name="next"/> would be refused.</exception>
     public static void CheckRestart(ServerOptions now, ServerOptions next, MemberList? list, PeerLinks? links)
@@ -106,6 +122,8 @@ internal static class Diagnosis
         if (next.Peers is null && next.DataDir == now.DataDir
             && list?.Members.Any(it => !it.IsObserver && it.Id != now.Settings.Id) == true)
             throw new StartRefusedException(LacksLines(now.DataDir));
+        if (FindWrongId(next) is { } wrongId)
+            throw new StartRefusedException(wrongId);
         foreach (var (used, named) in Folders(now).Zip(Folders(next)))
             if (named != used && (FileStatus.Of(named) is not { } folder || folder.Identity != FileStatus.Of(used)?.Identity))
                 throw new StartRefusedException($"It writes to {used}, and would look for those files in {named}. A copy there would "

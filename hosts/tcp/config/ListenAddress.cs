@@ -50,6 +50,20 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
                     + $"Choose another port: {one.AnotherPort}.");
     }
 
+    /// <summary>Returns whether a host leads to this machine; null if it has no address. It can wait for a name server.</summary>
+    internal static bool? IsLocal(string host)
+    {
+        try
+        {
+            new ListenAddress(host, 0, "").Bind(backlog: 1).Dispose();
+            return true;
+        }
+        catch (Exception e) when (e is StartRefusedException or SocketException)
+        {
+            return e.InnerException is SocketException { SocketErrorCode: SocketError.AddressNotAvailable } ? false : null;
+        }
+    }
+
     /// <summary>Returns host:port, with * for all addresses.</summary>
     public override string ToString() => new PeerAddress(Host ?? "*", Port).ToString();
 
