@@ -12,6 +12,11 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
     private const double MillisecondsPerSecond = 1000;
     private const double RatioUnits = 10_000;
 
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(1);
+
+    // A disk that hangs must block one thread of its own, and none of those that serve HTTP and TLS.
+    private readonly CachedLookup<long[]> _space = new(() => HostConnector.OnOwnThread(() => SpaceOf(options)), DiskTimeout);
+
     /// <summary>The state of a server that has read its data.</summary>
     /// <param name="IsServing">Whether it serves clients.</param>
     /// <param name="Mode">Its role.</param>
@@ -32,7 +37,7 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
 
     /// <summary>Makes the page.</summary>
     /// <param name="state">The state; null if the server has not read its data yet, or has ended.</param>
-    public Page Make(State? state)
+    public async Task<Page> Make(State? state)
     {
         var text = new PrometheusText();
         text.Gauge(
@@ -42,7 +47,12 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
         if (state is not null)
             WriteState(text, state);
         WriteProcess(text);
-        WriteFreeSpace(text);
+        var space = _space.Get(TimeSpan.Zero, CancellationToken.None);
+        if (await Task.WhenAny(space, Task.Delay(2 * DiskTimeout)) == space && await space is [var free, var size])
+        {
+            text.Gauge("quorate_disk_free_bytes", "Free space on the fuller disk of journal and snapshots.", free);
+            text.Gauge("quorate_disk_size_bytes", "Size of that disk.", size);
+        }
         if (server.CertificateExpiry is { } expiry)
             text.Gauge(
                 "quorate_certificate_expiry_timestamp_seconds", "When the first certificate of the server expires, in seconds since 1970.",
@@ -119,19 +129,19 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
             GC.GetTotalPauseDuration().TotalSeconds);
     }
 
-    private void WriteFreeSpace(PrometheusText text)
+    /// <summary>Returns the free space and the size of the fuller disk; nothing if the system does not tell them.</summary>
+    private static long[] SpaceOf(ServerOptions options)
     {
         try
         {
             var drive = ((string[])[options.DataLogDir ?? options.DataDir, options.DataDir])
                 .Select(static folder => new DriveInfo(Path.GetFullPath(folder)))
                 .MinBy(static drive => (double)drive.AvailableFreeSpace / drive.TotalSize)!;
-            text.Gauge("quorate_disk_free_bytes", "Free space on the fuller disk of journal and snapshots.", drive.AvailableFreeSpace);
-            text.Gauge("quorate_disk_size_bytes", "Size of that disk.", drive.TotalSize);
+            return [drive.AvailableFreeSpace, drive.TotalSize];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The metrics are absent, as other exporters do it too.
+            return [];
         }
     }
 }

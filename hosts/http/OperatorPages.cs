@@ -24,7 +24,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         switch (path)
         {
             case "/metrics":
-                return _metrics.Make(await Ask(MetricsPage.Read, static _ => null));
+                return await _metrics.Make(await Ask(MetricsPage.Read, static _ => null));
             case "/livez":
                 return await Ask(static _ => Page.Text("alive"), ended => ended ? Ended() : Page.Text("alive"));
             case "/readyz":

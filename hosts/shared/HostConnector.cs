@@ -64,7 +64,7 @@ internal static class HostConnector
         return IPAddress.TryParse(host, out _) || Former.ContainsKey(host);
     }
 
-    /// <summary>Runs a call of the system's resolver on its own thread. A dead name server would block the pool's threads.</summary>
+    /// <summary>Runs a call on its own thread. A dead name server or a disk that hangs would block those of the pool.</summary>
     public static Task<T> OnOwnThread<T>(Func<T> call) =>
         Task.Factory.StartNew(call, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 

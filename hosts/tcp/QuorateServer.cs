@@ -70,6 +70,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// </summary>
     public void ReloadFiles() => _files?.Reload();
 
+    /// <inheritdoc cref="FileReloader.RequestReload"/>
+    internal void RequestReload() => _files?.RequestReload();
+
     /// <inheritdoc cref="ServerListeners.TryBind"/>
     internal string? TryBind() => _listeners!.TryBind();
 

@@ -83,7 +83,7 @@ internal static class Serve
             : PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
             {
                 signal.Cancel = true;
-                server.ReloadFiles();
+                server.RequestReload();
             });
         try
         {

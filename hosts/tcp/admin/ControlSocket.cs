@@ -109,10 +109,9 @@ internal sealed class ControlSocket : IDisposable
         try
         {
             var request = await reader.ReadLineAsync(over);
-            await Task.Yield();   // requests read files, which a thread that serves sockets must not
             switch (request?.Split(' '))
             {
-                case ["backup"] when _queries.FindMovedFolder() is { } moved:
+                case ["backup"] when await HostConnector.OnOwnThread(_queries.FindMovedFolder) is { } moved:
                     await Send(stream, $"failed {moved}", over);
                     break;
                 case ["backup"]:

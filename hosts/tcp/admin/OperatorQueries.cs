@@ -95,9 +95,12 @@ internal sealed class OperatorQueries(
         // A link outlives a change of the firewall, and either side may have opened it.
         await Task.WhenAny(Task.Delay(ProbeTimeout + PeerLinks.HandshakeTimeout), Task.WhenAll(
             report.Members.Where(static it => it.State is not null).Select(it => links?.Confirm(it.Member.Id) ?? Task.CompletedTask)));
-        files.ReadChanged(isRequested: false);   // a restart may follow at once, and would use the files as they are now
-        var own = host.Examine();
-        var status = Read(report, own) with { Sessions = sessions, GuessableSessions = guessable, Znodes = znodes };
+        var (own, status) = await HostConnector.OnOwnThread(() =>
+        {
+            files.ReadChanged(isRequested: false);   // a restart may follow at once, and would use the files as they are now
+            var own = host.Examine();
+            return (own, Read(report, own) with { Sessions = sessions, GuessableSessions = guessable, Znodes = znodes });
+        });
         status = status with { Members = await Task.WhenAll(status.Members.Select(WithLink)) };
         var awaited = await Task.WhenAll(options.Settings.Ensemble
             .Where(line => report.Members.Count == 0 && line.Id != report.Id && links?.IsLinked(line.Id) == false)

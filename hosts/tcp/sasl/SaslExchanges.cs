@@ -2,11 +2,12 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Evaluates the sasl packets of clients on the thread pool, and passes the results to the kernel.</summary>
+/// <summary>Evaluates the sasl packets of clients, and passes the results to the kernel.</summary>
 /// <remarks>
-/// Kerberos reads files, so the kernel thread must not do it. The further frames of a client wait until its packet is evaluated, as if that
-/// took no time. So each client has one packet at a time, and only a limited number of packets is evaluated at the same time.
+/// Kerberos reads files, so it runs neither on the kernel thread nor on the thread pool, which serves TLS. The further frames of a client
+/// wait until its packet is evaluated, as if that took no time. A limited number of packets is evaluated at the same time.
 /// </remarks>
+[SuppressMessage("Design", "CA1001", Justification = "Only tasks wait for the semaphore, so it holds nothing to dispose of.")]
 internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mailbox<QueuedInput> mailbox, ILogger log)
 {
     /// <summary>The size of the largest token. Kerberos tickets of Windows domains have up to 64 KB.</summary>
@@ -14,8 +15,7 @@ internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mai
 
     private const int NonceBytes = 24;
 
-    private readonly TaskFactory _pool = new(
-        new ConcurrentExclusiveSchedulerPair(TaskScheduler.Default, concurrencyMax).ConcurrentScheduler);
+    private readonly SemaphoreSlim _turns = new(concurrencyMax);
 
     /// <summary>The users and the Kerberos key. An exchange uses those with which it began.</summary>
     public Reloadable<SaslAccounts> Accounts { get; } = SaslAccounts.Read(options);
@@ -33,13 +33,16 @@ internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mai
         if (reader.Failed)
             return false;
         var copy = token.Length <= TokenBytesMax ? token.ToArray() : null;
-        _ = _pool.StartNew(() => Evaluate(client, header.Xid, copy));
+        _ = Task.Run(() => Evaluate(client, header.Xid, copy));
         return true;
     }
 
-    private void Evaluate(ClientSocket client, int xid, byte[]? token)
+    private async Task Evaluate(ClientSocket client, int xid, byte[]? token)
     {
-        var answer = token is null ? SaslAnswer.Failed("its token is too long") : Evaluate(client, token);
+        await _turns.WaitAsync();
+        var answer = token is null ? SaslAnswer.Failed("its token is too long")
+            : Accounts.Current.Kerberos is null ? Evaluate(client, token) : await HostConnector.OnOwnThread(() => Evaluate(client, token));
+        _turns.Release();
         var step = new Arena(256);
         if (answer.Fault is { } fault)
             SaslStep.WriteFailure(step, xid, Encoding.UTF8.GetBytes(fault));

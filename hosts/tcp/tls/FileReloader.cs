@@ -10,7 +10,8 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
     private static readonly TimeSpan WarningInterval = TimeSpan.FromDays(1);
 
     private readonly Lock _gate = new();
-    private readonly PeriodicTimer _timer = new(Interval);
+    private readonly BlockingCollection<bool> _requests = new(boundedCapacity: 1);
+    private volatile bool _isDisposed;
 
     /// <summary>The values that are read from files.</summary>
     public IReadOnlyList<Reloadable> Values => values;
@@ -19,8 +20,11 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
     public void Start()
     {
         if (values.Count > 0)
-            _ = Run();
+            new Thread(Run) { IsBackground = true, Name = "quorate files" }.Start();
     }
+
+    /// <summary>As <see cref="Reload"/>, without waiting for the files. Requests that arrive during a reload count as one.</summary>
+    public void RequestReload() => _requests.TryAdd(true);
 
     /// <summary>When the first certificate expires; null if there is none.</summary>
     public DateTimeOffset? FirstExpiry =>
@@ -34,21 +38,24 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         select $"{value.Source}: the files have changed, and the server still uses their former content. "
             + (value.IsWatched ? "" : "It reads them again only after systemctl reload quorate, or kill -HUP PID. ") + problem);
 
-    public void Dispose() => _timer.Dispose();
+    public void Dispose()
+    {
+        _isDisposed = true;
+        RequestReload();
+    }
 
-    private async Task Run()
+    private void Run()
     {
         var nextWarning = DateTimeOffset.MinValue;
-        do
+        for (var isRequested = false; !_isDisposed; isRequested = _requests.TryTake(out _, Interval))
         {
-            Reload(isRequested: false);
+            Reload(isRequested);
             if (DateTimeOffset.UtcNow < nextWarning)
                 continue;
             nextWarning = DateTimeOffset.UtcNow + WarningInterval;
             foreach (var warning in Warnings())
                 HostLog.CertificateExpires(log, warning);
         }
-        while (await _timer.WaitForNextTickAsync());
     }
 
     /// <summary>Reads the files that have changed, by default because an operator has asked for it, and checks all connections.</summary>

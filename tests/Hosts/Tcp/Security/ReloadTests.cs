@@ -339,6 +339,31 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Fact]
+    public async Task A_file_that_hangs_blocks_neither_the_thread_pool_nor_those_who_ask_for_a_reload()
+    {
+        var (file, hangs) = (_folder.Write("value", "old"), false);
+        var onPool = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var answers = new ManualResetEventSlim();
+        var value = new Reloadable<string>("key", [file], isWatched: false, () =>
+        {
+            if (hangs && onPool.TrySetResult(Thread.CurrentThread.IsThreadPoolThread))
+                answers.Wait(Cancel);
+            return File.ReadAllText(file);
+        });
+        using var files = new FileReloader([value], _log);
+        files.Start();
+        hangs = true;
+        _folder.Write("value", "new");
+        files.RequestReload();
+        Assert.False(await onPool.Task.WaitAsync(Cancel));
+        for (var i = 0; i < 20; i++)
+            files.RequestReload();
+        answers.Set();
+        await _log.Has("key", Cancel);
+        Assert.Equal("new", value.Current);
+    }
+
+    [Fact]
     public void A_secret_file_is_read_again_and_a_short_secret_is_refused()
     {
         var file = _folder.Write("secret", Old + "\n");
