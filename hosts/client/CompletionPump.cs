@@ -9,7 +9,6 @@ internal interface ICompletionOwner
     /// <summary>Processes the submitted requests.</summary>
     void ProcessSubmitted();
 
-    /// <summary>Whether completions are queued.</summary>
     bool HasCompletions { get; }
 
     /// <summary>Runs some of the completions. Continuations may run within the call, send requests, and block.</summary>

@@ -104,7 +104,6 @@ public sealed record ZooClientOptions
         return this with { ConnectTimeout = Counted(ConnectTimeout), CloseTimeout = Counted(CloseTimeout) };
     }
 
-    /// <summary>Returns the transport to the servers of the connection string.</summary>
     internal ClientTransport TransportTo(ConnectionString servers) =>
         Transport ?? InProcessServers.Find(servers.Servers[0]) ?? new TcpTransport(Tls);
 

@@ -267,8 +267,7 @@ internal sealed class AdminCommands
             json.WriteString(name, value);
     }
 
-    private static string Host(string peerAddress) =>
-        peerAddress[..peerAddress.LastIndexOf(':', peerAddress.LastIndexOf(':') - 1)];
+    private static string Host(string peerAddress) => peerAddress[..peerAddress.LastIndexOf(':', peerAddress.LastIndexOf(':') - 1)];
 
     private static string SnakeCase(string name) =>
         string.Concat(name.Select(static letter => char.IsUpper(letter) ? $"_{char.ToLowerInvariant(letter)}" : $"{letter}"));

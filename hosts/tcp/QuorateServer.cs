@@ -133,8 +133,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         var trace = new LoggerTrace(log, _clientLog, Leaders, options.AuditsRequests ? Audit : null);
         var server = new Server(settings, options.Limits, RandomNumber(), trace);
         Queries = new(_mailbox);
-        var runner = new BatchRunner(
-            server, options, _disk, _meters, _backups, Queries, _links, _listeners, services, sasl, Record(trace));
+        var runner = new BatchRunner(server, options, _disk, _meters, _backups, Queries, _links, _listeners, services, sasl, Record(trace));
         _kernel = new(runner, _mailbox, log, lastRead: () => files.PathOrFolder(_disk.LastRead));
         _disk.Start();
         _kernel.Start();

@@ -6,7 +6,6 @@ internal readonly ref struct AuditedRequest
     /// <summary>The address and port of the client, in UTF-8; empty for the server, and for a write from before a restart.</summary>
     public required ReadOnlySpan<byte> Endpoint { get; init; }
 
-    /// <summary>The session of the client.</summary>
     public required SessionId Session { get; init; }
 
     /// <summary>The zxid of a write; zero for other requests.</summary>
@@ -18,7 +17,6 @@ internal readonly ref struct AuditedRequest
     /// <summary>The path in UTF-8, of any length and content; of an auth packet, its scheme; empty if the request has none.</summary>
     public required ReadOnlySpan<byte> Path { get; init; }
 
-    /// <summary>The outcome.</summary>
     public required ErrorCode Error { get; init; }
 
     /// <summary>

@@ -144,7 +144,6 @@ public sealed class Effects
 
     internal void DiskDrop(DiskTicket ticket, DiskFile file) => Add(EffectKind.DiskDrop, ticket.Value, default, new(file, 0, 0), ticket);
 
-    /// <summary>Sets a copy of a file aside.</summary>
     internal void DiskSetAside(DiskTicket ticket, DiskFile file) =>
         Add(EffectKind.DiskSetAside, ticket.Value, default, new(file, 0, 0), ticket);
 

@@ -111,7 +111,6 @@ public sealed class Server : IReplica
     /// </summary>
     public Instant NextDeadline => _deadline.Next;
 
-    /// <summary>The number of ready reads.</summary>
     internal int ReadyReads => _context.Front?.ReadyReads ?? 0;
 
     /// <summary>Whether committed entries wait for earlier reads of their sessions (docs/design.md#reads-before-later-writes).</summary>
@@ -142,7 +141,6 @@ public sealed class Server : IReplica
     /// <summary>The number of znodes, system nodes included.</summary>
     internal int ZnodeCount => _context.Machine.Tree.Count;
 
-    /// <summary>The number of open sessions.</summary>
     internal int SessionCount => _context.Machine.Sessions.Count;
 
     /// <summary>The number of open sessions whose passwords everybody can compute: imported ones, and those of a probation.</summary>

@@ -58,7 +58,6 @@ public interface ITrace
     /// <summary>Reports that this leader hands over because of priorities.</summary>
     internal void HandsOver(ServerId successor) { }
 
-    /// <summary>Reports an applied entry.</summary>
     internal void Applied(in AppliedEntry entry) { }
 
     /// <summary>Whether <see cref="Requested"/> is called.</summary>
@@ -73,7 +72,6 @@ public interface ITrace
 /// <summary>An applied entry and its result, as seen by one member. Its spans are valid only during the call.</summary>
 internal readonly ref struct AppliedEntry
 {
-    /// <summary>The index in the log.</summary>
     public required LogIndex Index { get; init; }
 
     /// <summary>The term of the leader that appended it.</summary>

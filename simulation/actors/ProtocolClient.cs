@@ -155,7 +155,6 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
         Send(xid ?? ++_xid, op, record);
     }
 
-    /// <summary>Sends a frame.</summary>
     protected void Send(int xid, OpCode op, ReadOnlySpan<byte> record)
     {
         _arena.Clear();

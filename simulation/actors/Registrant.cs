@@ -7,7 +7,6 @@ namespace Quorate.Simulation.Actors;
 /// <summary>A client that registers an instance of a service with the real recipe, in one session after the other.</summary>
 internal sealed class Registrant : ClientActor
 {
-    /// <summary>The name of the workload.</summary>
     public const string Name = "registrant";
 
     /// <summary>The path under which instances are registered.</summary>

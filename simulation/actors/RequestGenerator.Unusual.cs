@@ -34,7 +34,6 @@ internal sealed partial class RequestGenerator
             + "1:2:3:4:5:6:7:8:9 1:2:3:4::5:6:7:8").Split(' ').Select(static id => ("ip", id)),
     ];
 
-    /// <summary>Returns a random value.</summary>
     public static T Any<T>(SeededRandom random, params ReadOnlySpan<T> values) => values[(int)random.Below((ulong)values.Length)];
 
     /// <summary>Draws a setWatches with watches that the client never had.</summary>

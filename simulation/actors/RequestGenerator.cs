@@ -76,7 +76,6 @@ internal sealed partial class RequestGenerator
         _weights = _kinds.Sum(kind => kind.Weight);
     }
 
-    /// <summary>Draws the request of a step.</summary>
     public Request Draw(SeededRandom random, int step)
     {
         _step = step;
@@ -137,8 +136,7 @@ internal sealed partial class RequestGenerator
 
     private static int Version(SeededRandom random) => One(random, 3) ? (int)random.Below(4) : -1;
 
-    private string IslandOf(int number) =>
-        $"/{(_workload.KeepsToOneIsland ? "isle" : "i")}{number % _workload.Islands}";
+    private string IslandOf(int number) => $"/{(_workload.KeepsToOneIsland ? "isle" : "i")}{number % _workload.Islands}";
 
     private string Island(SeededRandom random) =>
         IslandOf(_workload.KeepsToOneIsland ? _client : (int)random.Below((ulong)_workload.Islands));

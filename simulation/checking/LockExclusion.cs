@@ -63,8 +63,7 @@ internal sealed class LockExclusion(Func<TrueTime> now, bool isWithinBound) : Ch
                 Overlap(held, $"{count} clients hold {held.Queue} at {now()}, including {held.Owner}, but only {held.Places} may.");
     }
 
-    private bool AreAtOnce(HeldLock one, HeldLock other) =>
-        one.Queue == other.Queue && !MayShare(one, other) && Acts(one) && Acts(other);
+    private bool AreAtOnce(HeldLock one, HeldLock other) => one.Queue == other.Queue && !MayShare(one, other) && Acts(one) && Acts(other);
 
     private static bool MayShare(HeldLock one, HeldLock other) =>
         one.Sharing != LockSharing.Exclusive && (one.Sharing, one.Places) == (other.Sharing, other.Places);

@@ -12,7 +12,6 @@ internal sealed class StaleMaster : Checker
 {
     private Act? _newest;
 
-    /// <summary>The time of the violation.</summary>
     public TrueTime FoundAt { get; private set; }
 
     /// <summary>Checks an action, accepted or refused.</summary>

@@ -11,7 +11,6 @@ internal sealed class TokenOrder : Checker
     /// <inheritdoc/>
     public override string Name => nameof(FencedResource);
 
-    /// <summary>The time of the violation.</summary>
     public TrueTime FoundAt { get; private set; }
 
     /// <summary>Checks an action, accepted or refused.</summary>

@@ -31,10 +31,8 @@ internal sealed class ClientObserver(MemberObserver events, MemberTimeline story
             Add(connection.Session, SessionChange.Connected, connection.TimeoutMilliseconds);
     }
 
-    /// <summary>A client connected.</summary>
     public void Opened(ulong connection) => _clients[connection] = new();
 
-    /// <summary>A client sent a frame.</summary>
     public void Received(ulong connection, ReadOnlySpan<byte> frame)
     {
         if (!_clients.TryGetValue(connection, out var client))
@@ -67,9 +65,7 @@ internal sealed class ClientObserver(MemberObserver events, MemberTimeline story
             Add(client.Session, SessionChange.Disconnected);
     }
 
-    /// <summary>A session ended.</summary>
-    public void Ended(SessionId session, bool hasExpired) =>
-        Add(session, hasExpired ? SessionChange.Expired : SessionChange.Closed);
+    public void Ended(SessionId session, bool hasExpired) => Add(session, hasExpired ? SessionChange.Expired : SessionChange.Closed);
 
     /// <summary>The recording ended, or has a gap.</summary>
     public void End()

@@ -133,8 +133,7 @@ internal sealed class IncidentJson : PageJson
     /// <summary>Finds the frame that a member received for each one that another sent. A stream keeps their order.</summary>
     private void Match(int from, int to)
     {
-        var received = new Queue<IncidentFrame>(
-            _incident.Members[to].Received.Where(frame => frame.Other == _incident.Members[from].Id));
+        var received = new Queue<IncidentFrame>(_incident.Members[to].Received.Where(frame => frame.Other == _incident.Members[from].Id));
         var sent = _incident.Members[from].Sent.Where(frame => frame.Other == _incident.Members[to].Id).ToList();
         var known = sent.Select(static frame => frame.Hash).ToHashSet();
         var first = _messages.Count;

@@ -26,7 +26,6 @@ internal sealed class RedactedWriter : IDisposable
         _text.Write($"{Title}{member}\n");
     }
 
-    /// <summary>Appends an event.</summary>
     public void Write(MemberEvent kind, ReadOnlySpan<long> numbers)
     {
         Span<char> digits = stackalloc char[NumberCharsMax];

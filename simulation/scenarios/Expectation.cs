@@ -86,7 +86,6 @@ internal sealed record Expectation(string What, long Least, long Most = long.Max
         _ => string.Create(CultureInfo.InvariantCulture, $"{Least}..{Most}"),
     };
 
-    /// <summary>Returns whether a count meets the expectation.</summary>
     public bool Holds(long count) => count >= Least && count <= Most;
 
     internal static Expectation Parse(string what, string count) => count.Split("..") switch

@@ -16,7 +16,6 @@ internal sealed record Outcome(
     /// <summary>Why the run was not checked for all properties, or null.</summary>
     public Excuse? Excuse { get; init; }
 
-    /// <summary>The load of the storm.</summary>
     public Load StormLoad { get; init; }
 
     public static Outcome Of(Scenario scenario) => new World(scenario).Run();

@@ -25,7 +25,6 @@ internal sealed class Processor(Scenario scenario)
     /// <summary>Counts a socket. A host writes to each at most once in a batch.</summary>
     public void CountSend(ulong socket) => _sockets.Add(socket);
 
-    /// <summary>Ends the batch, and returns its time.</summary>
     public TimeSpan EndBatch()
     {
         var time = Spent + new TimeSpan(scenario.Slowdown * scenario.BatchTime.Ticks);

@@ -6,7 +6,6 @@ internal sealed class StreamBuffer
     private byte[] _bytes = new byte[256];
     private int _start, _end;
 
-    /// <summary>The number of bytes in the buffer.</summary>
     public int Length => _end - _start;
 
     /// <summary>The bytes in the buffer. The span is valid until more bytes are added.</summary>

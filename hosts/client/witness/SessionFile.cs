@@ -45,7 +45,6 @@ internal sealed record SessionFile(
             && number >= min && number <= max ? number : throw Invalid(key);
     }
 
-    /// <summary>Returns the text of the file.</summary>
     public string Format() => string.Create(CultureInfo.InvariantCulture, $"""
         servers={string.Join(',', Servers)}
         session={Session.Value}

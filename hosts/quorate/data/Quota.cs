@@ -52,8 +52,7 @@ internal static class Quota
             ? [] : Parse((await client.GetDataAsync(folder + LimitsName, cancel)).Data);
         foreach (var (key, value) in wanted)
             limits[key] = value!.Value;
-        var text = Encoding.ASCII.GetBytes(string.Join(
-            ',', limits.Select(static limit => $"{limit.Key}={limit.Value}")));
+        var text = Encoding.ASCII.GetBytes(string.Join(',', limits.Select(static limit => $"{limit.Key}={limit.Value}")));
         await client.EnsureExistsAsync(folder, cancel);
         if (await client.ExistsAsync(folder + LimitsName, cancel) is null)
             await client.Transaction().Create(folder + LimitsName, text).Create(folder + StatsName, "count=0,bytes=0"u8.ToArray())

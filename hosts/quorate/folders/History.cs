@@ -15,8 +15,7 @@ internal static class History
         var folder = ValueOption.Of<string?>("--dir", "DIR",
             $"The data folder of a member, or its zoo.cfg. The member may be running. {MemberFolder.DefaultHelp}");
         var logs = ValueOption.Journal();
-        var at = ValueOption.Of<DateTimeOffset?>("--at", "TIME",
-            "Shows only who held the lock at this time, as in 2026-12-24T03:12:00Z.");
+        var at = ValueOption.Of<DateTimeOffset?>("--at", "TIME", "Shows only who held the lock at this time, as in 2026-12-24T03:12:00Z.");
         var events = new Option<bool>("--events") { Description = "Prints every change of the znode and its descendants." };
         var json = new Option<bool>("--json") { Description = "Prints one JSON object per line." };
         var command = new Command("history", """

@@ -42,8 +42,7 @@ internal sealed record SnapshotView(
     ulong Number, string File, long Bytes, string Role, string Condition, ulong Index, uint Term, int Chunks, long Records, string? Digest);
 
 /// <summary>The newest state that can be recovered.</summary>
-internal sealed record StateView(
-    ulong Index, uint Term, string Zxid, string Digest, int Znodes, int Ephemerals, int Sessions, long Bytes);
+internal sealed record StateView(ulong Index, uint Term, string Zxid, string Digest, int Znodes, int Ephemerals, int Sessions, long Bytes);
 
 /// <summary>An open session.</summary>
 internal sealed record SessionView(string Id, int TimeoutMilliseconds, uint Attachment, int Ephemerals);

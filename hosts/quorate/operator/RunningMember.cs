@@ -130,7 +130,6 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
         return socket;
     }
 
-    /// <summary>Changes the level of the log.</summary>
     public Task SetLogLevel(string name, CancellationToken cancel) => Call($"log-level {name}", cancel);
 
     /// <summary>Sends a request, and returns its only reply. The system accepts the connection also for a server that is frozen.</summary>

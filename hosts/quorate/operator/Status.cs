@@ -23,7 +23,6 @@ internal static class Status
             return status.Problems.Count == 0 ? 0 : OperatorCommand.Refused;
         });
 
-    /// <summary>Prints a table of the members.</summary>
     public static void PrintMembers(DataOutput output, ServerStatus status) => output.Table(
         [
             ["MEMBER", "ROLE", "ADDRESS", "CLIENTS AT", "CONNECTIONS", "LAG", "DISK", "FREE", "CERTIFICATE UNTIL"],

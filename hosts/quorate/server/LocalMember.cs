@@ -46,8 +46,7 @@ internal sealed class LocalMember(byte id, string folder)
     }
 
     /// <summary>Returns the member with an id, whether its folder exists or not.</summary>
-    public static LocalMember At(string directory, byte id) =>
-        new(id, Path.Combine(Path.GetFullPath(directory), $"{FolderPrefix}{id}"));
+    public static LocalMember At(string directory, byte id) => new(id, Path.Combine(Path.GetFullPath(directory), $"{FolderPrefix}{id}"));
 
     /// <summary>Writes the configuration of the member.</summary>
     /// <param name="servers">The server lines of all members.</param>

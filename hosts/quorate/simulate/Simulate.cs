@@ -273,7 +273,6 @@ internal static class Simulate
         return (shrinker.Scenario, shrinker.Violation);
     }
 
-    /// <summary>Returns the command that replays files.</summary>
     internal static string ReplayCommand(params IEnumerable<string> files) =>
         $"quorate simulate --replay {string.Join(' ', files.Select(DataFolder.Quoted))}";
 

@@ -27,7 +27,6 @@ internal sealed class BackupRequests(Mailbox<QueuedInput> mailbox) : IDisposable
     private BackupStatus _status;
     private volatile bool _isWatching;
 
-    /// <summary>Whether a backup is in progress.</summary>
     public bool IsWatching => _isWatching;
 
     /// <summary>Reads the server's status after each batch while a backup is in progress. Kernel thread only.</summary>

@@ -202,8 +202,7 @@ internal sealed class ClientSocket : ScheduledConnection
                         var lines = await Task.Run(static () => MntrLines.Text);
                         length += Encoding.ASCII.GetBytes(lines, buffer.AsSpan(whole));
                     }
-                    var input = QueuedInput.Of(
-                        isWord ? InputKind.ClientFourLetterWord : InputKind.ClientFrame, this, buffer, length);
+                    var input = QueuedInput.Of(isWord ? InputKind.ClientFourLetterWord : InputKind.ClientFrame, this, buffer, length);
                     Received(input.MemorySize);
                     buffer = next;
                     if (!await _inputs.Deliver(input))
@@ -330,8 +329,7 @@ internal sealed class ClientSocket : ScheduledConnection
     private QueuedInput Opened()
     {
         var arena = new Arena(64);
-        ClientOrigin.Write(
-            arena, Encoding.UTF8.GetBytes(Remote.ToString()), Encoding.UTF8.GetBytes(Remote.Address.ToString()));
+        ClientOrigin.Write(arena, Encoding.UTF8.GetBytes(Remote.ToString()), Encoding.UTF8.GetBytes(Remote.Address.ToString()));
         arena.Append(TlsIdentities.Span);
         var buffer = ReceiveBuffers.Rent(arena.Length);
         arena.Written.CopyTo(buffer);

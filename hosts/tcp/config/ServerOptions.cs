@@ -46,9 +46,7 @@ public sealed record ServerOptions
     /// <summary>The largest number of connections that wait to be accepted; -1 for the limit of the system.</summary>
     public int ListenBacklog { get; init; } = -1;
 
-    /// <summary>
-    /// Whether the log says what each client has changed or tried to change, and what it was not permitted to read.
-    /// </summary>
+    /// <summary>Whether the log says what each client has changed or tried to change, and what it was not permitted to read.</summary>
     public bool AuditsRequests { get; init; }
 
     /// <summary>A flush that takes longer is logged.</summary>

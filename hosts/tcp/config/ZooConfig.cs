@@ -15,7 +15,6 @@ namespace Quorate.Hosts.Tcp;
 /// </remarks>
 public sealed class ZooConfig
 {
-    /// <summary>The prefix of environment variables.</summary>
     internal const string EnvironmentPrefix = "QUORATE_";
 
     /// <summary>The section of appsettings.json.</summary>

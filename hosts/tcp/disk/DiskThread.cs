@@ -35,7 +35,6 @@ internal sealed class DiskThread
     /// <summary>The file of the last read that was requested. Recovery has one read outstanding at a time. Kernel thread only.</summary>
     public DiskFile LastRead { get; private set; }
 
-    /// <summary>Starts the thread.</summary>
     public void Start() => _thread.Start();
 
     /// <summary>Queues a request. Its outcome becomes an input. Kernel thread only.</summary>

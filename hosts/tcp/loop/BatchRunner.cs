@@ -1,8 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>
-/// The work of one batch: reads the clock, delivers each input to the kernel, ends the batch, and sends the replies.
-/// </summary>
+/// <summary>The work of one batch: reads the clock, delivers each input to the kernel, ends the batch, and sends the replies.</summary>
 /// <remarks>
 /// The clock is read once per batch, after the batch was taken (kernel/docs/design.md#clock-readings). So a request is never older than its
 /// time. The inputs of clients go through the <see cref="ClientScheduler{TPorts}"/>.

@@ -38,8 +38,7 @@ internal sealed class EffectDigest : IPorts
 
     public void HangUp(ConnectionId connection) => Add(EffectKind.HangUp, connection.Value, 0, []);
 
-    public void Throttle(ConnectionId connection, bool hold) =>
-        Add(hold ? EffectKind.Hold : EffectKind.Release, connection.Value, 0, []);
+    public void Throttle(ConnectionId connection, bool hold) => Add(hold ? EffectKind.Hold : EffectKind.Release, connection.Value, 0, []);
 
     public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => Add(request.Kind, request.Ticket.Value, request.Place.Offset, bytes);
 

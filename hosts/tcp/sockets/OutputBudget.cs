@@ -15,7 +15,6 @@ internal sealed class OutputBudget(long congestion, long each, long all)
     /// <summary>The outputs that wait for their clients to read.</summary>
     public EvictionQueue<SocketOutput> Waiting { get; } = new();
 
-    /// <summary>The unsent bytes of all clients.</summary>
     public long UnsentBytes => Interlocked.Read(ref _unsentBytes);
 
     /// <summary>Whether the unsent bytes of all clients exceed the limit.</summary>

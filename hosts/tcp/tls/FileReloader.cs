@@ -13,7 +13,6 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
     private readonly BlockingCollection<bool> _requests = new(boundedCapacity: 1);
     private volatile bool _isDisposed;
 
-    /// <summary>The values that are read from files.</summary>
     public IReadOnlyList<Reloadable> Values => values;
 
     /// <summary>Begins to watch the files.</summary>

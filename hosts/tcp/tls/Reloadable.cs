@@ -53,7 +53,6 @@ internal sealed class Reloadable<T>(string source, string?[] files, bool isWatch
     private byte[] _digest = DigestOf(files);   // before the value, so that a change in between is noticed
     private volatile T _current = OrRefuse(source, read);
 
-    /// <summary>The current value.</summary>
     public T Current => _current;
 
     public override bool Reload()

@@ -15,7 +15,6 @@ internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, int hand
     /// <summary>The timeout of a handshake while others wait.</summary>
     private static readonly TimeSpan TimeoutWhenFull = TimeSpan.FromSeconds(2);
 
-    /// <summary>The certificates.</summary>
     public Reloadable<TlsCertificates> Certificates { get; } = TlsCertificates.Read(options, "ssl.");
 
     /// <summary>The handshakes in progress.</summary>

@@ -60,7 +60,6 @@ internal sealed partial class ClientSession
         Timeout = settings.SessionTimeout;
     }
 
-    /// <summary>The state of the session.</summary>
     public SessionState State { get; private set; }
 
     /// <summary>The session; none before a server has granted it.</summary>
@@ -84,10 +83,8 @@ internal sealed partial class ClientSession
     /// </summary>
     public bool ArePongsConfirmed => _timers.ArePongsConfirmed;
 
-    /// <summary>The number of outstanding requests.</summary>
     public int Outstanding => _requests.Count;
 
-    /// <summary>The number of watched paths.</summary>
     public int WatchedPaths => _watches.Count;
 
     /// <summary>Why the last connection failed or was closed.</summary>

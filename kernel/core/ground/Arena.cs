@@ -34,7 +34,6 @@ public sealed class Arena
     /// <summary>The number of bytes ever appended, including those that were removed again.</summary>
     internal long Appended => _removed + Length;
 
-    /// <summary>The bytes of a slice.</summary>
     internal Span<byte> this[Slice slice] => _bytes.AsSpan(slice.Offset, slice.Length);
 
     /// <summary>All appended bytes.</summary>

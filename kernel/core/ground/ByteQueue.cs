@@ -12,7 +12,6 @@ internal sealed class ByteQueue(int kept = 64 << 10)
     /// <summary>The size of the array, in bytes.</summary>
     public int Capacity => _bytes.Length;
 
-    /// <summary>The number of bytes in the queue.</summary>
     public int Length => _end - _head;
 
     /// <summary>Appends a copy and returns its position.</summary>

@@ -9,7 +9,6 @@ namespace Quorate.Kernel;
 /// </remarks>
 internal readonly record struct Digest(UInt128 Value)
 {
-    /// <summary>The digest of the empty set.</summary>
     public static readonly Digest Empty;
 
     /// <summary>Computes the digest of a single item, given as bytes.</summary>

@@ -51,10 +51,8 @@ internal readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
     /// <summary>An index after every entry.</summary>
     public static readonly LogIndex Max = new(ulong.MaxValue);
 
-    /// <summary>The next index.</summary>
     public LogIndex Next => new(Value + 1);
 
-    /// <summary>The previous index.</summary>
     public LogIndex Previous => new(checked(Value - 1));
 
     /// <inheritdoc/>

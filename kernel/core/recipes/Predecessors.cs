@@ -1,8 +1,6 @@
 namespace Quorate.Kernel.Recipes;
 
-/// <summary>
-/// The nearest predecessors of a contender, nearest first, and whether they are watched.
-/// </summary>
+/// <summary>The nearest predecessors of a contender, nearest first, and whether they are watched.</summary>
 /// <remarks>
 /// The lock is not free while the nearest contender that excludes this one exists, or as many holders of its semaphore as there are
 /// permits. When one of them is deleted, the queue must be listed again. So a contender watches no more znodes than that.

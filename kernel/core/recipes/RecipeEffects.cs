@@ -21,17 +21,14 @@ internal enum RecipeEffectKind : byte
 /// <summary>An effect of a recipe. The kind determines which properties are set.</summary>
 internal readonly record struct RecipeEffect
 {
-    /// <summary>The kind of effect.</summary>
     public required RecipeEffectKind Kind { get; init; }
     /// <summary>The number of the request.</summary>
     public ulong Ticket { get; init; }
-    /// <summary>The operation.</summary>
     public OpCode Op { get; init; }
     /// <summary>The position of the record in the arena.</summary>
     public Slice Bytes { get; init; }
     /// <summary>The fencing token: the czxid of the contender's znode. It is higher than that of every earlier owner.</summary>
     public Zxid Token { get; init; }
-    /// <summary>The reason for the end.</summary>
     public LeaseEndReason Reason { get; init; }
     /// <summary>The error code of the service, if it refused a request.</summary>
     public ErrorCode Error { get; init; }
@@ -43,10 +40,8 @@ internal sealed class RecipeEffects
     private readonly Arena _arena = new(1024, 1 << 20);
     private readonly List<RecipeEffect> _effects = [];
 
-    /// <summary>The number of effects.</summary>
     public int Count => _effects.Count;
 
-    /// <summary>The effect at a position.</summary>
     public RecipeEffect this[int position] => _effects[position];
 
     /// <summary>The record of a request, valid until the next step.</summary>

@@ -54,7 +54,6 @@ internal sealed class Registration
     /// <summary>The request to send now. It is outstanding until <see cref="Answered"/>.</summary>
     public RegistrationRequest Request { get; private set; }
 
-    /// <summary>The state of the registration.</summary>
     public RegistrationState State { get; private set; }
 
     /// <summary>The data that the znode should have.</summary>

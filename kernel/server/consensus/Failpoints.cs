@@ -86,7 +86,6 @@ internal sealed class Failpoints
     /// <summary>The branches that were taken and the moments that were passed, until you clear the set.</summary>
     public uint Fired { get; set; }
 
-    /// <summary>Returns whether to take a branch.</summary>
     public bool Takes(Failpoint branch)
     {
         var taken = Enabled & (1u << (int)branch);
@@ -96,6 +95,5 @@ internal sealed class Failpoints
         return taken != 0;
     }
 
-    /// <summary>Records a moment.</summary>
     public void Pass(Failpoint moment) => Fired |= 1u << (int)moment;
 }

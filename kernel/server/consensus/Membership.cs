@@ -104,7 +104,6 @@ internal sealed class Membership : IEquatable<Membership>
     /// <summary>Returns whether a server with this birth id is a member of any role.</summary>
     public bool Includes(ServerId id, ulong birth) => Find(_all, id) is { } member && member.Birth == birth;
 
-    /// <summary>Returns whether a server is an observer.</summary>
     public bool IsObserver(ServerId id) => Find(_observers, id) is not null;
 
     /// <summary>Returns whether a server is a voter, incoming or outgoing.</summary>
@@ -178,7 +177,6 @@ internal sealed class Membership : IEquatable<Membership>
         return new(_voters, _observers);
     }
 
-    /// <summary>Returns the encoding.</summary>
     public byte[] Encode()
     {
         var bytes = new byte[EncodedLength];

@@ -44,8 +44,7 @@ internal sealed partial class Raft
         if (IsTransferring || now.Instant < _transferAllowedAt || Successor(isPunctual: true) is null)
             return;
         _transferAllowedAt = now.Instant + TransferIntervalTimeouts * settings.ElectionTimeout;
-        trace.Note(NoteLevel.Warning, 0,
-            "This member pauses repeatedly. Transferring leadership. Check the load of this machine.");
+        trace.Note(NoteLevel.Warning, 0, "This member pauses repeatedly. Transferring leadership. Check the load of this machine.");
         Transfer(now, isPunctual: true);
     }
 

@@ -45,7 +45,6 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
     /// <summary>The known leader of <see cref="Term"/>; default if there is none.</summary>
     public ServerId Leader { get; private set; }
 
-    /// <summary>The commit index.</summary>
     public LogIndex Committed { get; private set; }
 
     /// <summary>The last entry that the server has applied.</summary>

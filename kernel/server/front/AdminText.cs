@@ -9,14 +9,12 @@ internal readonly struct AdminText(Arena arena)
     /// <summary>Is told the limit because of which a list is not complete.</summary>
     public Action<Machines.ExceededLimit>? Cut { get; init; }
 
-    /// <summary>Appends text.</summary>
     public AdminText Add(ReadOnlySpan<byte> utf8)
     {
         arena.Append(utf8);
         return this;
     }
 
-    /// <summary>Appends text.</summary>
     public AdminText Add(string text)
     {
         Encoding.UTF8.GetBytes(text, arena[arena.Reserve(Encoding.UTF8.GetByteCount(text))]);
@@ -55,7 +53,6 @@ internal readonly struct AdminText(Arena arena)
     public AdminText Date(WallTime time) =>
         Formatted(DateTime.UnixEpoch.AddMilliseconds(Math.Clamp(time.Milliseconds, 0, LastMillisecond)), "ddd MMM dd HH:mm:ss 'UTC' yyyy");
 
-    /// <summary>Ends a line.</summary>
     public AdminText Line() => Add("\n"u8);
 
     private AdminText Formatted<T>(T value, string? format) where T : IUtf8SpanFormattable

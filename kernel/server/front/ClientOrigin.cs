@@ -34,7 +34,6 @@ public readonly ref struct ClientOrigin
     /// </summary>
     internal static void WriteOperator(Arena into) => WriteIdentity(into, Schemes.Super, Schemes.LocalOperator);
 
-    /// <summary>Decodes an origin.</summary>
     internal static ClientOrigin Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new JuteReader(bytes);

@@ -28,7 +28,6 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     /// <summary>The work for the frames that were received and sent.</summary>
     public WorkMeter Work { get; } = new();
 
-    /// <summary>The number of open connections.</summary>
     public int Count => _slots.Count - _freeSlots.Count - _closedWithWatches.Count;
 
     /// <summary>The number of unanswered requests, without those of clients that do not read their replies.</summary>
@@ -240,7 +239,6 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     public void Reply(Connection connection, int start, Effects effects) =>
         Reply(connection, new Slice(start, effects.Arena.Length - start), effects);
 
-    /// <summary>Counts a received frame.</summary>
     public void CountReceived(Connection connection, int bytes)
     {
         connection.Statistics.Received++;

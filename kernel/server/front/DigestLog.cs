@@ -10,7 +10,6 @@ internal sealed class DigestLog
 
     private readonly Ring<(Zxid Zxid, Digest Digest)> _log = new(Capacity);
 
-    /// <summary>The number of digests.</summary>
     public int Count => _log.Count;
 
     /// <summary>The digest at a position, counted from the oldest.</summary>

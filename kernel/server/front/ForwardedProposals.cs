@@ -54,7 +54,6 @@ internal sealed class ForwardedProposals(Limits limits)
     /// <summary>Whether there are proposals to send.</summary>
     public bool HasUnsent => _sent < _proposals.Count;
 
-    /// <summary>Whether the queue is empty.</summary>
     public bool IsEmpty => _proposals.Count == 0;
 
     /// <summary>Whether a proposal is not in the log yet.</summary>
@@ -71,13 +70,11 @@ internal sealed class ForwardedProposals(Limits limits)
     /// <summary>Returns whether <see cref="NextTicket"/> has returned a ticket.</summary>
     public bool HasIssued(ulong ticket) => ticket > _ticketsAfter && ticket <= _lastTicket;
 
-    /// <summary>Returns a ticket for the next proposal.</summary>
     public ulong NextTicket() => ++_lastTicket;
 
     /// <summary>The number of proposals visited, for <see cref="Server.Work"/>.</summary>
     public long Visits => _proposals.Visits;
 
-    /// <summary>The number of proposals in the queue.</summary>
     public int Count => _proposals.Count;
 
     /// <summary>Queues an encoded proposal.</summary>

@@ -46,7 +46,6 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
         return true;
     }
 
-    /// <summary>Whether the settings allow a word.</summary>
     public bool IsAllowed(string word)
     {
         foreach (var allowed in settings.FourLetterWordsAllowed)

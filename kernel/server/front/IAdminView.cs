@@ -24,15 +24,11 @@ internal interface IAdminView
     Zxid Zxid { get; }
     /// <summary>The number of znodes, including the root (once) and the system nodes.</summary>
     int ZnodeCount { get; }
-    /// <summary>The number of ephemeral znodes.</summary>
     int EphemeralCount { get; }
     /// <summary>The size of all paths and data, in bytes.</summary>
     long ApproximateDataSize { get; }
-    /// <summary>The number of open sessions.</summary>
     int SessionCount { get; }
-    /// <summary>The number of open connections.</summary>
     int ConnectionCount { get; }
-    /// <summary>The number of unanswered requests.</summary>
     int OutstandingRequests { get; }
     /// <summary>The number of data watches and child watches.</summary>
     int WatchCount { get; }
@@ -40,14 +36,12 @@ internal interface IAdminView
     (int Connections, int Paths, int Watches) DataWatches { get; }
     /// <summary>The sizes on disk of the snapshots and of the journal.</summary>
     (long Snapshots, long Journal) DiskBytes { get; }
-    /// <summary>The server's statistics.</summary>
     ServerStatistics Statistics { get; }
     /// <summary>The digests of some earlier states.</summary>
     DigestLog Digests { get; }
 
     /// <summary>The value that stmk sets and gtmk returns. It has no other effect. ZooKeeper's initial value is 306.</summary>
     long TraceMask { get; set; }
-    /// <summary>Resets the statistics of every connection.</summary>
     void ResetConnectionStatistics();
 
     // The receiver sorts what is listed. The order of these calls is free, but must be deterministic.
@@ -96,7 +90,6 @@ internal interface IAdminListing
 {
     /// <summary>Whether nothing more is wanted.</summary>
     bool IsFull { get; }
-    /// <summary>Adds a connection.</summary>
     void Connection(in ConnectionView connection) { }
     /// <summary>Adds a session with its expiry time.</summary>
     void Session(SessionId session, Instant deadline) { }

@@ -20,7 +20,6 @@ internal sealed class Latencies
     private long[] _buckets = [];   // empty until the first value is added
     private long _min, _max;
 
-    /// <summary>The number of values.</summary>
     public long Count { get; private set; }
 
     /// <summary>The sum of all values, in microseconds.</summary>
@@ -32,7 +31,6 @@ internal sealed class Latencies
     /// <summary>The maximum; zero if there are no values.</summary>
     public TimeSpan Max => TimeSpan.FromMicroseconds(_max);
 
-    /// <summary>Adds a value.</summary>
     public void Add(TimeSpan elapsed)
     {
         var microseconds = Math.Clamp(elapsed.Ticks / TimeSpan.TicksPerMicrosecond, 0, MicrosecondsMax);

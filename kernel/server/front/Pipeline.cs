@@ -30,7 +30,6 @@ internal sealed class Pipeline(
     private readonly Ring<Connection> _ready = new(int.MaxValue);   // each connection once for each of its ready reads
     private readonly ByteQueue _records = new(4 << 20);             // of the reads that were ready at once, in the same order
 
-    /// <summary>The number of ready reads.</summary>
     public int ReadyReads => _ready.Count;
 
     /// <summary>Whether reads wait for room in their window.</summary>

@@ -61,7 +61,6 @@ internal sealed class ReadWindow(Limits limits)
         return true;
     }
 
-    /// <summary>Begins a batch.</summary>
     public void BeginBatch() => (_batch, _syncBytes) = (_batch + 1, 0);
 
     /// <summary>Takes a connection that had used its read bytes of an earlier batch.</summary>

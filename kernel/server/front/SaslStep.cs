@@ -30,7 +30,6 @@ internal readonly ref struct SaslStep
     /// <param name="fault">The reason for the log, as in "its token is too long".</param>
     public static void WriteFailure(Arena into, int xid, ReadOnlySpan<byte> fault) => Write(into, xid, default, default, fault);
 
-    /// <summary>Decodes a step.</summary>
     internal static SaslStep Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new JuteReader(bytes);

@@ -6,14 +6,10 @@ internal struct SizeStatistics
     private bool _any;
     private int _last, _min, _max;
 
-    /// <summary>The last size.</summary>
     public readonly int Last => _any ? _last : -1;
-    /// <summary>The smallest size.</summary>
     public readonly int Min => _any ? _min : -1;
-    /// <summary>The largest size.</summary>
     public readonly int Max => _any ? _max : -1;
 
-    /// <summary>Adds a size.</summary>
     internal void Add(int size)
     {
         _min = _any ? Math.Min(_min, size) : size;

@@ -34,7 +34,6 @@ internal sealed class TouchReports(Incarnation incarnation)
     // The number differs from those of all other starts of this member, also with a disk that was wiped.
     private ulong _lastNumber = ((ulong)incarnation.Starts << 40) + (uint)incarnation.Birth;
 
-    /// <summary>The number of outstanding reports.</summary>
     public int Outstanding => _outstanding.Count;
 
     /// <summary>The number of the oldest outstanding report; 0 if there is none.</summary>
@@ -46,7 +45,6 @@ internal sealed class TouchReports(Incarnation incarnation)
     /// <summary>The time at which the oldest outstanding report was last sent.</summary>
     public Instant SentAt => _outstanding[0].SentAt;
 
-    /// <summary>Whether there are touches to report.</summary>
     public bool HasHeard => _heard.Count > 0;
 
     /// <summary>Records a touch of an established session.</summary>

@@ -11,7 +11,6 @@ internal sealed class WaitingConnections(IProposer proposer, Throttle throttle)
 {
     private readonly Ring<Connection> _connections = new(int.MaxValue);
 
-    /// <summary>Whether no connection waits.</summary>
     public bool IsEmpty => _connections.Count == 0;
 
     /// <summary>Whether a connection may propose at once: none waits, and consensus accepts proposals.</summary>

@@ -21,7 +21,6 @@ internal sealed class WatchPaths : IBlobOwners
     /// <summary>The hash of the paths, before its first byte.</summary>
     public Hash64.Prefixes Hash => new(_hashKey);
 
-    /// <summary>The number of watched paths.</summary>
     public int Count => _chains.Count;
 
     /// <summary>The size of the watched paths, in bytes.</summary>

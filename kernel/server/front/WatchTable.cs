@@ -71,7 +71,6 @@ internal sealed class WatchTable
     /// <summary>The hash for <see cref="FirstAbove"/>, before its first byte.</summary>
     public Hash64.Prefixes PathHash => _paths.Hash;
 
-    /// <summary>The number of watched paths.</summary>
     public int PathCount => _paths.Count;
 
     /// <summary>What the watches count for their limit: each watched path once, and <see cref="WatchBytes"/> for each watch.</summary>
@@ -164,7 +163,6 @@ internal sealed class WatchTable
     /// <summary>A watch, valid until it is removed.</summary>
     public ref readonly Watch this[int watch] => ref _watches[watch];
 
-    /// <summary>Returns the path of a watch.</summary>
     public ReadOnlySpan<byte> PathOf(int watch) => _paths.Bytes(_watches[watch].Path);
 
     /// <summary>Removes kinds from a watch, and the watch itself if no kind is left.</summary>
@@ -312,6 +310,5 @@ internal struct Watch : IHashed
 
     int ISlot.Next { readonly get => Next; set => Next = value; }
 
-    /// <summary>Returns the hash of a pair of path and connection.</summary>
     public static uint HashOf(int path, int connection) => (uint)Hash64.Bits(((ulong)(uint)path << 32) | (uint)connection);
 }

@@ -5,7 +5,6 @@ namespace Quorate.Kernel.Importing;
 /// <summary>A record of a transaction log.</summary>
 internal readonly ref struct LogRecord
 {
-    /// <summary>The name of the log.</summary>
     public required string File { get; init; }
     /// <summary>The position of the record in the file.</summary>
     public required long Offset { get; init; }

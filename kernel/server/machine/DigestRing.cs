@@ -15,7 +15,6 @@ internal sealed class DigestRing
     /// <summary>Whether to keep the digest of the state after an entry.</summary>
     public static bool IsSampled(LogIndex index) => index.Value % Interval == 0;
 
-    /// <summary>Keeps a digest.</summary>
     public void Note(LogIndex index, Digest digest) => _noted[Slot(index)] = Newest = (index, digest);
 
     /// <summary>Finds the digest after an entry, if it is still kept.</summary>

@@ -53,7 +53,6 @@ internal sealed class Sessions
     private int[] _free = [];
     private int _freeCount, _used;
 
-    /// <summary>The number of open sessions.</summary>
     public int Count => _used - _freeCount;
 
     /// <summary>The number of open sessions that have ZooKeeper's password.</summary>
@@ -107,7 +106,6 @@ internal sealed class Sessions
         return row;
     }
 
-    /// <summary>Replaces the session in a row.</summary>
     public void Update(int row, in Session session)
     {
         Invariant.Holds(_rows[row].Id == session.Id);
@@ -129,7 +127,6 @@ internal sealed class Sessions
         Digest += Contribution(session);
     }
 
-    /// <summary>Sets the silence of a session.</summary>
     public void Silence(int row, int milliseconds)
     {
         ref var session = ref _rows[row];
@@ -146,7 +143,6 @@ internal sealed class Sessions
             Silence(row, 0);
     }
 
-    /// <summary>Removes a session.</summary>
     public void Close(int row)
     {
         Invariant.Holds(_rows[row].Id != SessionId.None);

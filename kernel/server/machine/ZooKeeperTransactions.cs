@@ -134,7 +134,6 @@ internal readonly ref struct MultiTxn
 
     public Enumerator GetEnumerator() => new(_parts, _count);
 
-    /// <summary>An enumerator for the parts of a multi.</summary>
     internal ref struct Enumerator(ReadOnlySpan<byte> parts, int count)
     {
         private JuteReader _reader = new(parts);
@@ -153,7 +152,6 @@ internal readonly ref struct MultiTxn
         }
     }
 
-    /// <summary>A part of a multi.</summary>
     internal readonly ref struct Part(OpCode type, ReadOnlySpan<byte> record)
     {
         public OpCode Type { get; } = type;

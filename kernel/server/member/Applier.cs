@@ -24,8 +24,7 @@ internal sealed class Applier(
     public bool HasBacklog { get; private set; }
 
     /// <summary>Whether committed entries are left for the next batch.</summary>
-    public bool HasMore =>
-        (IsBatchFull || _waitsForSnapshot) && _raft.Applied < _raft.Committed && !context.Machine.Tree.IsSnapshotBehind;
+    public bool HasMore => (IsBatchFull || _waitsForSnapshot) && _raft.Applied < _raft.Committed && !context.Machine.Tree.IsSnapshotBehind;
 
     private bool IsBatchFull => _entriesInBatch >= _limits.EntriesPerBatch || _workInBatch / WorkMeter.ItemBytes >= _limits.WorkPerBatch
         || (_entriesInBatch > 0 && _raft.Takes(Failpoint.SlowApply));

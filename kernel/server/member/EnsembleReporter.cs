@@ -105,7 +105,6 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         return [.. ids];
     }
 
-    /// <summary>Creates the report.</summary>
     public EnsembleReport Report()
     {
         var members = new List<MemberReport>();

@@ -47,8 +47,7 @@ internal sealed class NonMembers(ServerContext context)
     /// Returns the birth id of a server that was heard from recently; otherwise 0. The link to a crashed computer stays up for a while, and
     /// its server may come back with an empty disk and another birth id.
     /// </summary>
-    public ulong PresentBirth(ServerId id) =>
-        context.Now.Instant - _heardAt[id.Value] <= 2 * _raft.ElectionTimeout ? _births[id.Value] : 0;
+    public ulong PresentBirth(ServerId id) => context.Now.Instant - _heardAt[id.Value] <= 2 * _raft.ElectionTimeout ? _births[id.Value] : 0;
 
     /// <summary>
     /// Returns the birth id of a server that is empty, or has answered a round since <see cref="Recheck"/>; otherwise 0. Requests that

@@ -34,7 +34,6 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorNotes not
     /// <summary>The number of proposals visited so far, for the simulator.</summary>
     public long Visits => _proposals.Visits;
 
-    /// <summary>The number of proposals.</summary>
     public int Count => _proposals.Count;
 
     /// <summary>

@@ -59,8 +59,7 @@ internal sealed class Proposer(
     /// <summary>
     /// Whether the largest possible entry fits into the log, this term has a zxid left for it, and no other member waits to propose.
     /// </summary>
-    bool IProposer.MayPropose =>
-        _raft.IsEstablishedLeader ? HasTakenOver && _queue.Forwarded == 0 && MayPropose : forwarder.HasRoom;
+    bool IProposer.MayPropose => _raft.IsEstablishedLeader ? HasTakenOver && _queue.Forwarded == 0 && MayPropose : forwarder.HasRoom;
 
     /// <summary>
     /// Remembers the term that a client has seen in a former ensemble at this address, whose data are lost. The client refuses smaller

@@ -80,9 +80,7 @@ internal sealed class Reconfigurer(
             ProposeMembership(_raft.Membership.LeaveJoint(), publishes: false);
     }
 
-    /// <summary>
-    /// Appends the birth ids of members that have none. The first server that runs with such an id becomes the member.
-    /// </summary>
+    /// <summary>Appends the birth ids of members that have none. The first server that runs with such an id becomes the member.</summary>
     private void AppendBirths()
     {
         if (_raft.Membership.IsComplete || !_raft.IsEstablishedLeader || _raft.IsChanging)

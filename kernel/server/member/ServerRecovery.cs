@@ -26,7 +26,6 @@ internal sealed class ServerRecovery : IRecoverySink
     private bool _ringIsTooSmall;
     private bool _isUnderRepair;
 
-    /// <summary>Creates the recovery.</summary>
     public ServerRecovery(ServerContext context, Applier applier, LogWriter logWriter, Proposer proposer, Bootstrap bootstrap)
     {
         _context = context;

@@ -23,7 +23,6 @@ internal sealed class SnapshotInstaller(
     /// </summary>
     public bool IsInstalling => context.HardState.IsWritten(HardStateChange.ReceivedSnapshot);
 
-    /// <summary>Processes a portion of a snapshot.</summary>
     public void PortionReceived(ServerId from, in PeerMessage message, Effects effects)
     {
         if (message.Body.Length < SnapshotPortion.HeaderBytes || !_raft.AcceptSnapshotFrom(from, message.Term, context.Now))
@@ -85,8 +84,7 @@ internal sealed class SnapshotInstaller(
                 busy.Abandon("a newer snapshot has started", effects);
             return false;   // the file of the former snapshot must be deleted first
         }
-        context.Trace.Note(
-            NoteLevel.Information, 0, $"Receiving a snapshot from member {from}, up to entry {portion.Position.Index}.");
+        context.Trace.Note(NoteLevel.Information, 0, $"Receiving a snapshot from member {from}, up to entry {portion.Position.Index}.");
         _receiver = new(context.Limits.SnapshotBytesInFlight, Limits.PeerFrameBytesMax, context.Tickets);
         _loading = new(context.Random.Next());
         _source = (from, portion.Snapshot);
@@ -169,8 +167,7 @@ internal sealed class SnapshotInstaller(
         logWriter.ContinueAfter(pointer.Position.Index);
         context.OpenFront(proposer);
         context.Followed = default;
-        _raft.Installed(
-            pointer.Position, machine.AppliedTime, Membership.Decode(context.HardState.MembershipOf(machine)), context.Now);
+        _raft.Installed(pointer.Position, machine.AppliedTime, Membership.Decode(context.HardState.MembershipOf(machine)), context.Now);
         context.Trace.Installed(pointer.Position.Index, machine.Zxid, machine.Digest);
         context.Trace.Note(NoteLevel.Information, 0,
             $"Installed a snapshot from member {_source.From}: {machine.Tree.Count} znodes, " +

@@ -4,7 +4,6 @@ namespace Quorate.Kernel.Storage;
 /// <remarks>A sealed block of <see cref="Bytes"/> bytes. The snapshot follows unchanged, as in the data folder.</remarks>
 internal sealed record BackupHeader
 {
-    /// <summary>The length of the header in bytes.</summary>
     public const int Bytes = 4096;
 
     private const ulong Magic = 0x5055_4B42_524F_5551;   // "QUORBKUP"

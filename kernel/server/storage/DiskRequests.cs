@@ -27,10 +27,8 @@ internal sealed class DiskRequests(DiskTickets tickets, DiskFileKind owner)
     /// <summary>Makes earlier writes to a file durable.</summary>
     public void Flush(Effects effects, DiskFile file) => effects.DiskFlush(Open(EffectKind.DiskFlush, new(file, 0, 0)), file);
 
-    /// <summary>Deletes a file.</summary>
     public void Drop(Effects effects, DiskFile file) => effects.DiskDrop(Open(EffectKind.DiskDrop, new(file, 0, 0)), file);
 
-    /// <summary>Sets a copy of a file aside.</summary>
     public void SetAside(Effects effects, DiskFile file) => effects.DiskSetAside(Open(EffectKind.DiskSetAside, new(file, 0, 0)), file);
 
     /// <summary>Processes a completion. Returns false if the request was not made here.</summary>

@@ -3,7 +3,6 @@ namespace Quorate.Kernel.Storage;
 /// <summary>Receives the content of a snapshot: its header, then all records, then the trailer.</summary>
 internal interface ISnapshotContent
 {
-    /// <summary>Receives the header.</summary>
     void SnapshotHeader(ReadOnlySpan<byte> header);
 
     void SnapshotRecord(ReadOnlySpan<byte> record);

@@ -106,7 +106,6 @@ internal sealed class Journal
     /// <summary>The initial value of the header checksums of this member's records.</summary>
     public uint Salt { get; }
 
-    /// <summary>The number of the next segment.</summary>
     public ulong NextSegment => _nextSegment;
 
     /// <summary>The size of the entries that are not flushed yet, in bytes.</summary>

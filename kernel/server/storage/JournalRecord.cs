@@ -31,7 +31,6 @@ internal static class JournalRecord
 {
     public const int HeaderBytes = 64;
 
-    /// <summary>The alignment of records in bytes.</summary>
     public const int Alignment = 8;
 
     /// <summary>The maximum length of a body in bytes.</summary>

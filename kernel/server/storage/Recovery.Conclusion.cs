@@ -184,7 +184,6 @@ internal sealed partial class Recovery
                 _disk.Drop(effects, new(DiskFileKind.Snapshot, number));
         }
         var commit = _journal.Commit < End.Index ? _journal.Commit : End.Index;
-        Folder = new(_image with { State = state }, End, commit,
-            new(End, NextSegmentNumber, segments, _mark), kept, nextSnapshot, _notes);
+        Folder = new(_image with { State = state }, End, commit, new(End, NextSegmentNumber, segments, _mark), kept, nextSnapshot, _notes);
     }
 }

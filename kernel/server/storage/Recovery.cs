@@ -105,13 +105,11 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
     /// <summary>The position of the torn tail, if there is one that may be removed.</summary>
     public TornTail? TornAt => Result == RecoveryResult.Recovered ? _journal?.TornAt : null;
 
-    /// <summary>The recovered state of the folder.</summary>
     public RecoveredFolder? Folder { get; private set; }
 
     /// <summary>The files that this or an earlier recovery has set aside.</summary>
     public SetAsideFiles SetAside { get; } = new(tickets);
 
-    /// <summary>Begins recovery.</summary>
     public void Begin(Effects effects)
     {
         _ticket = tickets.Next(DiskTickets.Recovery);

@@ -46,8 +46,7 @@ internal static class RecoveryText
         $"{what} has format version {version}, which this program no longer reads. "
         + "Start the version that wrote it, make a backup with quorate snapshot, and restore it with quorate restore of this version.";
 
-    public static string SlotRepaired(int slot) =>
-        $"Slot {slot} of the superblock was damaged. It is restored from the other slot.";
+    public static string SlotRepaired(int slot) => $"Slot {slot} of the superblock was damaged. It is restored from the other slot.";
 
     public static string Unreadable(string what, long offset) =>
         $"{what} could not be read{(offset > 0 ? $" at offset {offset}" : "")}. It may be intact, and nothing was changed. Let this user "
@@ -88,8 +87,7 @@ internal static class RecoveryText
         + "The others do not fit into the memory for recent entries, which was larger when they were written. "
         + "Start the server with the former value of jute.maxbuffer and the former memory, which determine that size.";
 
-    public static string JournalExcluded(ulong snapshot) =>
-        $"Snapshot {snapshot} has replaced the journal, which is deleted.";
+    public static string JournalExcluded(ulong snapshot) => $"Snapshot {snapshot} has replaced the journal, which is deleted.";
 
     public static string Torn(ulong segment, long offset, LogIndex last) =>
         $"journal segment {segment}, offset {offset}: the log ends with an incomplete write from a crash. "

@@ -10,7 +10,6 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
     /// <summary>The size of the manifest in bytes: one sector.</summary>
     public const int ManifestBytes = 512;
 
-    /// <summary>The manifest.</summary>
     public static readonly DiskFile Manifest = new(DiskFileKind.SetAsideManifest, 0);
 
     private const ulong Magic = 0x4544_5341_524F_5551;   // "QUORASDE"
@@ -28,7 +27,6 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
     /// <summary>The last entry of the copies; null if it is unknown. Then only the operator deletes them.</summary>
     public LogPosition? End { get; private set; }
 
-    /// <summary>Returns whether a file has a copy.</summary>
     public bool HasCopyOf(DiskFile file) => _originals.Contains(file);
 
     /// <summary>Returns the highest number of a kind of file that has a copy; 0 if there is none. A new file must not reuse it.</summary>
@@ -41,7 +39,6 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
         return last;
     }
 
-    /// <summary>Adds a copy.</summary>
     public void Add(DiskFile copy)
     {
         _copies.Add(copy);

@@ -75,7 +75,6 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
         _arrived.Clear();
     }
 
-    /// <summary>Processes a portion.</summary>
     public SnapshotReceiveResult Take(long offset, ReadOnlySpan<byte> portion, Effects effects)
     {
         if (Progress == SnapshotProgress.Abandoned)

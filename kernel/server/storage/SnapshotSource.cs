@@ -54,7 +54,6 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
     /// <summary>The end of the last portion.</summary>
     public long End => Offset + Length;
 
-    /// <summary>Whether a read is outstanding.</summary>
     public bool IsReading => _ticket != default;
 
     /// <summary>The damage that was found, with file and offset; null if there was none.</summary>

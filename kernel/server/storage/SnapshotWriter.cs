@@ -32,7 +32,6 @@ internal sealed class SnapshotWriter(int bytesInFlightLimit, DiskTickets tickets
     private uint _number;         // of the present chunk
     private bool _dropRequested;
 
-    /// <summary>The progress of the snapshot.</summary>
     public SnapshotProgress Progress { get; private set; }
 
     /// <summary>The number of the snapshot and its position.</summary>

@@ -25,7 +25,6 @@ internal sealed record SuperblockState
     /// </summary>
     public UInt128 ProofKey { get; init; }
 
-    /// <summary>The number of starts of this member.</summary>
     public uint Starts { get; init; }
 
     /// <summary>The newest known term.</summary>
@@ -58,7 +57,6 @@ internal sealed record SuperblockState
     /// <summary>The format version of the ensemble, as far as this member knows. No data in the folder have a newer version.</summary>
     public uint Format { get; init; } = FormatVersion.First;
 
-    /// <summary>Creates the state of a new disk.</summary>
     public static SuperblockState ForNewDisk(SeededRandom random)
     {
         var secret = random.Split();
@@ -124,7 +122,6 @@ internal sealed record SuperblockImage(int Slot, ulong Generation, SuperblockSta
     /// <summary>The maximum size of the encoded membership in bytes.</summary>
     public const int MembershipBytes = SlotBytes - SealedBlock.PrefixBytes - FixedBytes - OlderSnapshotsMax * SnapshotBytes;
 
-    /// <summary>The maximum number of older snapshots.</summary>
     public const int OlderSnapshotsMax = 15;
 
     private const ulong Magic = 0x5250_5553_524F_5551;   // "QUORSUPR"
@@ -132,7 +129,6 @@ internal sealed record SuperblockImage(int Slot, ulong Generation, SuperblockSta
     private const int RepairTargetUnknown = 1, Outdated = 2;   // flags
     private const int SnapshotBytes = 28;
 
-    /// <summary>Writes a slot.</summary>
     public void Write(Span<byte> slot)
     {
         Invariant.Holds(State.Membership.Length <= MembershipBytes && State.OlderSnapshots.Count <= OlderSnapshotsMax);

@@ -87,8 +87,7 @@ internal sealed class FolderImport
 
     /// <summary>Plans the start of the new ensemble, once all files have been read. All sessions continue.</summary>
     /// <param name="now">The wall clock.</param>
-    public Cutover CutoverAt(WallTime now) =>
-        new(now, Epoch, written: new(0), termsAwaited: 1, termsLeftOut: 0, ended: default);
+    public Cutover CutoverAt(WallTime now) => new(now, Epoch, written: new(0), termsAwaited: 1, termsLeftOut: 0, ended: default);
 
     /// <summary>
     /// Starts writing the new folder, which must be empty. The server that uses it bootstraps an ensemble from the imported state, alone or

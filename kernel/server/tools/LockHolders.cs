@@ -11,8 +11,7 @@ namespace Quorate.Kernel;
 /// <param name="Znode">The path of its znode.</param>
 /// <param name="Data">The data of that znode. Many clients write their name or address there.</param>
 /// <param name="End">Why the time ended; empty if it has not.</param>
-internal sealed record LockHolder(
-    WallTime From, WallTime? Until, Zxid Token, SessionId Session, string Znode, byte[] Data, string End);
+internal sealed record LockHolder(WallTime From, WallTime? Until, Zxid Token, SessionId Session, string Znode, byte[] Data, string End);
 
 /// <summary>The present and former holders of a lock or a leadership, derived from the history of its queue.</summary>
 /// <remarks>

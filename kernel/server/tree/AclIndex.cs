@@ -51,7 +51,6 @@ internal sealed class AclIndex
     /// <param name="identity">The identity.</param>
     public Permissions For(ReadOnlySpan<byte> list, in Identity identity) => Find(list, identity.Scheme, identity.Id, out _).Permissions;
 
-    /// <summary>Returns the permissions of an address.</summary>
     public Permissions For(IpAddress address)
     {
         var permissions = Permissions.None;

@@ -30,7 +30,6 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
     /// <summary>Returns the first slot in a hash's bucket, or <see cref="Tree.None"/>; <see cref="ISlot.Next"/> links the others.</summary>
     public int First(uint hash) => Head(BucketOf(hash)) - 1;
 
-    /// <summary>Adds a slot to the bucket of its hash.</summary>
     public void Add(int slot)
     {
         Push(BucketOf(slots[slot].Hash), slot);

@@ -39,7 +39,6 @@ internal sealed class PathIndex(Slab<Znode> slots, Blobs blobs, ulong key)
         return Tree.None;
     }
 
-    /// <summary>Adds a slot under its path.</summary>
     public void Add(int slot)
     {
         ref var znode = ref slots[slot];

@@ -61,10 +61,7 @@ internal sealed class Slab<T> where T : struct, ISlot
     }
 
     /// <summary>Frees every slot and keeps the memory.</summary>
-    public void Clear()
-    {
-        (HighWater, Live, _free) = (0, 0, Tree.None);
-    }
+    public void Clear() => (HighWater, Live, _free) = (0, 0, Tree.None);
 
     private int Extend()
     {

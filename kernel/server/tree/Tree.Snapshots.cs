@@ -9,7 +9,6 @@ internal sealed partial class Tree
     private int _snapshots;
     private Loading? _loading;
 
-    /// <summary>Whether a snapshot is in progress.</summary>
     public bool IsInSnapshot => _cursor is not null;
 
     /// <summary>

@@ -28,7 +28,6 @@ internal readonly ref struct ZnodeRecord
 
     public required bool DataIsNull { get; init; }
 
-    /// <summary>Writes the record to a snapshot.</summary>
     public void Write(ISnapshotSink sink) => Write(sink, Znode, Acl, EphemeralOrdinal, Path, Data, DataIsNull);
 
     /// <summary>Writes the record of a znode from its parts.</summary>

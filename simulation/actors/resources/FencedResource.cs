@@ -13,7 +13,6 @@ internal sealed class FencedResource(string name, Func<TrueTime> now, Action<Act
 
     public string Name => name;
 
-    /// <summary>Whether the resource compares tokens.</summary>
     public bool ComparesTokens { get; init; } = true;
 
     /// <summary>The newest token accepted so far.</summary>

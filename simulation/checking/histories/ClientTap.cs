@@ -29,7 +29,6 @@ internal sealed class ClientTap(History history, int client, Func<TrueTime> now,
         (_connection, _server, _isOpen, _isUp) = (_connection + 1, server, true, false);
     }
 
-    /// <summary>Records bytes that the client sent.</summary>
     public void Sent(ReadOnlySpan<byte> bytes)
     {
         _out.Append(bytes);
@@ -40,7 +39,6 @@ internal sealed class ClientTap(History history, int client, Func<TrueTime> now,
                 Send(frame);
     }
 
-    /// <summary>Records bytes that the client received.</summary>
     public void Received(ReadOnlySpan<byte> bytes)
     {
         _in.Append(bytes);

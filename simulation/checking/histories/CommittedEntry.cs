@@ -39,8 +39,7 @@ internal sealed class CommittedEntry
     public Answer? Expected { get; set; }
 
     /// <summary>Whether the entry is a client's request that was executed or was refused because of its content.</summary>
-    public bool TookEffect =>
-        Request is not null && Answer is not (null or ErrorCode.SessionExpired or ErrorCode.SessionMoved);
+    public bool TookEffect => Request is not null && Answer is not (null or ErrorCode.SessionExpired or ErrorCode.SessionMoved);
 
     /// <summary>Decodes an entry reported by a member.</summary>
     /// <param name="applied">The entry.</param>

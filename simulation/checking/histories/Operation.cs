@@ -23,7 +23,6 @@ internal sealed class Operation
     /// <summary>The number of the operation, from 0, in the order of all calls.</summary>
     public int Number { get; }
 
-    /// <summary>The number of the client.</summary>
     public int Client { get; }
 
     public Request Request { get; }

@@ -130,8 +130,7 @@ internal static class RequestReader
     private static Request.SetWatches SetWatches(OpCode op, scoped ref JuteReader reader)
     {
         var set = SetWatchesRequest.Read(ref reader, op);
-        return new(op, set.RelativeZxid, Paths(set.Data), Paths(set.Exist), Paths(set.Child), Paths(set.Persistent),
-            Paths(set.Recursive));
+        return new(op, set.RelativeZxid, Paths(set.Data), Paths(set.Exist), Paths(set.Child), Paths(set.Persistent), Paths(set.Recursive));
     }
 
     private static List<string> Paths(PathList list)

@@ -38,7 +38,6 @@ internal sealed record MachineView(int Node, string Kind, Activity Activity, int
     /// <summary>The number of log entries that a member has applied.</summary>
     public int? Applied { get; init; }
 
-    /// <summary>Whether the disk of a member is full.</summary>
     public bool IsDiskFull { get; init; }
 
     public int? Place { get; init; }

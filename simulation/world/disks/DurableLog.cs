@@ -32,7 +32,6 @@ internal sealed class DurableLog
             Witness(mark.Position.Index);
     }
 
-    /// <summary>The last entry.</summary>
     public LogPosition Last { get; private set; }
 
     /// <summary>The snapshots that the superblock names, intact or not.</summary>

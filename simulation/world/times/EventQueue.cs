@@ -24,7 +24,6 @@ internal sealed class EventQueue
     /// <summary>The current true time.</summary>
     public TrueTime Now { get; private set; }
 
-    /// <summary>The number of events in the queue.</summary>
     public int Count => _heap.Count;
 
     /// <summary>The number of events processed so far.</summary>

@@ -12,10 +12,8 @@ public readonly record struct TrueTime(long Ticks) : IComparable<TrueTime>
     /// <summary>A time that is never reached.</summary>
     internal static readonly TrueTime Never = new(long.MaxValue);
 
-    /// <summary>Returns the later of two times.</summary>
     internal static TrueTime Later(TrueTime a, TrueTime b) => a.Ticks >= b.Ticks ? a : b;
 
-    /// <summary>Returns the earlier of two times.</summary>
     internal static TrueTime Earlier(TrueTime a, TrueTime b) => a.Ticks <= b.Ticks ? a : b;
 
     /// <summary>Returns the time <paramref name="span"/> after this one. <see cref="Never"/> stays <see cref="Never"/>.</summary>
