@@ -65,7 +65,7 @@ internal sealed class AuditCursor : IDisposable
         }
         var begun = MemoryMarshal.Read<AuditPosition>(bytes.AsSpan(BegunAt));
         Last = begun with { Number = Math.Max(begun.Number, BitConverter.ToInt64(bytes, MadeAt)) };
-        (_opened, _storing) = (Last, Task.Run(StoreMade));
+        (_opened, _storing) = (Last, Task.Factory.StartNew(StoreMade, default, TaskCreationOptions.LongRunning, TaskScheduler.Default));
         if (Last.Number - BitConverter.ToInt64(bytes, WrittenAt) is > 0 and var unwritten)
             Notice = $"The audit log lacks up to {unwritten} lines: the last process ended before it had written them. "
                 + "Those of writes that it had not begun to write follow from the journal, unless a snapshot has replaced them.";
@@ -105,9 +105,9 @@ internal sealed class AuditCursor : IDisposable
         (IsQueued ? null : _file)?.Dispose();
     }
 
-    private async Task StoreMade()
+    private void StoreMade()
     {
-        await foreach (var line in _made.Reader.ReadAllAsync())
+        foreach (var line in _made.Reader.ReadAllAsync().ToBlockingEnumerable())
         {
             Store(MadeAt, line.Number);
             if (IsQueued)

@@ -23,6 +23,10 @@ internal sealed class SnapshotInstaller(
     /// </summary>
     public bool IsInstalling => context.HardState.IsWritten(HardStateChange.ReceivedSnapshot);
 
+    /// <summary>Bounds the own entries that the snapshot replaces. After a restart, any of its entries can be one.</summary>
+    private long Unaudited => context.Incarnation.Starts == 1 ? forwarder.Count
+        : Math.Max(forwarder.Count, (long)_receiver!.Pointer.Position.Index.Value - (long)context.Machine.AppliedIndex.Value);
+
     public void PortionReceived(ServerId from, in PeerMessage message, Effects effects)
     {
         if (message.Body.Length < SnapshotPortion.HeaderBytes || !_raft.AcceptSnapshotFrom(from, message.Term, context.Now))
@@ -153,8 +157,8 @@ internal sealed class SnapshotInstaller(
             return;
         context.HardState.Finish(HardStateChange.ReceivedSnapshot);
         if (context.Trace.SeesRequests && (forwarder.Count > 0 || context.Incarnation.Starts > 1))
-            context.Trace.Note(NoteLevel.Error, 0, $"The audit log lacks up to {forwarder.Count} requests, and any that were unanswered "
-                + "when this member last ended: a snapshot of another member has replaced their entries.");
+            context.Trace.Note(NoteLevel.Error, 0, $"The audit log lacks up to {Unaudited} requests, which this member has not answered "
+                + "since or before its start: a snapshot of another member has replaced their entries.");
         var (pointer, machine) = (_receiver!.Pointer, _loading!.Machine);
         context.Front.HangUpAll(effects);
         forwarder.Clear();

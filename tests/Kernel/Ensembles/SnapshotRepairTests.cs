@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Tests.Scripts;
@@ -40,6 +41,15 @@ public class SnapshotRepairTests
     }
 
     private int Transfers => _notes.Count(static note => note.Member.Value == 3 && note.Text.Contains(Receiving));
+
+    [Fact]
+    public void The_audit_log_of_a_restarted_member_may_lack_each_entry_that_a_snapshot_replaces()
+    {
+        _world[3].SeesRequests = true;
+        BeginTransfer();
+        _world.Run(_world.Settings.ElectionTimeout * 4);
+        Assert.Contains(_notes, static note => note.Member.Value == 3 && Regex.IsMatch(note.Text, @"audit log lacks up to 4\d requests"));
+    }
 
     [Fact]
     public void Only_the_first_of_two_senders_is_followed()

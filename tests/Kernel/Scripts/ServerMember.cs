@@ -34,6 +34,7 @@ internal sealed class ServerMember : ITrace
     public Server Server => _driver?.Server ?? throw new InvalidOperationException($"member {Id} is down");
     public Role Role { get; private set; }
     public ServerId Leader { get; private set; }
+    public bool SeesRequests { get; set; }
 
     /// <summary>Whether the disk completes nothing by itself.</summary>
     public bool IsDiskSlow { get; set; }
