@@ -26,7 +26,7 @@ internal static class History
         {
             var (znode, place) = (parsed.GetRequiredValue(path), parsed.GetValue(folder));
             // A folder may be a copy, whose zoo.cfg names the original.
-            var (dir, journal) = Directory.Exists(place) ? (place, null) : MemberFolder.Find(place);
+            var (dir, journal) = MemberFolder.FindData(place, isOption: true);
             var history = Read(znode, Path.GetFullPath(dir), Path.GetFullPath(parsed.GetValue(logs) ?? journal ?? dir));
             using var output = new DataOutput(parsed.GetValue(json));
             var holders = parsed.GetValue(events) ? [] : LockHolders.Of(znode, history.Events);

@@ -50,7 +50,8 @@ internal static class MemberFolder
         SafePaths.RefusePlanted(config);
         var (data, journal) = place is null ? Default() : File.Exists(config) ? Read(config) : (place, null);
         SafePaths.RefusePlanted(data);
-        return config == place || FileStatus.Of(config!, followsLink: false)?.IsForeign(data) != true ? (data, journal)
+        return config == place || FileStatus.Of(config!, followsLink: false)?.IsForeign(data) != true
+            ? (JournalLocation.NoJournalFolder(data), journal)
             : throw new StartRefusedException(
                 $"{config} belongs to another user than its dataDir, {data}. If you mean that folder, name it instead.");
     }
@@ -59,7 +60,8 @@ internal static class MemberFolder
     /// <param name="place">What the argument or the option names.</param>
     /// <param name="isOption">Whether the place is from --dir. A file after --dir is a configuration, and never a backup.</param>
     public static (string Path, string? DataLogDir) FindData(string? place, bool isOption) =>
-        place is null or "" || IsConfig(place) || (isOption && File.Exists(place)) ? Find(place) : (place, null);
+        place is null or "" || IsConfig(place) || (isOption && File.Exists(place)) ? Find(place)
+        : (JournalLocation.NoJournalFolder(place), null);
 
     /// <summary>Whether a path is a configuration, for commands that also take a backup file.</summary>
     public static bool IsConfig(string path) => Path.GetExtension(path) is ".cfg" or ".conf" or ".properties" && File.Exists(path);

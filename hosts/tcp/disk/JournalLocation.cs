@@ -33,7 +33,7 @@ internal static class JournalLocation
                 throw new StartRefusedException(
                     $"dataLogDir={dataLogDir} holds a superblock, and dataDir={dataDir} does not. If the two keys are swapped, exchange "
                     + "their values. Otherwise choose another dataLogDir.");
-            if (FindMismatch(dataDir, dataLogDir) is { } problem)
+            if (FindMismatch(NoJournalFolder(dataDir), dataLogDir) is { } problem)
                 throw new StartRefusedException($"{problem} {Remedy(dataDir, dataLogDir)}");
             Remember(dataDir, dataLogDir);
         }
@@ -44,6 +44,14 @@ internal static class JournalLocation
                 + (DiskErrors.IsFull(e) ? DataFolder.MakeRoom : "Check the device and the permissions of both files."), e);
         }
     }
+
+    /// <summary>Returns a data folder, unless it is a dataLogDir. That would look like a data folder that has lost its votes.</summary>
+    /// <exception cref="StartRefusedException">It is a dataLogDir.</exception>
+    public static string NoJournalFolder(string folder) =>
+        File.Exists(Path.Combine(folder, IdFile)) && !File.Exists(Path.Combine(folder, LocationFile)) && !HasSuperblock(folder)
+        && File.Exists(Path.Combine(folder, "tailmark"))
+            ? throw new StartRefusedException($"{folder} holds only a journal, so it is the dataLogDir of a server. Name its dataDir.")
+            : folder;
 
     /// <summary>
     /// Returns a description of where the journal is, if it is not in a folder. Null if it is there, or if nothing is recorded. Changes

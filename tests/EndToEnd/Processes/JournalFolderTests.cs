@@ -59,6 +59,23 @@ public sealed class JournalFolderTests
         await Holds(server, "/a", "/b");
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task The_folder_of_a_journal_is_not_taken_for_a_damaged_data_folder()
+    {
+        using var folder = new TempFolder();
+        var (logs, cancel) = (folder["logs"], TestContext.Current.CancellationToken);
+        await using var server = new QuorateProcess(new Dictionary<string, string> { ["dataLogDir"] = logs });
+        await Write(server, "/a");
+        await server.Kill();
+        string[][] commands =
+        [
+            ["inspect", logs], ["snapshot", logs, "--to", folder["backup"]], ["export", logs, "--to", folder["export"]],
+            ["history", "/a", "--dir", logs], ["status", "--dir", logs], ["serve", "--dataDir", logs],
+        ];
+        foreach (var command in commands)
+            Assert.Contains("is the dataLogDir of a server", (await QuorateProcess.Run(cancel, command)).Errors, StringComparison.Ordinal);
+    }
+
     private static async Task Write(QuorateProcess server, string path)
     {
         await server.Start(Cancel);
