@@ -133,6 +133,8 @@ internal sealed class ServerOptionsBuilder
         if (EnforceAuth && Schemes.Length == 0)
             throw Refused(
                 "enforce.auth.enabled is true, but enforce.auth.schemes is empty. Name schemes, as in enforce.auth.schemes=digest");
+        if (!EnforceAuth && !IsClosed && Schemes.Length > 0)
+            Note(LogLevel.Warning, "enforce.auth.schemes has no effect, so clients need not authenticate. Set enforce.auth.enabled=true.");
         var heartbeat = BuildHeartbeat(shortest);
         var election = Settings.ElectionTimeout;
         if (election < heartbeat * 2)

@@ -425,7 +425,9 @@ public class ZooConfigTests
     [Fact]
     public void Authentication_is_required_only_when_that_is_enabled()
     {
-        Assert.Empty(Read(Least + "enforce.auth.schemes=digest").Settings.RequiredSchemes);
+        var lax = Read(Least + "enforce.auth.schemes=digest");
+        Assert.Empty(lax.Settings.RequiredSchemes);
+        Assert.Contains(lax.Notes, static note => note.Text.EndsWith("Set enforce.auth.enabled=true.", StringComparison.Ordinal));
         Assert.Equal(
             ["digest", "x509"], Read(Least + "enforce.auth.enabled=true\nenforce.auth.schemes=digest,x509").Settings.RequiredSchemes);
     }
