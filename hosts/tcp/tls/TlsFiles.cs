@@ -123,7 +123,10 @@ internal static partial class TlsFiles
     }
 
     public static string? FaultOfKeyType(X509Certificate2 own) =>
-        own.GetKeyAlgorithm() is "1.2.840.113549.1.1.1" or "1.2.840.10045.2.1" ? null
+        own.GetKeyAlgorithm() is "1.2.840.10045.2.1" && own.Extensions.OfType<X509KeyUsageExtension>().Any(static it =>
+            (it.KeyUsages & (X509KeyUsageFlags.KeyAgreement | X509KeyUsageFlags.DigitalSignature)) == X509KeyUsageFlags.KeyAgreement)
+            ? "the keyUsage of the certificate has keyAgreement, and lacks digitalSignature. Issue one with digitalSignature"
+        : own.GetKeyAlgorithm() is "1.2.840.113549.1.1.1" or "1.2.840.10045.2.1" ? null
         : $"the certificate has a key of the type {own.PublicKey.Oid.FriendlyName ?? own.GetKeyAlgorithm()}. Use RSA or ECDSA";
 
     /// <summary>Looks for the encoded identifiers of algorithms that .NET lacks, since it fails as for a wrong password.</summary>
