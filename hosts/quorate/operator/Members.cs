@@ -72,11 +72,16 @@ internal static class Members
     private static async Task<Attempt> TryAdd(RunningMember member, ServerSpec[] joining, CancellationToken cancel)
     {
         var status = await Changeable(member, cancel);
-        if (NeedsStuckVoter(status, [.. joining.Where(static it => it.IsObserver).Select(static it => (int)it.Member.Id.Value)]))
+        var roles = joining.ToLookup(static it => it.IsObserver, static it => (int)it.Member.Id.Value);
+        if (Diagnosis.WouldStop(status, leaving: [.. roles[true]], joining: [.. roles[false]]))
             return new(TooFewVoters);
         foreach (var server in joining.Select(static it => it.Member))
         {
             var listed = status.Members.FirstOrDefault(it => it.Id == server.Id.Value);
+            if (HostName.IsLoopback(HostName.Of(server.PeerAddress)) && status.Members.Count > 1
+                && !status.Members.Any(static it => HostName.IsLoopback(HostName.Of(it.PeerAddress))))
+                throw new ArgumentException($"Members on other machines cannot use {server.PeerAddress}. Name the host at which they "
+                    + $"reach the server: {Diagnosis.CommandToAdd(server.Id.Value, roles[true].Contains(server.Id.Value))}");
             if (listed is null && await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
                 return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. Check its line, and start it first. "
                     + "It needs the server lines of all members. If it runs with them, run quorate status on its machine.");
@@ -146,14 +151,10 @@ internal static class Members
             throw new ArgumentException($"Server {unknown} is not a member.");
         var done = leaving.Select(static id =>
             $"Server {id} is no longer a member. Stop it, and remove its line from the configuration of all members.");
-        return !NeedsStuckVoter(status, leaving) && await TryChange(member, new() { Leaving = leaving }, VotersBut(status, leaving), cancel)
+        return !Diagnosis.WouldStop(status, leaving, joining: [])
+            && await TryChange(member, new() { Leaving = leaving }, VotersBut(status, leaving), cancel)
             ? new(string.Join('\n', done), true) : new(TooFewVoters);
     }
-
-    /// <summary>Whether a majority would need a voter whose disk takes no new file. The leader counts such a voter.</summary>
-    private static bool NeedsStuckVoter(ServerStatus status, int[] leaving) =>
-        status.Members.Where(it => !it.IsObserver && !leaving.Contains(it.Id)).ToArray() is var rest && rest.Length < VotersBut(status, [])
-        && rest.Any(static it => it.Host?.IsStuck() == true) && 2 * rest.Count(static it => it.Host?.IsStuck() == false) <= rest.Length;
 
     private static int VotersBut(ServerStatus status, IEnumerable<int> ids) =>
         status.Members.Count(it => !it.IsObserver && !ids.Contains(it.Id));

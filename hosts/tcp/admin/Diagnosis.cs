@@ -1,3 +1,5 @@
+using Quorate.Kernel.Consensus;
+
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Finds what is wrong with a member and its ensemble, and what to do.</summary>
@@ -85,7 +87,8 @@ internal static class Diagnosis
                 + "To grow an ensemble from its data, start the others as new servers, and add them: quorate members add.";
         if ((status.Members.Count == 0 || status.Missing is not null || status.Self is { NotReachedBy: [_, ..] })
             && listening is not null && IPAddress.IsLoopback(listening.Address)
-            && options.Peers?.Listen.Host is { } host and not "localhost" && !IPAddress.TryParse(host, out _))
+            && (list is { IsReconfigured: true } && status.Self is { } self ? HostName.Of(self.PeerAddress) : options.Peers?.Listen.Host)
+                is { } host and not "localhost" && !IPAddress.TryParse(host, out _))
             yield return $"If members run on other machines, they cannot connect, because {host} is {listening.Address} on this one. "
                 + "Then correct /etc/hosts or set quorumListenOnAllIPs=true, and restart the server.";
         foreach (var member in list is { IsReconfigured: false } ? status.Members : [])
@@ -93,6 +96,23 @@ internal static class Diagnosis
                 && open.Port != listed.Port && options.Settings.Ensemble.Any(it => it.Id.Value == member.Id && it.ClientAddress is not ""))
                 yield return $"The members differ in server.{member.Id}: it listens for clients on port {open.Port}, but the member list "
                     + $"has {listed.Port}. Give all members the same server lines, and restart them one at a time.";
+    }
+
+    /// <summary>
+    /// Whether the ensemble would have no working majority without some voters, for a reason that the leader does not see: a voter whose
+    /// disk takes no new file, or voters that could elect no successor because they are not connected to each other.
+    /// </summary>
+    /// <param name="status">The state of the ensemble.</param>
+    /// <param name="leaving">The members that are removed, or become observers.</param>
+    /// <param name="joining">The servers that become or stay voters. The leader checks new ones.</param>
+    public static bool WouldStop(ServerStatus status, int[] leaving, int[] joining)
+    {
+        var rest = status.Members.Where(it => !it.IsObserver && !leaving.Contains(it.Id)).ToArray();
+        var (added, elects) = (joining.Except(rest.Select(static it => it.Id)).Count(), leaving.Contains(status.Leader ?? 0));
+        var working = Array.FindAll(rest, static it => it.Host?.IsStuck() == false);
+        var most = working.Select(one => working.Count(it => !elects || one.NotConnectedTo?.Contains(it.Id) != true)).Append(0).Max();
+        return rest.Length > 0 && status.Members.Any(it => !it.IsObserver && leaving.Contains(it.Id))
+            && (elects || rest.Any(static it => it.Host?.IsStuck() == true)) && 2 * (most + added) <= rest.Length + added;
     }
 
     /// <summary>Describes the data folder of a member whose configuration names no other member.</summary>

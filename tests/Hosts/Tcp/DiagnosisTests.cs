@@ -1,4 +1,6 @@
 using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
@@ -81,6 +83,35 @@ public sealed class DiagnosisTests : IDisposable
             new() { Id = 2, PeerAddress = "host2:2888:3888", ClientAddress = "", IsConnected = true, Mode = "leader", NotReachedBy = [1] },
             new() { Id = 1, DataDir = _folder.Path, Members = [] }),
         StringComparison.Ordinal);
+
+    /// <summary>Member 1 leads. Members 2 and 3 are not connected to each other.</summary>
+    [Theory]
+    [InlineData(3, 1, 0, true), InlineData(3, 2, 0, false), InlineData(3, 1, 4, false), InlineData(4, 1, 0, false)]
+    public void A_leader_may_leave_only_if_the_others_can_elect_a_successor(int voters, int leaving, int joining, bool stops)
+    {
+        var members = Enumerable.Range(1, voters).Select(static id => new MemberStatus
+        {
+            Id = id,
+            PeerAddress = "",
+            ClientAddress = "",
+            NotConnectedTo = id is 2 or 3 ? [5 - id] : [],
+            Host = new(null, null, null),
+        });
+        var status = new ServerStatus { Id = 1, Leader = 1, DataDir = _folder.Path, Members = [.. members] };
+        Assert.Equal(stops, Diagnosis.WouldStop(status, [leaving], joining == 0 ? [] : [joining]));
+    }
+
+    [Fact]
+    public void A_key_that_may_not_sign_is_named_as_the_reason()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest("CN=own", key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyAgreement, critical: false));
+        var now = DateTimeOffset.UtcNow;
+        using var own = request.Create(request.SubjectName, X509SignatureGenerator.CreateForECDsa(key), now, now.AddDays(99), [1]);
+        var file = _folder.Write("own.pem", $"{key.ExportPkcs8PrivateKeyPem()}\n{own.ExportCertificatePem()}");
+        Assert.Contains("lacks digitalSignature", Assert.Throws<StartRefusedException>(() => TlsFiles.Identity(file, null, "")).Message);
+    }
 
     [Fact]
     public void An_empty_store_is_not_blamed_on_its_password() => Assert.EndsWith(
