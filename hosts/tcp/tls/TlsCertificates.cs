@@ -19,6 +19,8 @@ internal sealed class TlsCertificates
     private readonly X509Certificate2[] _chain;
     private readonly X509Certificate2 _firstToExpire;
     private readonly bool _trustEndsFirst, _isRefusedByClients;
+    private volatile X509Certificate2[]? _lastTrusted;
+    private volatile bool _distrustsLast;
 
     private TlsCertificates(TlsOptions options, string prefix)
     {
@@ -116,12 +118,24 @@ internal sealed class TlsCertificates
         $"{prefix}keyStore.location={options.KeyStore}",
         [options.KeyStore, options.KeyStorePasswordFile, options.TrustStore, options.TrustStorePasswordFile],
         options.WatchesFiles, () => new(options, prefix),
-        (former, next) => (next.FaultAfter(former, memberHosts is not null, memberHosts?.Invoke() ?? former.HostsFor(next, options))
+        (former, next) => (next.Succeed(former)
+                .FaultAfter(former, memberHosts is not null, memberHosts?.Invoke() ?? former.HostsFor(next, options))
             ?? (memberHosts is not null && options.CheckRevocation && next.FindRevoked() is { } revoked && former.FindRevoked() is null
                 ? revoked : null)) is { } fault
             ? $"The certificate {next._chain[0].Subject} {fault}. Correct the files: {Guide}. A restart would use them as they are."
                 + next.AdviceIfIntended(memberHosts is not null)
             : null);
+
+    /// <summary>Notes that the trust store has accepted a certificate, which its intermediate certificates follow.</summary>
+    public void NoteTrusted(X509Certificate2[] chain) => (_lastTrusted, _distrustsLast) = (chain, false);
+
+    /// <summary>A trust store for clients must count at once, as it may remove a stolen authority. So a doubt is only reported.</summary>
+    private TlsCertificates Succeed(TlsCertificates former)
+    {
+        _distrustsLast = (_lastTrusted = former._lastTrusted) is { } last && TrustKey != PeerTls.TrustStoreKey
+            && Verify(last).HasFlag(X509ChainStatusFlags.UntrustedRoot);
+        return this;
+    }
 
     /// <summary>Only the operator knows whether the former certificate was the wrong one, or whether clients expect the new one.</summary>
     private string AdviceIfIntended(bool isMember) =>
@@ -176,13 +190,15 @@ internal sealed class TlsCertificates
         ?? (next.TryHandshake(then, now) is not null ? "is offered with no TLS version or cipher suite that they allow"
             : then.CheckRevocation && (!now.CheckRevocation || then.KeyStore != now.KeyStore) ? next.FindRevoked() : null);
 
-    /// <summary>Says what to do if something expires soon or has expired, or if clients refuse the certificate; otherwise null.</summary>
+    /// <summary>Says what to do if something expires soon or has expired, or if clients are locked out; otherwise null.</summary>
     public string? DescribeExpiry(DateTimeOffset now)
     {
         var when = FormattableString.Invariant($"{(Expires <= now ? "has expired" : "expires")} on {Expires.UtcDateTime:yyyy-MM-dd}");
         return _chain[0].NotBefore > now ? "the certificate is not valid yet. Check the clock, or replace the file."
             : _isRefusedByClients ? "the certificate lacks the key usage serverAuth or digitalSignature, so clients refuse it. "
                 + "An nsCertType must include server. Replace the file; the server reads it again."
+            : _distrustsLast ? $"the changed {TrustKey} refuses the last client, and has accepted no other. If that is a mistake, "
+                + "correct the file. Otherwise connect a client with a trusted certificate to this server."
             : Expires > now + WarnBefore ? null
             : _trustEndsFirst ? $"the last authority in {TrustKey}, {_firstToExpire.Subject}, {when}. After that date, no certificate "
                 + "is accepted. Add a new authority to that file, and issue new certificates with it."

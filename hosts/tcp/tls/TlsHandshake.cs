@@ -79,15 +79,18 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
         if (client is not null && Certificate is { } shown && !TlsCertificates.Names(shown, client.ToString())
             && !await HostConnector.OnOwnThread(() => NamesHostOf(shown, client)).WaitAsync(cancel))
             throw Refuse(About($"names neither {client} nor the host name of that address (ssl.clientHostnameVerification)")!);
+        if (Certificate is not null)
+            _certificates.NoteTrusted(_chain);
     }
 
     /// <summary>Ends the connection when the other side's certificate is revoked, or its authority is no longer trusted.</summary>
     public void Recheck(Func<bool> isOpen, Action<string> end) => _ = Certificate is null ? null : source.Recheck(isOpen, () =>
     {
         var former = Interlocked.Exchange(ref _certificates, source.Current);
-        return former != _certificates && _certificates.Verify(_chain).HasFlag(X509ChainStatusFlags.UntrustedRoot)
-            ? Task.FromResult(About($"is no longer from a trusted authority ({_certificates.TrustKey})"))
-            : FindRevoked(AgeForExisting, isDoubtEnough: false, CancellationToken.None);
+        if (former != _certificates && _certificates.Verify(_chain).HasFlag(X509ChainStatusFlags.UntrustedRoot))
+            return Task.FromResult(About($"is no longer from a trusted authority ({_certificates.TrustKey})"));
+        _certificates.NoteTrusted(_chain);
+        return FindRevoked(AgeForExisting, isDoubtEnough: false, CancellationToken.None);
     }, end);
 
     private bool Accept(X509Certificate? certificate, X509Chain? chain)

@@ -93,6 +93,29 @@ public sealed class TrustTests : IAsyncDisposable
         await _port.Log.Has("CN=leaving is no longer from a trusted authority", TestContext.Current.CancellationToken);
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task A_trust_store_that_refuses_the_last_client_is_reported_until_it_is_corrected_or_accepts_another(bool isMistake)
+    {
+        using var other = new Certificates("CN=other");
+        await _port.Start();
+        Assert.True(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=last"))));
+        _port.Trust(other.Authority);
+        Assert.True(await IsReported());
+        if (isMistake)
+            _port.Trust(_port.Authority.Authority);
+        else
+            Assert.True(await _port.Serves(TlsPort.As(other.Issue("CN=next"))));
+        Assert.False(await IsReported());
+
+        async Task<bool> IsReported()
+        {
+            _port.Server.Server.ReloadFiles();
+            var status = await _port.Server.Server.Operators!.Status();
+            return status.Problems.Any(static problem => problem.Contains("refuses the last client", StringComparison.Ordinal));
+        }
+    }
+
     [Fact]
     public async Task An_authority_that_is_commented_out_is_not_trusted_and_the_others_are()
     {
