@@ -65,8 +65,8 @@ internal static class HostConnector
     }
 
     /// <summary>Runs a call on its own thread. A dead name server or a disk that hangs would block those of the pool.</summary>
-    public static Task<T> OnOwnThread<T>(Func<T> call) =>
-        Task.Factory.StartNew(call, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    public static Task<T> OnOwnThread<T>(Func<T> call) => Task.Factory.StartNew(
+        call, default, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously, TaskScheduler.Default);
 
     /// <summary>Returns the addresses, the preferred family first. Within it the order is random: they may be several servers.</summary>
     private static async Task<IEnumerable<IPAddress>> Resolve(string host, CancellationToken cancel)
