@@ -38,6 +38,8 @@ internal sealed class ConfiguredMembers : IAsyncDisposable
     /// <summary>The log of a member since its last start.</summary>
     public LogLines Log(int id) => _logs[id];
 
+    public QuorateServer Server(int id) => _running[id].Server;
+
     public void Configure(int id, params string[] lines)
     {
         Directory.CreateDirectory(_folder[$"{id}"]);

@@ -47,6 +47,15 @@ public sealed class DiagnosisTests : IDisposable
         static problem => problem.Contains("are free for /data or /journal.", StringComparison.Ordinal));
 
     [Fact]
+    public void The_full_disk_of_another_member_is_a_problem()
+    {
+        var other = new MemberStatus { Id = 2, PeerAddress = "a:1:2", ClientAddress = "", Host = new(FreeBytes: 1 << 20, null, null) };
+        Assert.Contains(
+            Diagnosis.Problems(new() { Id = 1, DataDir = "/data", Members = [other] }, joinObstacle: null, awaited: []),
+            static problem => problem.StartsWith("Only 1 MiB are free for the data of member 2.", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void A_silent_member_is_restarted_only_if_the_network_is_not_the_cause() => Assert.EndsWith(
         "If it answers there, check the network and its MTU; else restart it.",
         Diagnosis.ProblemOf(

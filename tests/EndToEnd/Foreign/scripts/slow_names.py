@@ -129,6 +129,13 @@ try:
         finally:
             register.terminate()
             register.wait()
+    # The resolver waits 5 s for the first name server, before it asks the second.
+    delay = 0
+    with open("resolv.conf", "w") as resolvers:
+        resolvers.write(f"nameserver {DEAD}\nnameserver 127.0.0.1\n")
+    subprocess.run([*QUORATE, "ls", "/", "--server", "two.test:2182", "--wait", "120"], check=True)
+    with open("resolv.conf", "w") as resolvers:
+        resolvers.write("nameserver 127.0.0.1\n")
     subprocess.run(["ip", "address", "del", f"{LOCAL}/24", "dev", "wire"], check=True)
     status = status_at("1")
     assert f"this machine no longer has the address {LOCAL}" in status.stdout, status

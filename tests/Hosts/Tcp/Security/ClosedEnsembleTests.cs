@@ -101,6 +101,21 @@ public sealed class ClosedEnsembleTests : IDisposable
     }
 
     [Fact]
+    public async Task A_client_with_a_certificate_gets_in()
+    {
+        using var authority = new Certificates();
+        var options = new ZooConfig().AddOption("quorate.closed", "true").AddOption("secureClientPort", "1")
+            .AddOption("ssl.keyStore.location", _folder.Write("own.pem", Certificates.Pem(authority.Issue("CN=server"))))
+            .AddOption("ssl.trustStore.location", _folder.Write("ca.pem", authority.Authority.ExportCertificatePem())).Build();
+        await using var server = await RunningServer.Start(_folder["data"], Cancel, given =>
+            given with { Settings = options.Settings, Tls = options.Tls, SecureClients = new("127.0.0.1", 0, "secureClientPort") });
+        await using var client = await ZooClient.ConnectAsync(
+            new ZooClientOptions { ConnectionString = $"localhost:{server.SecurePort}", Tls = TlsPort.As(authority.Issue("CN=bob")) },
+            Cancel);
+        Assert.Equal(["zookeeper"], (await client.GetChildrenAsync("/", Cancel)).Names);
+    }
+
+    [Fact]
     public void Certificates_of_public_authorities_do_not_count() => Assert.Contains(
         "ssl.trustStore.location is not set",
         Assert.Throws<StartRefusedException>(() => new ZooConfig().AddOption("quorate.closed", "true")

@@ -200,6 +200,31 @@ public sealed class PeerTlsTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task Members_without_a_common_cipher_suite_are_not_linked()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "the policy of the system chooses the suites");
+        var (one, two) = (End(1, With(128)), End(2, With(256)));
+        Start(one, two);
+        await one.Log.Has("the TLS handshake failed", Cancel);
+        Assert.Empty(one.Of(two));
+
+        PeerOptions With(int bits)
+        {
+            var files = Options(_authority).Tls!;
+            _folder.Write("myid", "1");
+            return new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"""
+                dataDir={_folder.Path}
+                server.1=127.0.0.1:1:2;3
+                server.2=127.0.0.1:4:5;6
+                sslQuorum=true
+                ssl.quorum.keyStore.location={files.KeyStore}
+                ssl.quorum.trustStore.location={files.TrustStore}
+                ssl.quorum.ciphersuites=TLS_ECDHE_ECDSA_WITH_AES_{bits}_GCM_SHA{(bits == 128 ? 256 : 384)}
+                """)).Build().Peers!;
+        }
+    }
+
     private static void Write(string file, string text) => File.WriteAllText(file, text);
 
     private static void Start(TestPeer one, TestPeer two)

@@ -127,6 +127,16 @@ public sealed class SaslServerTests : IDisposable
         await LogIn(other, "bob", "new");
     }
 
+    [Fact]
+    public async Task A_closed_ensemble_serves_a_user()
+    {
+        var closed = new ZooConfig().AddOption("quorate.closed", "true").AddOption("java.security.auth.login.config", "jaas").Build();
+        await using var server = await Start(options => options with { Settings = closed.Settings });
+        using var bob = await RawClient.Connect(server.Port, 40_000, Cancel);
+        await LogIn(bob, "bob", "pw");
+        Assert.Equal(0, (await bob.Exists("/", Cancel)).Error);
+    }
+
     private static string Users(string options) => $"Server {{ org.apache.zookeeper.server.auth.DigestLoginModule required {options}; }};";
 
     private static JuteBytes Znode(string path, string scheme, string id) => new JuteBytes().Text(path).Buffer([]).Acl(scheme, id).Int(0);

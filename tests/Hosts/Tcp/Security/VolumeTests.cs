@@ -42,6 +42,15 @@ public sealed class VolumeTests : IDisposable
         Assert.Equal(data, await Shell($"find {data} -perm -2070"));
     }
 
+    [Fact]
+    public async Task The_advice_for_a_volume_that_the_server_cannot_make_private_keeps_it_open_to_its_group()
+    {
+        await Shell("install -d -o 1234 -g 2000 -m 777 volume");
+        var advice = await WhileServing("--dataDir volume", "grep -q 'cannot change that' log", "grep 'cannot change that' log");
+        await Shell(advice.Split("un: ")[^1]);
+        Assert.Equal("volume", await Shell("find volume -maxdepth 0 -user 0 -group 2000 -perm -070"));
+    }
+
     /// <summary>An init container writes it. A server that is not root would fail to change it, and warn at each start.</summary>
     [Fact]
     public async Task The_myid_of_another_user_in_a_volume_is_left_as_it_is()
@@ -158,7 +167,7 @@ public sealed class VolumeTests : IDisposable
     [Fact]
     public async Task The_status_names_a_folder_above_that_was_closed_while_the_server_runs()
     {
-        var output = await WhileServing("--dataDir above/data", "[ -e above/data/quorate.sock ]",
+        var output = await WhileServing("--dataDir above/data", "[ -e above/data/quorate.sock ] && grep -q 'for clients on' log",
             $"chown 1234 above; chmod 700 above; ! '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' status above/data");
         Assert.Contains("may not enter a folder above it", output, StringComparison.Ordinal);
         Assert.DoesNotMatch("Make room|unmounted", output);

@@ -58,9 +58,7 @@ public sealed class WaysInTests : IDisposable
             ["other znodes"] = "hidden-",
         };
 
-        var table = File.ReadLines(Path.Combine(DotnetCommand.Root, "SECURITY.md")).SkipWhile(static line => line != "## Ways in")
-            .SkipWhile(static line => line is not ['|', ..]).TakeWhile(static line => line is ['|', ..])
-            .Select(static line => line.Trim('|').Split('|', StringSplitOptions.TrimEntries)).ToList();
+        var table = Table();
         Assert.Equal(signs.Keys, table[0][1..]);
         foreach (var (way, answer) in answers)
             foreach (var (what, cell) in table[0].Zip(table.Single(row => row[0] == way)).Skip(1))
@@ -75,6 +73,31 @@ public sealed class WaysInTests : IDisposable
                 });
                 Assert.True(isPromised == Regex.IsMatch(answer, signs[what]), $"{way}, {what}: the table says {cell}.\n{answer}");
             }
+    }
+
+    [Fact]
+    public async Task The_other_ways_in_the_table_show_nothing()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "the socket gets the permissions of its folder");
+        var others = Table()[^2..];
+        Assert.Equal(["port for members", "socket in the data folder"], others.Select(static row => row[0]));
+        Assert.All(others.SelectMany(static row => row[1..]), static cell => Assert.Equal("no", cell));
+
+        var port = ServerProcess.FreePort();
+        _folder.Write("myid", "1");
+        var file = _folder.Write("zoo.cfg", $"""
+            dataDir={_folder.Path}
+            server.1=127.0.0.1:{port}:1;{ServerProcess.FreePort()}
+            server.2=127.0.0.1:{ServerProcess.FreePort()}:2;3
+            quorate.peerSecret=the-secret-of-the-members
+            """);
+        var log = new LogLines();
+        await using var server = await RunningServer.Start(_folder.Path, Cancel, _ => new ZooConfig().AddFile(file).Build(), log);
+        Assert.DoesNotContain(_folder["quorate.sock"], PrivateFilesTests.OpenToOthers(_folder.Path));
+        using var stranger = new TestPeer(2, new() { Listen = TestPeer.Loopback(0) });
+        stranger.StartAt((1, port));
+        await log.Has("only one of the members has a quorate.peerSecret", Cancel);
+        Assert.DoesNotContain(log.All, static line => line.Contains("Linked with", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -115,6 +138,11 @@ public sealed class WaysInTests : IDisposable
 
     private static async Task<RawClient?> Connect(RunningServer server, string kind) =>
         kind == "tls" ? null : await RawClient.Connect(server.Port, 40_000, Cancel);
+
+    private static List<string[]> Table() =>
+        [.. File.ReadLines(Path.Combine(DotnetCommand.Root, "SECURITY.md")).SkipWhile(static line => line != "## Ways in")
+            .SkipWhile(static line => line is not ['|', ..]).TakeWhile(static line => line is ['|', ..])
+            .Select(static line => line.Trim('|').Split('|', StringSplitOptions.TrimEntries))];
 
     private static async Task<string> Requests(RunningServer server)
     {
