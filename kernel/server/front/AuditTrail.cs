@@ -141,6 +141,7 @@ internal sealed class AuditTrail(ITrace trace)
     private static string Describe(Identities identities, Identities listed)
     {
         var (verified, unverified) = (new StringBuilder(), new StringBuilder());
+        var isSuper = false;
         foreach (var identity in identities)
         {
             var isDigest = identity.Scheme.SequenceEqual(Schemes.Digest);
@@ -153,7 +154,12 @@ internal sealed class AuditTrail(ITrace trace)
                 Append(unverified, "unverified"u8, name, UnverifiedLength);
             }
             else if (!identity.Scheme.SequenceEqual(Schemes.Ip))
+            {
+                if (verified.Length > 2 * VerifiedLength)
+                    verified.Clear().Append(isSuper ? ",super,…" : ",…");
                 Append(verified, identity.Scheme, name, VerifiedLength);
+                isSuper |= identity.Scheme.SequenceEqual("super"u8);
+            }
         }
         return verified.Append(unverified).ToString().TrimStart(',');
     }

@@ -181,6 +181,22 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
+    public async Task Many_verified_names_make_a_short_line_that_keeps_the_super_user()
+    {
+        string[] users = [.. Enumerable.Range(0, 100).Select(static i => $"user-with-the-number-{i}")];
+        await using var server = await Start(users.Select(static user => $"{user}:{Hash($"{user}:pw")}"));
+        using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+        foreach (var credential in users.Select(static user => $"{user}:pw").Prepend("super:secret"))
+            await Authenticate(client, "digest", credential);
+        await server.Stop(Cancel);
+        Assert.Matches("^user=super,….{0,600}-99 operation=auth", Audited.Last(static line => line.Contains("=auth")));
+
+#pragma warning disable CA5350   // the scheme digest prescribes SHA-1
+        static string Hash(string text) => Convert.ToBase64String(System.Security.Cryptography.SHA1.HashData(Encoding.UTF8.GetBytes(text)));
+#pragma warning restore CA5350
+    }
+
+    [Fact]
     public async Task A_long_name_or_path_is_cut_between_characters()
     {
         await using var server = await Start();
@@ -282,10 +298,10 @@ public sealed class AuditLogTests : IDisposable
         client.Call(100, new JuteBytes().Int(0).Text(scheme).Text(credential), Cancel, xid: -4);
 
     /// <summary>Starts a server that knows bob:pw and super:secret.</summary>
-    private Task<RunningServer> Start() => RunningServer.Start(_folder["data"], Cancel, options => options with
+    private Task<RunningServer> Start(params IEnumerable<string> more) => RunningServer.Start(_folder["data"], Cancel, given => given with
     {
         AuditsRequests = true,
-        DigestFile = _folder.Write("users", "bob:ikIaKsbtGweaHnb/jKn7OHqbunM="),
-        Settings = options.Settings with { SuperDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=" },
+        DigestFile = _folder.Write("users", string.Join('\n', more.Prepend("bob:ikIaKsbtGweaHnb/jKn7OHqbunM="))),
+        Settings = given.Settings with { SuperDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=" },
     }, _log);
 }
