@@ -60,7 +60,7 @@ internal sealed class TlsCertificates
         if (TryHandshake(options) is { } fault)
             throw new StartRefusedException($"{prefix}keyStore.location={options.KeyStore}: no TLS handshake succeeds with {own.Subject} "
                 + $"({fault}). Use ECDSA with P-256 or P-384, or RSA with 2048 bits or more, signed with SHA-256. "
-                + $"{prefix}ciphersuites must fit the key. If the file has a better key, remove this one.");
+                + $"{prefix}ciphersuites must fit the key and OpenSSL. If the file has a better key, remove this one.");
     }
 
     /// <summary>The server's certificate with its key.</summary>
@@ -216,13 +216,16 @@ internal sealed class TlsCertificates
             using var caller = new TcpClient(AddressFamily.InterNetwork);
             caller.Connect((IPEndPoint)listener.LocalEndpoint);
             using SslStream client = new(caller.GetStream()), server = new(new NetworkStream(listener.AcceptSocket(), ownsSocket: true));
-            _ = client.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
+            var calling = client.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
             {
                 EnabledSslProtocols = ofCaller?.Protocols ?? default,
                 CipherSuitesPolicy = (ofCaller ?? options).CipherSuites,
                 CertificateChainPolicy = Policy,
                 RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate is not null,
-            }).ContinueWith(static failed => failed.Exception, TaskScheduler.Default);
+            });
+            _ = calling.ContinueWith(static failed => failed.Exception, TaskScheduler.Default);
+            if (calling.IsFaulted)   // the system refuses the options, and the server would wait in vain
+                calling.GetAwaiter().GetResult();
             server.AuthenticateAsServerAsync(new SslServerAuthenticationOptions
             {
                 ServerCertificateContext = Own,

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
 
@@ -114,6 +115,16 @@ public sealed class TrustTests : IAsyncDisposable
             var status = await _port.Server.Server.Operators!.Status();
             return status.Problems.Any(static problem => problem.Contains("refuses the last client", StringComparison.Ordinal));
         }
+    }
+
+    /// <summary>The suite needs a shared key, so no system can offer it. .NET takes it nevertheless.</summary>
+    [Fact]
+    public async Task A_cipher_suite_with_which_the_system_begins_no_handshake_is_refused()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "the policy of the system chooses the suites");
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(
+            () => _port.Start("ssl.ciphersuites=TLS_DHE_PSK_WITH_AES_256_GCM_SHA384"));
+        Assert.Contains("ssl.ciphersuites", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
