@@ -109,6 +109,7 @@ internal sealed class ControlSocket : IDisposable
         try
         {
             var request = await reader.ReadLineAsync(over);
+            await Task.Yield();   // leaves the thread that polls the sockets
             switch (request?.Split(' '))
             {
                 case ["backup"] when await HostConnector.OnOwnThread(_queries.FindMovedFolder) is { } moved:
@@ -126,7 +127,11 @@ internal sealed class ControlSocket : IDisposable
                     await ServeClient(caller);
                     break;
                 case var words:
-                    await Send(stream, await Reply(words), over);
+                    var reply = Reply(words);
+                    await ((Task)reply).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    // The caller takes a connection that ends without a reply for the end of the server.
+                    await Send(stream, reply.Exception?.InnerException is { } failure and not ServerEndedException
+                        ? $"failed The server runs, but could not answer: {failure.Message}" : await reply, over);
                     break;
             }
         }

@@ -12,7 +12,7 @@ internal static class DiskSpace
     public static long OfFolders(params string[] folders)
     {
         var below = new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint };
-        return folders.Where(Directory.Exists).SelectMany(folder => new DirectoryInfo(folder).EnumerateFiles("*", below))
-            .DistinctBy(static file => file.FullName).Sum(static file => OfFile(file.FullName) ?? (file.Exists ? file.Length : 0));
+        return folders.Where(Directory.Exists).SelectMany(folder => Directory.EnumerateFiles(Path.GetFullPath(folder), "*", below))
+            .Distinct().Sum(static path => OfFile(path) ?? (new FileInfo(path) is { Exists: true } file ? file.Length : 0));
     }
 }

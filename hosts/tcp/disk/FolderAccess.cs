@@ -6,7 +6,7 @@ internal static partial class FolderAccess
     private const UnixFileMode GroupsFile = UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
     private const UnixFileMode GroupsFolder = GroupsFile | UnixFileMode.GroupExecute;
     private const uint Root = 0, Unchanged = uint.MaxValue;
-    private const int Exists = 0, Read = 4, Write = 2, Missing = 2, Denied = 13;
+    private const int Exists = 0, Read = 4, Write = 2, Search = 1, Missing = 2, Denied = 13;
     private const int StatVfsWords = 32, InodesAt = 5, FreeInodesAt = 7, FreeInodesMin = 16;
 
     public static string UserName => Environment.UserName is { Length: > 0 } name ? name : $"{FileStatus.User()}";
@@ -31,8 +31,10 @@ internal static partial class FolderAccess
                 + $"Run the command as that user. If that is the user of the server, you can also run: chown {user} {QuotedTree(folder)}");
         if (OperatingSystem.IsWindows() || (IsDenied(folder) ? folder : FilesOfServer(folder).FirstOrDefault(IsDenied)) is not { } path)
             return;
+        if (path != folder)
+            DataFolder.RefuseLinks(folder);   // chown would not change the target of a link
         throw new StartRefusedException(
-            $"{key}={folder} is not writable for this user: {UserName} may not change {path}. Choose another folder, or run as root: "
+            $"{key}={folder} is not writable for this user: {UserName} may not change {path}. If the folder is right, run as root: "
             + CommandToOwn(folder));
     }
 
@@ -116,7 +118,8 @@ internal static partial class FolderAccess
         static path => Path.GetFileName(path) is var name && (DiskFiles.FileOf(name) is not null
             || name is "quorate.lock" or "quorate.pid" or "set-aside" || name.StartsWith("quorate.journal-", StringComparison.Ordinal)));
 
-    private static bool IsDenied(string path) => Access(path, Read | Write) != 0 && Marshal.GetLastPInvokeError() == Denied;
+    private static bool IsDenied(string path) =>
+        Access(path, Read | Write | (Directory.Exists(path) ? Search : 0)) != 0 && Marshal.GetLastPInvokeError() == Denied;
 
     [LibraryImport("libc", EntryPoint = "access", StringMarshalling = StringMarshalling.Utf8, SetLastError = true)]
     private static partial int Access(string path, int mode);

@@ -173,6 +173,24 @@ public sealed class VolumeTests : IDisposable
         Assert.DoesNotMatch("Make room|unmounted", output);
     }
 
+    [Fact]
+    public async Task The_status_names_a_folder_that_the_server_may_no_longer_search()
+    {
+        var output = await WhileServing("--dataDir data", "[ -e data/quorate.sock ] && grep -q 'for clients on' log",
+            $"chmod 600 data; ! '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' status data 2>&1");
+        Assert.Contains("chmod -R u+rwX", output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("mkdir -m 600 data", "chmod -R u+rwX")]
+    [InlineData("mkdir data; install -o 1234 -m 600 /dev/null moved; ln -s ../moved data/superblock", "is a link")]
+    public async Task The_refusal_of_a_folder_has_advice_that_removes_its_cause(string prepare, string words)
+    {
+        var output = await Shell($"{prepare}; ! setpriv --bounding-set -all --inh-caps -all "
+            + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data 2>&1");
+        Assert.Contains(words, output, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("755", "Run as root: mkdir -p"), InlineData("700", "may not enter a folder above it")]
     public async Task The_advice_for_a_folder_of_recordings_that_cannot_be_created_names_the_cause(string mode, string words)
