@@ -79,7 +79,7 @@ internal static class Members
         {
             var listed = status.Members.FirstOrDefault(it => it.Id == server.Id.Value);
             if (HostName.IsLoopback(HostName.Of(server.PeerAddress)) && status.Members.Count > 1
-                && !status.Members.Any(static it => HostName.IsLoopback(HostName.Of(it.PeerAddress))))
+                && status.Members.All(static it => it.NotReachedBy is null or [] && !HostName.IsLoopback(HostName.Of(it.PeerAddress))))
                 throw new ArgumentException($"Members on other machines cannot use {server.PeerAddress}. Name the host at which they "
                     + $"reach the server: {Diagnosis.CommandToAdd(server.Id.Value, roles[true].Contains(server.Id.Value))}");
             if (listed is null && await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
