@@ -47,7 +47,8 @@ internal sealed class HostReporter(
             _free = FreeBytes(folder);
             var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
             var obstacle = FindObstacle();
-            var unusable = ports.Select(static port => port.Problem ?? port.FindLostAddress()).Prepend(obstacle ?? FolderProblem())
+            var unusable = ports.Select(port => port.Problem ?? port.FindLostAddress()
+                    ?? (links?.HasRemote == true ? port.FindLoopbackName() : null)).Prepend(obstacle ?? FolderProblem())
                 .Concat([links?.Tls?.Problem ?? links?.Tls?.RevocationProblem, clients.Problem, audit.Problem]);
             return new(_free, files.FirstExpiry, [.. unusable.OfType<string>(), .. setAside, .. files.Warnings()],
                 options.Settings.Priority, SharedSettings.Of(options, files.Values), listeners.BoundClients, _cannotWrite,

@@ -85,6 +85,7 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
         try
         {
             using var socket = await HostConnector.Connect(host, address.Port, PeerLinks.HandshakeTimeout, CancellationToken.None);
+            var isRemote = !PeerServices.IsLocal(socket);
             using var late = new CancellationTokenSource(PeerLinks.HandshakeTimeout);
             using var cut = (accepted = late.Token).Value.Register(socket.Dispose);
             using var transport = (await services.Dial(socket, address.Host)).Transport;
@@ -92,7 +93,7 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
             var fault = await handshake.Probe(slot.Id);
             if (fault != PeerFault.None)
                 return (new(address, PeerFaults.Describe(fault), PeerFaults.Remedy(fault, slot.Id, handshake.Sender)), true);
-            _foundProcess = handshake.ProcessId;
+            (_foundProcess, slot.IsRemote) = (handshake.ProcessId, isRemote);
             return (null, true);
         }
         catch (Exception e) when (e is AuthenticationException or OperationCanceledException || Transport.IsEnd(e))

@@ -56,6 +56,9 @@ internal sealed class PeerLinks : IDisposable
     /// <summary>The TLS of the links; null if they have none.</summary>
     public PeerTls? Tls => _services.Tls;
 
+    /// <summary>Whether a member seems to run on another machine.</summary>
+    public bool HasRemote => _slots.Any(static slot => slot?.IsRemote == true);
+
     /// <summary>Called when <see cref="Contacts"/> may have grown.</summary>
     public Action? OnReached { get; set; }
 

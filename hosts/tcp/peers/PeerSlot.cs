@@ -36,6 +36,9 @@ internal sealed class PeerSlot(ServerId id)
     /// <summary>Why the last attempt to connect failed; null if there was a link since.</summary>
     public LinkFailure? Failure { get; set; }
 
+    /// <summary>Whether the member has last answered a probe at another address than a loopback one.</summary>
+    public bool IsRemote { get; set; }
+
     /// <summary>The checks of the addresses. It is replaced, and never changed.</summary>
     public Dictionary<PeerAddress, AddressCheck> Checks { get; set; } = [];
 

@@ -1,3 +1,5 @@
+using Quorate.Kernel.Consensus;
+
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A port that can be replaced while the server runs. Connections through the previous port stay open.</summary>
@@ -60,6 +62,11 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
             Move(address, mayBeSwapped: false);
         }
     }
+
+    /// <summary>Says so if the host is a name with a loopback address, as that of the machine is on Debian; otherwise null.</summary>
+    public string? FindLoopbackName() => Address is { } address && IPAddress.IsLoopback(address) && !HostName.IsLoopback(HostName.Of(Bound))
+        ? $"Other machines cannot connect to {Bound}, because that name is {address} on this one. Correct /etc/hosts, or make 0.0.0.0 "
+            + "the host of that port in the configuration of this server. Then restart it." : null;
 
     /// <summary>Says so if the machine has lost the address of the port, which the socket does not notice; otherwise null.</summary>
     public string? FindLostAddress()

@@ -136,6 +136,15 @@ try:
     subprocess.run([*QUORATE, "ls", "/", "--server", "two.test:2182", "--wait", "120"], check=True)
     with open("resolv.conf", "w") as resolvers:
         resolvers.write("nameserver 127.0.0.1\n")
+    # As on Debian, the name of the machine leads to a loopback address there.
+    servers[1].kill()
+    servers[1].wait()
+    names[b"debian"] = ["127.0.1.1"]
+    with open("2.log", "a") as log:
+        servers[1] = subprocess.Popen([*QUORATE, "serve", "2.cfg", "--admin.serverAddress", "debian.test"], stdout=log, stderr=log)
+    deadline = time.monotonic() + 120
+    while "cannot connect to debian.test:8080, because that name is 127.0.1.1" not in (status := status_at("2")).stdout:
+        assert time.monotonic() < deadline, status
     subprocess.run(["ip", "address", "del", f"{LOCAL}/24", "dev", "wire"], check=True)
     status = status_at("1")
     assert f"this machine no longer has the address {LOCAL}" in status.stdout, status
