@@ -7,7 +7,6 @@ internal abstract class ClientOperation : ICompletion
 {
     private const int RecordKept = 16 << 10;
 
-    /// <summary>The record of the request.</summary>
     public Arena Record { get; } = new(256, RecordKept);
 
     public JuteWriter Writer => new(Record);

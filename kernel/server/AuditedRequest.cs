@@ -11,7 +11,6 @@ internal readonly ref struct AuditedRequest
     /// <summary>The zxid of a write; zero for other requests.</summary>
     public Zxid Zxid { get; init; }
 
-    /// <summary>The type of the request.</summary>
     public required OpCode Operation { get; init; }
 
     /// <summary>The path in UTF-8, of any length and content; of an auth packet, its scheme; empty if the request has none.</summary>

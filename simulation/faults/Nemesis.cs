@@ -5,7 +5,6 @@ namespace Quorate.Simulation;
 /// </summary>
 internal sealed class Nemesis : IEventTarget
 {
-    /// <summary>An active fault with its resolved targets.</summary>
     private sealed record ActiveFault(Fault Fault, List<Computer> Targets, List<(int From, int To)> Directions, List<int> FormerDrifts);
 
     private static readonly TimeSpan CrashWait = TimeSpan.FromMilliseconds(50), CrashWaitStep = TimeSpan.FromMicroseconds(700);

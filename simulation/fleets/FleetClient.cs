@@ -50,7 +50,6 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
 
     private Request List => new Request.Read(OpCode.GetChildren2, Workload == Waiter ? Home : HomeOf(Provider), Workload == Consumer);
 
-    /// <summary>Returns whether a client is one of these.</summary>
     public static bool Runs(ClientPlan plan) => plan.Workload is Provider or Consumer or Waiter;
 
     /// <summary>Returns the parent of the znodes of a workload.</summary>

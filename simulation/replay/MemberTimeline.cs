@@ -39,10 +39,8 @@ internal sealed class MemberTimeline(ServerId id, IncidentView? view = null)
 
     public List<IncidentNote> Notes { get; } = [];
 
-    /// <summary>Requests that waited long.</summary>
     public List<IncidentRequest> LongRequests { get; } = [];
 
-    /// <summary>The requests of the clients that are drawn.</summary>
     public List<IncidentRequest> DrawnRequests { get; } = [];
 
     /// <summary>Sessions that began, ended or changed their connection.</summary>

@@ -9,7 +9,6 @@ namespace Quorate.Simulation.Incidents;
 /// </summary>
 internal static class PeerNumbers
 {
-    /// <summary>How many numbers a frame has.</summary>
     public const int Count = 7;
 
     /// <summary>Returns the numbers of a frame. Bytes that are not a frame have only a size.</summary>

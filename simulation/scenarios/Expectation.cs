@@ -71,7 +71,6 @@ internal enum RunEvent
 /// <param name="Most">The maximum count.</param>
 internal sealed record Expectation(string What, long Least, long Most = long.MaxValue)
 {
-    /// <summary>All names that an expectation can have.</summary>
     public static IReadOnlyList<string> Names { get; } =
     [
         .. Enum.GetValues<RunEvent>().Select(ScenarioValueText.Name), .. Enum.GetValues<FaultClass>().Select(ScenarioValueText.Name),

@@ -159,7 +159,6 @@ internal sealed record Scenario
     /// <summary>Returns the random stream for a choice of the swarm.</summary>
     public RandomStream Choice(string name) => new(Seed, name);
 
-    /// <summary>Returns the zone of a node of the network.</summary>
     public int ZoneOf(int node) => node >= Servers ? Clients[node - Servers].Zone : node < Zones.Count ? Zones[node] : 1;
 
     /// <summary>Returns the address of the client at a node, and the identities that a host verifies for it.</summary>
@@ -311,7 +310,6 @@ internal sealed record ClientPlan
     /// <summary>The mean time between a reply and the next request.</summary>
     public TimeSpan ThinkTime { get; init; } = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The session timeout that the client requests.</summary>
     public TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(8);
 
     /// <summary>Whether a contender also writes to the tree while it holds a lock, with guarded writes.</summary>

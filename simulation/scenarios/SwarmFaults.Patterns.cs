@@ -48,7 +48,6 @@ internal sealed partial class SwarmFaults
     private void CutHolder(TimeSpan at, TimeSpan session, ref RandomStream chance) =>
         CutOff(ToMilliseconds(at), About(session, ref chance), FaultTarget.Holder);
 
-    /// <summary>Cuts a target off from all others.</summary>
     private void CutOff(TimeSpan at, TimeSpan lasts, FaultTarget targets) =>
         Add(For(lasts, at, FaultKind.Cut, targets) with { Receivers = [FaultTarget.Others], BothWays = true });
 

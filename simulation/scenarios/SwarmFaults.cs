@@ -13,7 +13,6 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
     /// <summary>Adds a pattern of faults that begins at the given time.</summary>
     private delegate void Pattern(TimeSpan at, ref RandomStream chance);
 
-    /// <summary>Draws the target of a fault.</summary>
     private delegate FaultTarget TargetChoice(ref RandomStream chance);
 
     public IReadOnlyList<Fault> Draw()

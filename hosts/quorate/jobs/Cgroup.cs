@@ -12,7 +12,6 @@ internal sealed record Cgroup(string Folder, bool HidesLimit)
     /// <summary>Runtimes size their heaps and pools by these files of their own cgroup. A cgroup below it would not have them.</summary>
     private static readonly string[] Limits = ["memory.max", "memory.high", "cpu.max"];
 
-    /// <summary>Returns the cgroup for a job of this process.</summary>
     public static Cgroup Of(string job)
     {
         var own = Array.Find(UnixProcess.ReadOrEmpty("/proc/self/cgroup").Split('\n'), static line => line is ['0', ':', ':', ..])?[3..];

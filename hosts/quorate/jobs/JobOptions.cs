@@ -92,7 +92,6 @@ internal sealed class JobOptions
         return Failed;
     }
 
-    /// <summary>Returns the session timeout to request.</summary>
     public TimeSpan SessionTimeoutOf(ParseResult parsed) =>
         new(Math.Max((parsed.GetValue(SessionTimeout) ?? TimeSpan.FromSeconds(10)).Ticks, JobTimes.SessionTimeoutMin.Ticks));
 

@@ -13,7 +13,6 @@ internal sealed class LeaderHistory
 
     private readonly List<LeaderRecord> _records = [];
 
-    /// <summary>The leaders in order.</summary>
     public IReadOnlyList<LeaderRecord> Records => [.. _records];
 
     /// <summary>Adds a leader if it is another one than before.</summary>

@@ -46,6 +46,5 @@ internal static class MemoryBasedLimits
         long Share(int divisor, long least, long most) => Math.Max(least, Math.Min(memory / divisor, most));
     }
 
-    /// <summary>The memory available to this process.</summary>
     public static long Available => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 }

@@ -197,7 +197,6 @@ internal sealed class BatchRunner : IBatchRunner
             counts.Add(client.Remote, frame);
     }
 
-    /// <summary>The ports of the scheduler.</summary>
     internal readonly struct ClientPorts(BatchRunner runner) : IClientPorts
     {
         public void Deliver(ScheduledConnection? connection, in Input input)

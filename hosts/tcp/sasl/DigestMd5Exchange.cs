@@ -30,7 +30,6 @@ internal sealed class DigestMd5Exchange(
         Fresh,
         /// <summary>The client has the challenge, and sends its digest-response.</summary>
         Challenged,
-        /// <summary>The exchange has ended.</summary>
         Over,
     }
 

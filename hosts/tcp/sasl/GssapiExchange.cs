@@ -18,7 +18,6 @@ internal sealed class GssapiExchange(KerberosService service) : ISaslExchange
         Proof,
         /// <summary>The client chooses a security layer.</summary>
         Layer,
-        /// <summary>The exchange has ended.</summary>
         Over,
     }
 

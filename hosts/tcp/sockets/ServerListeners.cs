@@ -36,7 +36,6 @@ internal sealed class ServerListeners(
     /// <summary>The same for the port with TLS.</summary>
     public string? BoundSecureClients => _secureClients?.Bound;
 
-    /// <summary>The listeners that the server has.</summary>
     public IEnumerable<RebindableListener> All => new[] { _peers, _clients, _secureClients }.OfType<RebindableListener>();
 
     /// <summary>Binds all ports. If a reconfig has changed the member list, the ports from the list are used.</summary>

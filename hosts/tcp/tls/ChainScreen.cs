@@ -24,7 +24,6 @@ internal sealed partial class ChainScreen(X509Certificate2Collection trusted, Ac
     /// <summary>Prepares the screen for the certificates that are first used after this call.</summary>
     public static bool Install() => IsInstalled;
 
-    /// <summary>Runs a handshake with this screen.</summary>
     public async Task Run(Func<Task> handshake)
     {
         Current.Value = this;

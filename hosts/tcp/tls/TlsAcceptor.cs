@@ -17,7 +17,6 @@ internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, int hand
 
     public Reloadable<TlsCertificates> Certificates { get; } = TlsCertificates.Read(options, "ssl.");
 
-    /// <summary>The handshakes in progress.</summary>
     public HandshakeLimiter Handshakes { get; init; } = new(handshakesMax, TimeoutWhenFull);
 
     /// <summary>Returns whether a client begins with TLS, on a port that accepts both.</summary>

@@ -26,7 +26,6 @@ internal sealed class ClientWatchTable(ulong hashKey)
         public readonly ReadOnlySpan<byte> Text => Path.AsSpan(0, Length);
     }
 
-    /// <summary>The number of watched paths.</summary>
     public int Count { get; private set; }
 
     /// <summary>The number of entries, including free ones.</summary>
@@ -36,7 +35,6 @@ internal sealed class ClientWatchTable(ulong hashKey)
 
     public ReadOnlySpan<byte> PathAt(int entry) => _entries[entry].Text;
 
-    /// <summary>Returns the kinds of watches on a path.</summary>
     public ClientWatchKinds KindsOf(ReadOnlySpan<byte> path) =>
         Find(path) is var entry && entry == None ? ClientWatchKinds.None : _entries[entry].Kinds;
 

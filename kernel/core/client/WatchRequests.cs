@@ -3,7 +3,6 @@ namespace Quorate.Kernel.Clients;
 /// <summary>The requests that set or remove a watch, and the effect of their replies on the client's table of watches.</summary>
 internal static class WatchRequests
 {
-    /// <summary>Whether the record sets or removes a watch.</summary>
     public static bool SetsOrClears(OpCode op, ReadOnlySpan<byte> record) => op switch
     {
         OpCode.GetData or OpCode.Exists or OpCode.GetChildren or OpCode.GetChildren2 => AsksToWatch(record),

@@ -54,7 +54,6 @@ internal static class RequestRecord
         writer.Int((int)type);
     }
 
-    /// <summary>Writes the record of auth.</summary>
     public static void Auth(JuteWriter writer, ReadOnlySpan<byte> scheme, ReadOnlySpan<byte> credentials)
     {
         writer.Int(0);

@@ -19,13 +19,10 @@ internal sealed class CatchUpFrame(Limits limits)
     /// <summary>The index of the first entry in the frame, if there is one.</summary>
     public LogIndex First => _previous.Index.Next;
 
-    /// <summary>The index of the last entry in the frame.</summary>
     public LogIndex Last { get; private set; }
 
-    /// <summary>The number of entries in the frame.</summary>
     public int Count => (int)(Last.Value - _previous.Index.Value);
 
-    /// <summary>The size of the entries in bytes.</summary>
     public int EntryBytes => _entries.Length;
 
     public void Clear() => Begin(default);

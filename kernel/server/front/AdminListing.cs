@@ -51,7 +51,6 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     /// <inheritdoc/>
     public void LeaveOut(int count) => _leftOut += count;
 
-    /// <summary>Writes the lines sorted by number.</summary>
     public void WriteLines(AdminText text)
     {
         Sort((a, b) => a.Number.CompareTo(b.Number));

@@ -14,7 +14,6 @@ internal enum ConnectionForm : byte
 /// <summary>The text of a connection: one line without its line end.</summary>
 internal static class ConnectionText
 {
-    /// <summary>Writes the line.</summary>
     public static void Write(AdminText text, in ConnectionView connection, ConnectionForm form, ClockReading now)
     {
         if (form == ConnectionForm.Owner)

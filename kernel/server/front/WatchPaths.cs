@@ -15,7 +15,6 @@ internal sealed class WatchPaths : IBlobOwners
 
     public WatchPaths(ulong hashKey) => (_hashKey, _chains) = (hashKey, new(_paths));
 
-    /// <summary>The work on paths and watches.</summary>
     public WorkMeter Work { get; } = new();
 
     /// <summary>The hash of the paths, before its first byte.</summary>
@@ -29,7 +28,6 @@ internal sealed class WatchPaths : IBlobOwners
     /// <summary>The memory of the paths, in bytes, with free slots and free blocks.</summary>
     public long HeldBytes => _paths.HeldBytes + _chains.HeldBytes + _blobs.HeldBytes;
 
-    /// <summary>The data of a path.</summary>
     public ref WatchedPath this[int path] => ref _paths[path];
 
     /// <summary>Returns the bytes of a path, valid until the next <see cref="Free"/>.</summary>

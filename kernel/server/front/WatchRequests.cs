@@ -5,12 +5,10 @@ namespace Quorate.Kernel.Fronts;
 /// <summary>The requests that read or change the watch table (docs/design.md#watch-requests-in-read-order).</summary>
 internal sealed class WatchRequests(WatchManager watches, WatchTable table, WatchReplay replay, Connections connections, Machine machine)
 {
-    /// <summary>The watches of all connections.</summary>
     public WatchManager Watches => watches;
 
     public static bool Covers(OpCode op) => Operations.Of(op).Kind == OperationKind.Watches;
 
-    /// <summary>Executes a request and replies.</summary>
     public void Execute(Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, Effects effects)
     {
         var error = op switch

@@ -65,7 +65,6 @@ internal sealed class WatchTable
     /// <summary>The number of pairs that have a recursive watch. While it is 0, events need not visit the parents.</summary>
     public int RecursiveCount { get; private set; }
 
-    /// <summary>The work on paths and watches.</summary>
     public WorkMeter Work => _paths.Work;
 
     /// <summary>The hash for <see cref="FirstAbove"/>, before its first byte.</summary>

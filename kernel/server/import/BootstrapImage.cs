@@ -31,7 +31,6 @@ internal sealed class BootstrapImage
         _superblock = new(tickets, found: null);
     }
 
-    /// <summary>Whether all files are durable.</summary>
     public bool IsDurable => _isPointed && _superblock.Idle && Failure is null;
 
     /// <summary>The error that prevents writing, or null.</summary>

@@ -30,7 +30,6 @@ internal sealed class ZooKeeperSnapshot
     /// <summary>The first four bytes of every snapshot: ZKSN.</summary>
     public const int Magic = 0x5A4B534E;
 
-    /// <summary>The only version of the format.</summary>
     public const int FormatVersion = 2;
 
     /// <summary>The database id in the header, which no version uses.</summary>

@@ -61,7 +61,6 @@ internal sealed class Sessions
     /// <summary>The highest row ever used, plus 1.</summary>
     public int Rows => _used;
 
-    /// <summary>The digest of all open sessions.</summary>
     public Digest Digest { get; private set; }
 
     /// <summary>The number of row accesses, for <see cref="Server.Work"/>.</summary>

@@ -60,7 +60,6 @@ internal static class WriteRecords
         }
     }
 
-    /// <summary>Skips an operation of a multi.</summary>
     public static OperationFault Skip(OpCode op, scoped ref JuteReader reader)
     {
         if (!Operations.Of(op).IsInMulti)

@@ -61,7 +61,6 @@ internal sealed class ServerContext(Settings settings, Limits limits, SeededRand
 
     public SnapshotFiles SnapshotFiles { get; set; } = null!;
 
-    /// <summary>The files that recovery has set aside.</summary>
     public SetAsideFiles SetAside { get; set; } = null!;
 
     public Front Front { get; private set; } = null!;

@@ -32,7 +32,6 @@ internal sealed record BackupHeader
     /// <summary>Whether the member knew that it had lost acknowledged entries.</summary>
     public bool LacksAcknowledged { get; init; }
 
-    /// <summary>The number and the position of the snapshot.</summary>
     public required SnapshotPointer Snapshot { get; init; }
 
     public required long SnapshotBytes { get; init; }

@@ -66,7 +66,6 @@ internal readonly record struct SnapshotChunkReport(
 /// </summary>
 internal static class DataFolderReport
 {
-    /// <summary>Reads the two slots of a superblock.</summary>
     public static IReadOnlyList<SuperblockSlotReport> Superblock(ReadOnlySpan<byte> file)
     {
         var slots = new SuperblockSlotReport[2];
@@ -81,7 +80,6 @@ internal static class DataFolderReport
         return slots;
     }
 
-    /// <summary>Reads the two slots of a tail mark.</summary>
     public static IReadOnlyList<TailMarkSlotReport> TailMark(ReadOnlySpan<byte> file)
     {
         var slots = new TailMarkSlotReport[2];
@@ -131,7 +129,6 @@ internal static class DataFolderReport
         return new(number, condition, header.Birth, header.Before, header.Flushed, marked, records);
     }
 
-    /// <summary>Returns the body of a valid record.</summary>
     public static ReadOnlySpan<byte> Body(ReadOnlySpan<byte> file, in JournalRecordReport record) =>
         file.Slice((int)record.Offset + JournalRecord.HeaderBytes, record.BodyBytes);
 

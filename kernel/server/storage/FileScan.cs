@@ -28,7 +28,6 @@ internal sealed class FileScan(DiskTickets tickets)
     /// <summary>The number of bytes in the file from <see cref="Offset"/> on.</summary>
     public long Remaining => _length - Offset;
 
-    /// <summary>Opens a file of the given length.</summary>
     public void Open(DiskFile file, long from, long length)
     {
         _file = file;

@@ -34,7 +34,6 @@ internal sealed class JournalClassifier(
         return RecordStatus.Torn;
     }
 
-    /// <summary>Returns the status of each record of a segment.</summary>
     public RecordStatus[] ClassifyRecords(JournalSegmentReport segment)
     {
         var ceiling = segment.Number < firstSegment ? LogIndex.Zero : CeilingOf(segment.Number);

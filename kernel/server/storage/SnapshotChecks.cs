@@ -10,7 +10,6 @@ internal sealed class SnapshotChecks(ulong snapshot, ISnapshotContent content)
 
     public const string Unexpected = "is not the expected one";
 
-    /// <summary>The number of the next chunk.</summary>
     public uint Next { get; private set; }
 
     /// <summary>The last entry that the snapshot contains. Known after the first chunk.</summary>

@@ -40,7 +40,6 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
     private DiskTicket _ticket;       // of the outstanding read; default if there is none
     private Place _at, _before;       // after the last portion, and before it
 
-    /// <summary>The number and the position of the snapshot.</summary>
     public SnapshotPointer Pointer => pointer;
 
     public long Bytes => bytes;

@@ -147,7 +147,6 @@ internal sealed class FolderInspection : IRecoverySink
     /// <summary>The chained checksum after the last entry.</summary>
     internal ulong Chain { get; private set; }
 
-    /// <summary>Returns the header for a backup of the state.</summary>
     internal BackupHeader Header(in SnapshotPointer snapshot, long bytes, Digest digest, WallTime taken)
     {
         var membership = Members(out var member);

@@ -141,7 +141,6 @@ internal sealed class AclTable
     /// <summary>Returns the index of a long list.</summary>
     public AclIndex IndexOf(int id) => _indexes[id];
 
-    /// <summary>Returns the encoded list.</summary>
     internal ReadOnlySpan<byte> BytesOf(int id) => _blobs[_entries[id].List];
 
     /// <summary>Returns the reference to the blob of a list, by its owner in <see cref="Blobs"/>.</summary>

@@ -119,7 +119,6 @@ internal sealed class CodeScanner(UserCode own)
         }
     }
 
-    /// <summary>Returns the generic definition of a method.</summary>
     private static MethodBase? Definition(MethodBase method)
     {
         try

@@ -5,7 +5,6 @@ internal sealed class ProgramLink(ProgramComputer computer, ClientLink link, ILi
 {
     private ClientTap? _tap;
 
-    /// <summary>The number of the connection.</summary>
     public ulong Number => link.Id.Value;
 
     public MemberComputer Member => link.Member;

@@ -143,6 +143,5 @@ internal sealed class LockHistory : IEventTarget
         _world.DiagramData?.AddNote(NodeOf(who), text);
     }
 
-    /// <summary>Returns the node of the client with a name.</summary>
     public int NodeOf(string who) => _world.Actors.First(actor => actor.Name == who).Node;
 }

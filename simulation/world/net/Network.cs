@@ -157,7 +157,6 @@ internal sealed class Network
     /// <summary>Ends the clogging of a direction. Data that it has delayed still arrive at the planned end.</summary>
     public void Unclog(int from, int to) => _directions[from * _nodes + to].ClogUntil = default;
 
-    /// <summary>Returns the link between two members.</summary>
     public PeerLink Between(int a, int b) => _peers[a * _members + b];
 
     public ClientLink Connect(ClientComputer client, MemberComputer member)

@@ -7,7 +7,6 @@ namespace Quorate;
 /// <summary>The connections that a <see cref="SocketsHttpHandler"/> has open to instances, and the rules for opening more.</summary>
 internal sealed class OpenConnections(Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect)
 {
-    /// <summary>The rules for a request to an instance.</summary>
     public static readonly HttpRequestOptionsKey<Rules> Key = new("Quorate.ConnectionRules");
 
     /// <summary>How long a request for a suspect waits for one of its busy connections.</summary>

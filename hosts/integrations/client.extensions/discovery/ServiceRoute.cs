@@ -33,7 +33,6 @@ internal sealed record ServiceRoute(ServiceView View, string? Name, string? Sche
         (Scheme is null || endpoint.Uri.Scheme == "tcp" || Same(endpoint.Uri.Scheme, Scheme))
         && (Same(endpoint.Name, Name) || (IsDefault(endpoint) && IsDefault(endpoint with { Name = Name ?? "" }))))?.Uri;
 
-    /// <summary>Returns the URI of a call at an instance.</summary>
     public Uri Target(Uri call, ServiceInstance instance)
     {
         var endpoint = EndpointOf(instance)!;
