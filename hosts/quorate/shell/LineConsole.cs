@@ -11,6 +11,12 @@ internal sealed class LineConsole : SystemConsole, IConsole
     private readonly List<ConsoleKeyInfo> _keys = [];
     private bool _hasEntered;
 
+    /// <summary>
+    /// The lowest row that the prompt can have, as it keeps the rows below free. The terminal is not asked: if it does not answer, .NET
+    /// adds random bytes to the input.
+    /// </summary>
+    int IConsole.CursorTop => Math.Max(0, WindowHeight - 1 - (int)(WindowHeight * ShellPrompt.ListHeight));
+
     bool IConsole.KeyAvailable => !_hasEntered && ReadAvailable() && !EndsLine(_keys[0]);
 
     ConsoleKeyInfo IConsole.ReadKey(bool intercept)

@@ -9,7 +9,7 @@ namespace Quorate.Cli.Shell;
 internal sealed class ShellPrompt(RootCommand root) : PromptCallbacks
 {
     /// <summary>The part of the window that stays free below the prompt for completions.</summary>
-    private const double ListHeight = 0.2;
+    public const double ListHeight = 0.3;
 
     private Prompt? _prompt;
     private bool _isListOpen;

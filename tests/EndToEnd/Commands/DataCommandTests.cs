@@ -125,8 +125,7 @@ public sealed class DataCommandTests : IAsyncLifetime
         while (await terminal.StandardOutput.ReadAsync(next, cancel) > 0)
         {
             shown += next[0];
-            if (shown.EndsWith("\e[6n", StringComparison.Ordinal))
-                await terminal.StandardInput.WriteAsync("\e[1;1R");   // where the cursor is
+            Assert.False(shown.EndsWith("\e[6n", StringComparison.Ordinal), "Not every terminal says where its cursor is.");
             if (!isPasted && (isPasted = shown.EndsWith("quorate>", StringComparison.Ordinal)))
                 await terminal.StandardInput.WriteAsync(
                     $"{begin}create /a one;create /a/b two;;set /a/b three{end};quit;".Replace(";", lineEnd));
