@@ -199,6 +199,8 @@ internal sealed record Scenario
                     + $"{string.Join(", ", LockWorkload.Names)}";
         if (Faults.Any(static it => it.Kind == FaultKind.Restore) && Clients.Any(static it => it is { Workload: "probe", Program: null }))
             return "a restore loses writes, which the workload probe reports: choose another workload";
+        if (Drift is < 0 or >= 1_000_000 || AssumedDrift is < 0 or >= 1_000_000)
+            return "drift and reckoned must be from 0 to 999999ppm";
         if (Slowdown < 1 || BatchInputs < 1 || Clients.Any(static it => it.NameCount < 1)
             || Links.Select(static link => link.Plan).Append(Network).Any(static it => it.BytesPerSecond < 1) || Disk.BytesPerSecond < 1)
             return "inputs, names, slowdown and bandwidth must be at least 1";

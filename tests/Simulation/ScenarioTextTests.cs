@@ -147,7 +147,7 @@ public class ScenarioTextTests
     [InlineData("process inputs=0", "inputs, names"), InlineData("client 1 names=0", "inputs, names")]
     [InlineData("network bandwidth=0", "inputs, names"), InlineData("disk bandwidth=0", "inputs, names")]
     [InlineData("client 1 session=0s", "the session of client 1"), InlineData("client 1 session=99999999s", "the session of client 1")]
-    [InlineData("disk access=-1s", "line 1: access must not be negative")]
+    [InlineData("disk access=-1s", "line 1: access must not be negative"), InlineData("reckoned -1ppm", "drift and reckoned must be")]
     [InlineData("client 1\nat 4s restore 1", "a restore loses writes, which the workload probe reports")]
     [InlineData("client 2", "line 1: clients must be in order: this must be client 1")]
     [InlineData("at 1s explode 1", "line 1: 'explode' is not a fault. Possible values: pause, kill, crash")]
