@@ -142,8 +142,11 @@ public sealed class ZooConfig
         // Only the caller can have put a pipe there, as in: quorate serve <(...)
         var isOfCaller = path is "/dev/stdin" or "/dev/null" || Path.GetDirectoryName(path) is "/dev/fd" or "/proc/self/fd";
         using var text = new StringReader(isOfCaller ? File.ReadAllText(path) : ConfigValue.ReadText(path));
-        foreach (var (word, rest, line) in PropertiesFile.Read(text))
+        foreach (var (first, second, line) in PropertiesFile.Read(text))
         {
+            // A line of a shell script. It gets the refusal of a misspelled key, if its setting protects.
+            var (word, rest) = first == "export" && second.Split('=', 2) is [var variable, var set]
+                && variable.StartsWith(EnvironmentPrefix, StringComparison.Ordinal) ? (variable, set) : (first, second);
             // Text from a web page can have a no-break space or a full-width sign in the place of the separator.
             var (key, value) = word.Split(['\u00a0', '\uff1a', '\uff1d'], 2) is [not "" and var name, var tail]
                 ? (name, tail + rest) : (word, rest);

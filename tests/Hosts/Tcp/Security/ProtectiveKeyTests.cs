@@ -40,6 +40,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("quorate.otlpEndpoint=htps://user:secret@host", "=htps://…@host is not allowed")]
     [InlineData("syncLimit=5sessionRequireClientSASLAuth=true", "sessionRequireClientSASLAuth is in its value")]
     [InlineData("4lw.commands.whitelist=srvrquorate.closed=true", "own line"), InlineData("export audit.enable=true", "own line")]
+    [InlineData("export QUORATE_CLOSED=true", "the key is spelled quorate.closed")]
     [InlineData("syncLimit=5quorate.closed = true", "own line"), InlineData("syncLimit: 5audit.enable: true", "own line")]
     [InlineData("- quorate.closed: true", "own line"), InlineData("syncLimit 5quorate.closed true", "own line")]
     [InlineData("sasl.serverConfig=Other", "spelled sasl.serverconfig"), InlineData("maxclientcnxns=1", "spelled maxClientCnxns")]
