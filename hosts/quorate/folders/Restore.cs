@@ -25,7 +25,7 @@ internal static class Restore
             Stop the former ensemble first. Its clients may act on their locks for a session timeout longer, so the command waits for the
             longest timeout in the backup, and at least 4 s. For sessions opened after the backup, it says until when you must wait.
 
-            Exit code 0: done. 1: refused, nothing was written. 2: the folder could not be written.
+            Exit code 0: done. 1: refused, no data were written. 2: the folder could not be written.
             """) { file, to, unconfirmed, keepSessions, noWait };
         command.SetAction((parsed, cancel) => Run(
             parsed.GetRequiredValue(file), parsed.GetRequiredValue(to), parsed.GetValue(unconfirmed), parsed.GetValue(keepSessions),
