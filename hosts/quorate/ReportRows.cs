@@ -8,7 +8,9 @@ internal static class ReportRows
     /// <summary>Says how to hand over a new data folder if it belongs to root: a server rarely runs as root.</summary>
     public static void WriteOwner(string folder)
     {
-        if (FileStatus.Of(folder) is { Owner: 0 } && !FolderAccess.IsOfGroup(folder))
+        // Root without CAP_CHOWN keeps the files in the folder of a user.
+        if ((FileStatus.Of(folder)?.Owner == 0 || FileStatus.Of(Path.Combine(folder, "superblock"))?.Owner == 0)
+            && !FolderAccess.IsOfGroup(folder))
             Write("owner", $"root; for a server that runs as another user: chown -R USER {FolderAccess.QuotedTree(folder)}"
                 + CommandToOpen(Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder)))));
 

@@ -93,6 +93,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
 
         FileDescriptors.RaiseLimit();
         SafePaths.RefusePlanted(options.Recording?.Folder);
+        FolderAccess.RefuseNewOfRoot(options.DataLogDir, options.DataDir);
+        FolderAccess.RefuseNewOfRoot(options.Recording?.Folder, options.DataDir);
         var wrongId = HostConnector.OnOwnThread(() => Diagnosis.FindWrongId(options));
         if (await Task.WhenAny(wrongId, Task.Delay(LookupTimeout, cancellationToken)) == wrongId && await wrongId is { } mistake)
             throw new StartRefusedException(mistake);

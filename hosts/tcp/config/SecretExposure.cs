@@ -22,7 +22,8 @@ internal static class SecretExposure
 
     // A server that does not own the file may be reading it as one of the others. The next one may share only the group of a volume.
     private static string Remedy(string path) => FileStatus.Of(path) is { } file && file.Owner != FileStatus.User()
-        ? $"As root, run: chgrp {(FileStatus.IsInGroup(file.Group) ? file.Group : FileStatus.UserGroup())} {DataFolder.Quoted(path)} "
+        ? "On a read-only volume of a pod, set defaultMode: 0440 and an fsGroup. Elsewhere, as root, run: "
+            + $"chgrp {(FileStatus.IsInGroup(file.Group) ? file.Group : FileStatus.UserGroup())} {DataFolder.Quoted(path)} "
             + $"&& chmod g+r,o= {DataFolder.Quoted(path)}"
         : $"Run: chmod o= {DataFolder.Quoted(path)}";
 

@@ -33,9 +33,27 @@ internal static partial class FolderAccess
             return;
         if (path != folder)
             DataFolder.RefuseLinks(folder);   // chown would not change the target of a link
+        else if (Directory.EnumerateDirectories(folder, "*", new EnumerationOptions()).Select(Path.GetFileName)
+                .Any(static name => name is not ("lost+found" or "version-2" or "recording" or "set-aside"))
+            && !File.Exists(Path.Combine(folder, JournalLocation.IdFile)) && Path.Combine(folder, "quorate") is var below)
+            throw new StartRefusedException($"{key}={folder} is not writable for this user, and holds folders of other programs. "
+                + $"Set {key}={below}, and run as root: {CommandToOwn(below)}");
         throw new StartRefusedException(
             $"{key}={folder} is not writable for this user: {UserName} may not change {path}. If the folder is right, run as root: "
             + CommandToOwn(folder));
+    }
+
+    /// <summary>Refuses a new folder that would be root's, although the data folder is that of the server's user.</summary>
+    /// <remarks>Root does not hand it over: whoever writes the configuration could get a folder anywhere, as below /etc.</remarks>
+    public static void RefuseNewOfRoot(string? folder, string dataDir)
+    {
+        var above = folder is null ? null : Path.GetFullPath(folder);
+        while (above is not null && !Path.Exists(above))
+            above = Path.GetDirectoryName(above);
+        if (above is not null && !Path.Exists(folder) && FileStatus.Of(above) is { Owner: Root } && !IsOfGroup(above)
+            && FileStatus.User() == Root && FileStatus.Of(dataDir)?.Owner is > Root and var user)
+            throw new StartRefusedException($"{dataDir} belongs to the user {user}, who could not use a new {folder} of root. "
+                + $"First run: install -d -m 700 -o {user} {DataFolder.Quoted(folder!)}");
     }
 
     /// <summary>Describes a folder below one that this user may not enter, or returns null. No chown of the folder would help.</summary>

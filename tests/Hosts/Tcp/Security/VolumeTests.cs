@@ -182,13 +182,22 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Theory]
-    [InlineData("mkdir -m 600 data", "chmod -R u+rwX")]
+    [InlineData("mkdir -m 600 data", "chmod -R u+rwX"), InlineData("install -d -o 1234 data data/postgresql", "/data/quorate, and run")]
     [InlineData("mkdir data; install -o 1234 -m 600 /dev/null moved; ln -s ../moved data/superblock", "is a link")]
     public async Task The_refusal_of_a_folder_has_advice_that_removes_its_cause(string prepare, string words)
     {
         var output = await Shell($"{prepare}; ! setpriv --bounding-set -all --inh-caps -all "
             + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data 2>&1");
         Assert.Contains(words, output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("--dataLogDir"), InlineData("--quorate.recordingBytes 20000000 --quorate.recordingDir")]
+    public async Task Root_creates_no_folder_that_the_owner_of_the_data_could_not_use(string option)
+    {
+        await Shell("install -d -o 1234 data");
+        await Shell((await Refusal($"serve --dataDir data {option} new/below")).Split("First run: ")[1]);
+        Assert.Equal("new/below", await Shell("find new -user 1234"));
     }
 
     [Theory]
