@@ -149,7 +149,10 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
                 return SafePaths.ReadAll(path);
             using var unpacked = new MemoryStream();
             using var packed = new GZipStream(SafePaths.OpenRead(path), CompressionMode.Decompress);
-            packed.CopyTo(unpacked);
+            var magic = new byte[sizeof(int)];   // a small file of another kind can unpack to gigabytes
+            unpacked.Write(magic, 0, packed.ReadAtLeast(magic, magic.Length, throwOnEndOfStream: false));
+            if (magic.AsSpan().SequenceEqual("ZKSN"u8))
+                packed.CopyTo(unpacked);
             return unpacked.ToArray();
         }
         catch (InvalidDataException)
@@ -157,7 +160,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
             // The file is damaged: it does not end like a snapshot. An older one may be complete.
             return [];
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or OutOfMemoryException)
         {
             throw new StartRefusedException($"{path} cannot be read: {e.Message}", e);
         }
