@@ -99,7 +99,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         if (await Task.WhenAny(wrongId, Task.Delay(LookupTimeout, cancellationToken)) == wrongId && await wrongId is { } mistake)
             throw new StartRefusedException(mistake);
         var settings = options.Settings;
-        var tls = options.Tls is null ? null : new TlsAcceptor(options.Tls with { OwnHosts = MemberListPorts.OwnHosts(options) },
+        var tls = options.Tls is null ? null : new TlsAcceptor(
+            options.Tls with { OwnHosts = () => MemberListPorts.OwnHosts(options, _links?.OwnHost) },
             settings.HandshakeTimeout, options.Limits.TlsHandshakes, _clientLog);
         _folder = new(options.DataDir, options.DataLogDir ?? options.DataDir, options.ConfigFile, options.Peers is not null);
         foreach (var note in _folder.Notes)

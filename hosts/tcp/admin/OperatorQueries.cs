@@ -116,8 +116,12 @@ internal sealed class OperatorQueries(
             : "The configuration could not be checked in time. Before a restart, check the name servers, and the disks of its files.";
         // Until the first reconfig, a restart takes the addresses of the others from the server lines.
         var misleading = await Task.WhenAll(next.Settings.Ensemble
-            .Where(line => refusal is null && list is { IsReconfigured: false } && links?.IsLinked(line.Id) == true
-                && !options.Settings.Ensemble.Any(it => it.Id == line.Id && it.PeerAddress == line.PeerAddress))
+            .Where(line => refusal is null && list is { IsReconfigured: false } && (line.Id == report.Id
+                // A server that listens on all addresses does not notice a wrong host. As a leader, it would put it into the list.
+                ? next.Peers?.Listen is { Host: null, Port: var port } && port == listeners.Peers?.Port
+                    && line.PeerAddress is not "" && line.PeerAddress != status.Self?.PeerAddress
+                : links?.IsLinked(line.Id) == true
+                    && !options.Settings.Ensemble.Any(it => it.Id == line.Id && it.PeerAddress == line.PeerAddress)))
             .Select(async line => await Probe(line.Id, line.PeerAddress) is { } why ? Diagnosis.Misleading(line, why) : null));
         string[] problems =
         [

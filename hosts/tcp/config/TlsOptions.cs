@@ -56,7 +56,7 @@ public sealed record TlsOptions
     public bool UnifiesPort { get; init; }
 
     /// <summary>The hosts by which clients may know the server.</summary>
-    internal string[] OwnHosts { get; init; } = [];
+    internal Func<string[]> OwnHosts { get; init; } = static () => [];
 
     /// <summary>Returns the files, and no password.</summary>
     public override string ToString() => $"TlsOptions {{ KeyStore = {KeyStore}, TrustStore = {TrustStore} }}";

@@ -56,6 +56,9 @@ internal sealed class PeerLinks : IDisposable
     /// <summary>The TLS of the links; null if they have none.</summary>
     public PeerTls? Tls => _services.Tls;
 
+    /// <summary>The host at which other members reach this one; null if it is unknown.</summary>
+    public string? OwnHost { get; private set; }
+
     /// <summary>Whether a member seems to run on another machine.</summary>
     public bool HasRemote => _slots.Any(static slot => slot?.IsRemote == true);
 
@@ -91,8 +94,10 @@ internal sealed class PeerLinks : IDisposable
         lock (_gate)
         {
             _members = members;
-            if (PeerAddress.TryParse(members.FirstOrDefault(member => member.Id == _services.Self.Id)?.PeerAddress ?? "", out var own))
-                _services.Tls?.OwnHost = own.Host;
+            // The own server line may have no address, as with 0.0.0.0. The member list follows it.
+            var self = members.FirstOrDefault(member => member.Id == _services.Self.Id && member.PeerAddress is not "");
+            OwnHost = PeerAddress.TryParse(self?.PeerAddress ?? "", out var own) ? own.Host : OwnHost;
+            _services.Tls?.OwnHost = OwnHost;
             if (_disposed || !_started)
                 return;
             var addresses = members.Where(member => member.Id != _services.Self.Id).ToLookup(

@@ -22,10 +22,10 @@ internal static class MemberListPorts
                 : configured.Restriction, address.Port, own)
             : options.Clients;
 
-    /// <summary>Returns the hosts that the configuration and the machine give a server.</summary>
-    public static string[] OwnHosts(ServerOptions options) => [.. ((string?[])[options.SecureClients?.Host, options.Clients?.Host,
-        PeerAddress.TryParse(LineOf(options, options.Settings.Id)?.PeerAddress ?? "", out var own) ? own.Host : null, Dns.GetHostName()])
-        .OfType<string>()];
+    /// <summary>Returns the hosts that the configuration, the member list and the machine give a server.</summary>
+    public static string[] OwnHosts(ServerOptions options, string? listed) => [.. ((string?[])[options.SecureClients?.Host, listed,
+        PeerAddress.TryParse(LineOf(options, options.Settings.Id)?.PeerAddress ?? "", out var own) ? own.Host : null, Dns.GetHostName(),
+        options.Clients?.Host]).OfType<string>()];
 
     /// <summary>Returns all addresses on which a server listens.</summary>
     public static ListenAddress[] All(ServerOptions options, MemberList? list) => [.. ((ListenAddress?[])[

@@ -312,7 +312,7 @@ internal sealed class TlsCertificates
     /// <remarks>The next one may name a single host below a wildcard of this one. It must not lose a host of the server itself.</remarks>
     private string[] HostsFor(TlsCertificates next, TlsOptions options)
     {
-        if (Array.Find(options.OwnHosts, host => !HostName.IsLoopback(host) && IsFor(host) && !next.IsFor(host)) is { } lost)
+        if (Array.Find(options.OwnHosts(), host => !HostName.IsLoopback(host) && IsFor(host) && !next.IsFor(host)) is { } lost)
             return [lost];
         string[] names = [.. HostsOf(_chain[0]), .. HostsOf(next._chain[0]), _chain[0].GetNameInfo(X509NameType.SimpleName, false)];
         string[] hosts = [.. names.Where(IsFor).Distinct()];

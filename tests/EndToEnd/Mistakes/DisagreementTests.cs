@@ -185,6 +185,32 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.Reads(at: 1, $"would not connect to the member at {address}: its certificate CN=member {words}");
     }
 
+    [Fact]
+    public async Task A_member_without_a_host_in_its_own_line_keeps_the_certificate_for_that_in_the_member_list()
+    {
+        using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
+        _operator[3].OwnHost = "0.0.0.0";
+        foreach (var machine in Three)
+        {
+            machine.Settings["sslQuorum"] = "true";
+            machine.Settings["ssl.quorum.keyStore.location"] = machine.Files.Write("key", Certificates.Pem(issuer.Issue("CN=member")));
+            machine.Settings["ssl.quorum.trustStore.location"] = machine.Files.Write("trust", issuer.Authority.ExportCertificatePem());
+        }
+        await _operator.SetUp();
+        _operator[3].Files.Write("key", Certificates.Pem(issuer.Issue("CN=member", "other")));
+        await _operator.Reads(at: 3, "does not name 127.0.0.1. Correct");
+    }
+
+    [Fact]
+    public async Task A_wrong_host_in_the_own_line_of_a_member_that_listens_on_all_addresses_is_reported()
+    {
+        (_operator[3].Settings["quorumListenOnAllIPs"], _operator[3].ChecksRestart) = ("true", true);
+        await _operator.SetUp();
+        var lines = await File.ReadAllTextAsync(_operator[3].Config, TestContext.Current.CancellationToken);
+        _operator[3].Files.Write("zoo.cfg", lines.Replace("server.3=127.0.0.1", "server.3=typo.invalid", StringComparison.Ordinal));
+        await _operator.Reads(at: 3, "The changed line server.3 does not lead to that member");
+    }
+
     /// <summary>Members still connect without TLS, so only the next step would show these faults.</summary>
     [Theory]
     [InlineData("elsewhere", true, "does not name 127.0.0.1"), InlineData("localhost", false, "is not from a trusted authority")]

@@ -38,8 +38,8 @@ internal sealed class Machine : IAsyncDisposable
     /// <summary>The address in the lines of the other machines, if it is not its own.</summary>
     public string? Route { get; set; }
 
-    /// <summary>The host in the line that a wrong myid selects; null for one of this machine.</summary>
-    public string? ForeignHost { get; set; }
+    /// <summary>The host in the line that its myid selects, in its own configuration; null for that of its address.</summary>
+    public string? OwnHost { get; set; }
 
     public string Line => $"server.{Id}={Route ?? Address}{ClientPart}";
 
@@ -137,8 +137,7 @@ internal sealed class Machine : IAsyncDisposable
     /// With quorumListenOnAllIPs, a server with a wrong myid listens at the address of its machine. On one machine, that takes other lines.
     /// </summary>
     private string LineOf(int id) =>
-        id.ToString(CultureInfo.InvariantCulture) == MyId
-            ? $"server.{id}={(id == Id || ForeignHost is null ? Address : $"{ForeignHost}:{_peerPort}:{_electionPort}")}{ClientPart}"
+        id.ToString(CultureInfo.InvariantCulture) == MyId ? $"server.{id}={OwnHost ?? "127.0.0.1"}:{_peerPort}:{_electionPort}{ClientPart}"
         : id == Id ? $"server.{id}=localhost:{_peerPort}:{_electionPort}"
         : _all[id - 1].Line;
 }

@@ -408,10 +408,11 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     public async Task The_data_folder_of_a_member_that_is_down_is_copied_with_its_myid()
     {
         await CopyToThird(_operator[2]);
-        (_operator[3].MyId, _operator[3].ForeignHost) = ("2", "203.0.113.2");
+        (_operator[3].MyId, _operator[3].OwnHost) = ("2", "203.0.113.2");
         _operator[3].Settings["quorumListenOnAllIPs"] = "true";
         await _operator[3].Start();
         Assert.Contains("this machine is localhost of server.3, and not 203.0.113.2", _operator[3].Refusal, StringComparison.Ordinal);
+        _operator[3].OwnHost = null;
         await _operator[2].Start();
         await _operator.Recovers(at: 1, "write myid", "empty", "replace");
     }

@@ -197,7 +197,7 @@ public sealed class ReloadTests : IDisposable
     public void A_certificate_for_clients_must_keep_a_host_of_the_former_one(string former, string next, bool isUsed)
     {
         var certificates = TlsCertificates.Read(
-            new() { KeyStore = _folder.Write("key", PemOf(former)), WatchesFiles = false, OwnHosts = ["own"] }, "ssl.");
+            new() { KeyStore = _folder.Write("key", PemOf(former)), WatchesFiles = false, OwnHosts = static () => ["own"] }, "ssl.");
         using var files = new FileReloader([certificates], _log);
         _folder.Write("key", PemOf(next));
         files.Reload();
