@@ -28,7 +28,7 @@ internal sealed partial class JaasFile(string text)
             var section = file.Word("the name of a section");
             var modules = file.Modules();
             if (section == name)
-                found ??= modules;
+                found = found is null ? modules : throw new FormatException($"there are two sections {name}. Merge them, or remove one");
         }
         return found;
     }
