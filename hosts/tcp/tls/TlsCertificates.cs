@@ -256,6 +256,9 @@ internal sealed class TlsCertificates
     {
         if (hosts.Any(former.IsFor) && !hosts.Any(IsFor))
             return $"does not name {string.Join(" or ", hosts)}";
+        if (isMember && Policy.CustomTrustStore is [var only] && only.Equals(_chain[0]) && former._lastTrusted is { } peer
+            && !former.Authority.StartsWith(Pinned, StringComparison.Ordinal) && Verify(peer).HasFlag(X509ChainStatusFlags.UntrustedRoot))
+            return $"is the only one in {TrustKey}, in the place of its authority, so this member would refuse the others";
         // .NET does not check this, but Java does.
         if (!isMember && MaySign(former._chain[0]) && !MaySign(_chain[0]))
             return "lacks the keyUsage digitalSignature, which clients require";

@@ -202,6 +202,21 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_trust_store_with_only_the_own_certificate_is_not_used()
+    {
+        using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
+        foreach (var machine in Three)
+        {
+            machine.Settings["sslQuorum"] = "true";
+            machine.Settings["ssl.quorum.keyStore.location"] = machine.Files.Write("key", Certificates.Pem(issuer.Issue("CN=member")));
+            machine.Settings["ssl.quorum.trustStore.location"] = machine.Files.Write("trust", issuer.Authority.ExportCertificatePem());
+        }
+        await _operator.SetUp();
+        File.Copy(_operator[3].Files["key"], _operator[3].Files["trust"], overwrite: true);
+        await _operator.Reads(at: 3, "so this member would refuse the others");
+    }
+
+    [Fact]
     public async Task A_wrong_host_in_the_own_line_of_a_member_that_listens_on_all_addresses_is_reported()
     {
         (_operator[3].Settings["quorumListenOnAllIPs"], _operator[3].ChecksRestart) = ("true", true);
