@@ -30,7 +30,7 @@ internal sealed class EnsembleReport
     /// <summary>The members by ascending id; none while the server belongs to no ensemble.</summary>
     public IReadOnlyList<MemberReport> Members { get; internal init; } = [];
 
-    /// <summary>The connected servers of the configuration that are no members, and belong to another ensemble.</summary>
+    /// <summary>The connected servers that are no members, and belong to another ensemble.</summary>
     public IReadOnlyList<ServerId> OfOtherEnsemble { get; internal init; } = [];
 
     /// <summary>Whether all connected members have answered <see cref="OperatorRequest.AskMembers"/>.</summary>

@@ -213,7 +213,8 @@ internal static class Diagnosis
                 + $" add it on the machine of a member: {CommandToAdd(status.Id, status.IsConfiguredAsObserver)}"
         : status.Leader is null && status.Members.Any(static member => member is { HasOtherEnsemble: true, Obstacle: null })
             ? "This server has no leader, and other members have the data of another ensemble. Run quorate status on their machines. If "
-                + $"they have a leader and the right data, stop this server, {EmptyIt}, and run quorate status here again."
+                + $"they have a leader and the right data, stop this server, {EmptyIt}, and run quorate status here again. "
+                + $"If they have lost their data, keep this folder, and stop them: {LostMajority}."
         : status.Missing is { } missing
             ? $"{missing} It takes no writes until it reaches enough of them. " + (status.Members.Any(static it => it.HasOtherDisk)
                 ? "If their former data folders are not mounted, mount them and restart those members. " : "")

@@ -119,10 +119,10 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             newest = Math.Max(newest, members[^1].State?.NewestFormat ?? 0);
         }
         var foreign = new List<ServerId>();
-        foreach (var line in context.Settings.Ensemble)
-            if (members.Count > 0 && _raft.Membership.Find(line.Id) is null && context.IsLinked[line.Id.Value]
-                && context.Senders[line.Id.Value].Ensemble is not 0 and var ensemble && ensemble != _raft.Identity.Ensemble)
-                foreign.Add(line.Id);
+        for (var id = 1; id <= byte.MaxValue; id++)
+            if (members.Count > 0 && context.IsLinked[id] && _raft.Membership.Find(new((byte)id)) is null
+                && context.Senders[id].Ensemble is not 0 and var ensemble && ensemble != _raft.Identity.Ensemble)
+                foreign.Add(new((byte)id));
         return new()
         {
             OfOtherEnsemble = foreign,

@@ -463,6 +463,18 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1, "start");
     }
 
+    [Fact]
+    public async Task An_emptied_majority_forms_a_new_ensemble_beside_a_member_that_its_lines_lack()
+    {
+        await _operator[4].Start();
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[4].Line, "--wait", "120")).Code);
+        for (var id = 1; id <= 3; id++)
+            await _operator[id].Empty();
+        await _operator.StartThree();
+        await _operator.Reads(at: 1, "and another with server 4. Look at the data of both");
+        await _operator.Reads(at: 4, "If they have lost their data, keep this folder");
+    }
+
     private async Task CopyToThird(Machine from)
     {
         await _operator[3].Empty();
