@@ -44,7 +44,7 @@ internal static partial class FolderAccess
     }
 
     /// <summary>Refuses a new folder that would be root's, although the data folder is that of the server's user.</summary>
-    /// <remarks>Root does not hand it over: whoever writes the configuration could get a folder anywhere, as below /etc.</remarks>
+    /// <remarks>Root must not give it to that user. A user who writes the configuration could then own a new folder below /etc.</remarks>
     public static void RefuseNewOfRoot(string? folder, string dataDir)
     {
         var above = folder is null ? null : Path.GetFullPath(folder);

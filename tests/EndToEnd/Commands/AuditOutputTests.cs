@@ -75,7 +75,7 @@ public sealed class AuditOutputTests : IDisposable
         Assert.Contains(lines, static line => Regex.IsMatch(line, @"The audit log lacks up to 2\d\d\d lines"));
     }
 
-    /// <summary>Nobody reads the log while the clients write, and its level is above that of the audit log.</summary>
+    /// <summary>The test reads the log only after the clients have written. The log level is above that of audit lines.</summary>
     [Theory(Timeout = 300_000)]
     [InlineData(2, false), InlineData(5, true)]
     public async Task Each_write_has_a_line_or_the_log_says_how_many_are_missing(int multis, bool overflows)
