@@ -81,7 +81,8 @@ internal static class FaultText
             case "every":
                 return fault with { Period = ScenarioValueText.ParseSpan(Next(words, ref at)) };
             case "by" when fault.Kind is FaultKind.Jump or FaultKind.Lookup:
-                return fault with { Amount = (int)ScenarioValueText.ParseSpan(Next(words, ref at), isSigned: true).TotalMilliseconds };
+                return ScenarioValueText.ParseSpan(Next(words, ref at), isSigned: true).TotalMilliseconds is var by
+                    && Math.Abs(by) <= int.MaxValue ? fault with { Amount = (int)by } : throw new FormatException("by is at most 24 days");
             case "end" when fault.Kind == FaultKind.Rot:
                 return fault with { IsAtEnd = true };
             case "on":
@@ -124,6 +125,6 @@ internal static class FaultText
         "holder" => FaultTarget.Holder,
         ['c', .. var number] => FaultTarget.Client(ScenarioValueText.ParseInt(number)),
         ['z', .. var number] => new(FaultTargetKind.Zone, ScenarioValueText.ParseInt(number)),
-        _ => FaultTarget.Member(new(checked((byte)ScenarioValueText.ParseInt(word)))),
+        _ => FaultTarget.Member(ScenarioValueText.ParseId(word)),
     })];
 }

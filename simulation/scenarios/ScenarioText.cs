@@ -156,10 +156,8 @@ internal static class ScenarioText
 
     private static (ServerId, EnsembleMember) ServerLine(ReadOnlySpan<string> words) =>
         words is [var reader, var line] && line.Split('=', ';') is [var id, var peer, var client]
-            ? (Id(reader), new(Id(id), peer, client))
+            ? (ScenarioValueText.ParseId(reader), new(ScenarioValueText.ParseId(id), peer, client))
             : throw new FormatException("a line needs the member that reads it, an id and addresses: line 1 2=b:2888:3888;b:2181");
-
-    private static ServerId Id(string text) => new(checked((byte)ScenarioValueText.ParseInt(text)));
 
     private static ZoneLink Link(NetworkPlan network, ReadOnlySpan<string> words) => words is [var a, var b, .. var values]
         ? new(ScenarioValueText.ParseInt(a), ScenarioValueText.ParseInt(b), Set(Knobs.Link, network, values))
@@ -171,7 +169,7 @@ internal static class ScenarioText
         foreach (var word in words[1..])
             scenario = word.Split('=', 2) switch
             {
-                ["core", var ids] => scenario with { Core = [.. ids.Split(',').Select(Id)] },
+                ["core", var ids] => scenario with { Core = [.. ids.Split(',').Select(ScenarioValueText.ParseId)] },
                 ["others", var fate] => scenario with { Others = ScenarioValueText.ParseName<OthersState>(fate, "state of others") },
                 _ => throw new FormatException($"'{word}' is neither core= nor others="),
             };

@@ -3,6 +3,8 @@ namespace Quorate.Simulation;
 /// <summary>Prints and parses numbers and time spans in scenarios: 12.5s, 200us, 500ppm, x20, c3.</summary>
 internal static class ScenarioValueText
 {
+    private const long SecondsMax = 1_000_000_000;   // sums of such spans still fit into the simulated clocks
+
     private static readonly (string Unit, long Ticks)[] Units =
         [("ms", TimeSpan.TicksPerMillisecond), ("us", TimeSpan.TicksPerMicrosecond), ("s", TimeSpan.TicksPerSecond)];
 
@@ -26,7 +28,8 @@ internal static class ScenarioValueText
                 text.AsSpan(0, text.Length - unit.Length),
                 (isSigned ? NumberStyles.AllowLeadingSign : 0) | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture,
                 out var number) && Math.Abs(number) <= long.MaxValue / ticks)
-                return new((long)(number * ticks));
+                return Math.Abs(number) * ticks <= SecondsMax * TimeSpan.TicksPerSecond ? new((long)(number * ticks))
+                    : throw new FormatException($"'{text}' is too long: at most {SecondsMax}s");
         throw new FormatException($"'{text}' is not a duration, such as 12.5s, 200ms or 50us");
     }
 
@@ -38,6 +41,9 @@ internal static class ScenarioValueText
     public static int ParseInt(string text) =>
         ParseNumber(text) is >= int.MinValue and <= int.MaxValue and var number ? (int)number
             : throw new FormatException($"'{text}' is too large");
+
+    public static ServerId ParseId(string text) =>
+        ParseNumber(text) is >= 0 and <= byte.MaxValue and var id ? new((byte)id) : throw new FormatException($"'{text}' is not a member");
 
     public static bool ParseYes(string text) => text switch
     {
