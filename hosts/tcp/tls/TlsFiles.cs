@@ -97,7 +97,9 @@ internal static partial class TlsFiles
 
     /// <summary>Decodes as Java does, which needs no padding.</summary>
     private static byte[] FromBase64(string text) =>
-        Convert.FromBase64String(text + new string('=', -text.Count(static it => !char.IsWhiteSpace(it)) & 3));
+        text + new string('=', -text.Count(static it => !char.IsWhiteSpace(it)) & 3) is var padded
+        && System.Buffers.Text.Base64.IsValid(padded) ? Convert.FromBase64String(padded)
+            : throw new FormatException("the text between a BEGIN line and the next END line is not only Base64. Copy the file again");
 
     /// <summary>Gives a key in PEM to the certificate that it belongs to.</summary>
     private static X509Certificate2Collection WithKey(X509Certificate2Collection all, string pem, string? password, string key)

@@ -170,6 +170,7 @@ public sealed class KeyFileTests : IDisposable
         {
             (key.ExportPkcs8PrivateKeyPem(), "the file has no certificate"),
             (key.ExportPkcs8PrivateKeyPem() + certificate + certificate[..100], "its last block has no END line"),
+            ("-----BEGIN CERTIFICATE-----\n" + certificate, "a BEGIN line and the next END line is not only Base64"),
             (certificate + key.ExportPkcs8PrivateKeyPem(), ": the private key belongs to none of the certificates"),
             (certificate + key.ExportPkcs8PrivateKeyPem(), "or the key has a compressed point"),
             (certificate + PemEncoding.WriteString("PRIVATE KEY", key.ExportPkcs8PrivateKey().AsSpan(..^9)), "the private key is damaged"),
