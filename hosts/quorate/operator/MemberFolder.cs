@@ -8,6 +8,9 @@ internal static class MemberFolder
 
     private const string ConfigName = "zoo.cfg", Installed = "/etc/quorate";
 
+    /// <summary>The command line of the quorate shell in which commands run; null outside of it.</summary>
+    public static ParseResult? Shell { get; set; }
+
     /// <summary>Creates the option that names the server.</summary>
     public static Option<string?> Option() =>
         new("--dir") { Description = $"The data folder of the server, or its zoo.cfg. {DefaultHelp}", HelpName = "PATH" };
@@ -66,8 +69,13 @@ internal static class MemberFolder
     /// <summary>Whether a path is a configuration, for commands that also take a backup file.</summary>
     public static bool IsConfig(string path) => Path.GetExtension(path) is ".cfg" or ".conf" or ".properties" && File.Exists(path);
 
-    private static (string DataDir, string? DataLogDir) Default() => Serve.DataDir() is var here
-        && (Directory.Exists(here) || !Directory.Exists(Installed)) ? (here, null) : Read(Path.Combine(Installed, ConfigName));
+    private static (string DataDir, string? DataLogDir) Default() =>
+        Shell?.GetValue<string?>("--dir") is { } place ? Find(place)
+        // The server on this machine may belong to another ensemble.
+        : Shell?.GetResult("--server") is System.CommandLine.Parsing.OptionResult { Implicit: false }
+            ? throw new StartRefusedException("This command does not use the --server of the shell. Name a local server: --dir PATH.")
+        : Serve.DataDir() is var here && (Directory.Exists(here) || !Directory.Exists(Installed)) ? (here, null)
+        : Read(Path.Combine(Installed, ConfigName));
 
     private static (string DataDir, string? DataLogDir) Read(string config) => ZooKeeperFiles.Folders(config) is ({ } data, var journal)
         ? (data, journal)

@@ -103,7 +103,9 @@ internal static class Members
         var done = configured.Zip(joining, (line, server) =>
             $"Server {line.Id} is a member. Put {line} into the configuration of all members."
             + (hasPortKeys && status.Self?.Host?.Clients is not null && PeerAddress.TryParse(server.Member.ClientAddress, out var address)
-                ? $" That server needs clientPort={address.Port}." : ""));
+                ? $" That server needs clientPort={address.Port}." : "")
+            + (HostName.IsLoopback(HostName.Of(server.Member.ClientAddress)) && !HostName.IsLoopback(HostName.Of(server.Member.PeerAddress))
+                ? $" Clients on other machines cannot use {server.Member.ClientAddress}: for them, add it again with only the port." : ""));
         var voters = VotersBut(status, joining.Select(static it => (int)it.Member.Id.Value)) + joining.Count(static it => !it.IsObserver);
         return await TryChange(member, new() { Joining = lines }, voters, cancel)
             ? new(string.Join('\n', done), IsDone: true)

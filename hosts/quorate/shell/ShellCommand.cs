@@ -44,6 +44,7 @@ internal static partial class ShellCommand
     private static async Task<int> Run(RootCommand root, SessionOptions session, ParseResult parsed)
     {
         Terminal.Block(descriptor: 0);
+        MemberFolder.Shell = parsed;
         // The prompt cannot draw on a terminal without a size, such as a serial console.
         var prompt = Console.IsInputRedirected || Console.WindowWidth == 0 ? null : new ShellPrompt(root);
         _ = Console.IsInputRedirected || Console.KeyAvailable;   // ends the line mode, in which a terminal cuts a paste at 4095 bytes

@@ -106,6 +106,20 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Theory(Timeout = 300_000)]
+    [InlineData("--dir", "A single server."), InlineData("--server", "does not use the --server of the shell")]
+    public async Task A_command_for_a_local_server_never_takes_another_than_that_of_the_shell(string option, string expected)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var start = Tools.StartOf(QuorateProcess.CommandFile(), ["shell", option, option is "--dir" ? _server.Data : _server.Endpoint]);
+        start.RedirectStandardInput = true;
+        using var shell = Process.Start(start)!;
+        await shell.StandardInput.WriteAsync("status\n");
+        shell.StandardInput.Close();
+        var printed = await Task.WhenAll(shell.StandardOutput.ReadToEndAsync(cancel), shell.StandardError.ReadToEndAsync(cancel));
+        Assert.Contains(expected, string.Concat(printed), StringComparison.Ordinal);
+    }
+
+    [Theory(Timeout = 300_000)]
     [InlineData("\r")]
     [InlineData("\n")]
     [InlineData("\r", "\e[200~", "\e[201~")]

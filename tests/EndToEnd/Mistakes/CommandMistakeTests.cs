@@ -361,6 +361,17 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_member_with_a_named_host_is_added_with_a_loopback_address_for_clients()
+    {
+        await _operator[4].Start();
+        var peers = _operator[4].Address.Replace("127.0.0.1", "127.1", StringComparison.Ordinal);   // counts as a name, and needs no DNS
+        var (code, output, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken,
+            "members", "add", $"server.4={peers};127.0.0.1:{_operator[4].ClientPort}", "--dir", _operator[1].Config, "--wait", "120");
+        Assert.True(code == 0, errors);
+        Assert.Contains("Clients on other machines cannot use 127.0.0.1", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_member_with_the_id_0_is_removed() =>
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "remove", "0"))
             .Contains("Server 0 is not a member", StringComparison.Ordinal));

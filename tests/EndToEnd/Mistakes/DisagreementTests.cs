@@ -64,6 +64,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator[1].Start();
         await Passes("--changing", "quorate.closed");
         Assert.Equal(1, await Gate("--changing", "closed", "--changing", ""));
+        Assert.Contains("exempts nothing for: closed.", await _operator.Refused(at: 2, "status", "--changing", "closed"));
 
         (_operator[3].Settings["quorate.closed"], _operator[3].Settings["skipACL"]) = ("true", "yes");
         await _operator[3].Start();
