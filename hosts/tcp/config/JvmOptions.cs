@@ -49,12 +49,12 @@ internal static partial class JvmOptions
 
     /// <summary>Whether a system property configures the server.</summary>
     public static bool IsSetting(string key) => ConfigKeys.Find(key) is not null || ProtectiveKeys.Names.Contains(key)
-        || key.StartsWith("jdk.tls.", StringComparison.Ordinal)
+        || Regex.IsMatch(key, @"^(jdk\.(tls|security|certpath)|(javax?|sun|com\.sun)\.(security|net\.ssl))\.(?!egd$)")
         || (key != Bare(key) && !OfScripts.Any(start => Bare(key).StartsWith(start, StringComparison.Ordinal)));
 
     /// <summary>Whether ZooKeeper would use an option and not a line of its zoo.cfg. That cannot set Java's own properties.</summary>
     public static bool Overrules(ConfigValue option, ConfigValue line) =>
-        option.Key.Split('.')[0] is "java" or "javax" or "jdk" or "com" && option.FilePath != line.FilePath
+        option.Key.Split('.')[0] is "java" or "javax" or "jdk" or "com" or "jute" && option.FilePath != line.FilePath
         && !(option.Value.Contains('$', StringComparison.Ordinal) && Path.GetFileName(option.Value) == Path.GetFileName(line.Value));
 
     /// <summary>Returns a key without the prefix zookeeper.</summary>
@@ -72,7 +72,7 @@ internal static partial class JvmOptions
         + @"|4lw\.commands\.whitelist=(?!srvr$)|maxClientCnxns=(?!([1-5]?[1-9]|[1-6]0)$)|server\.\d|dynamicConfig|standalone\w+=false)")]
     public static partial Regex Lifts();
 
-    [GeneratedRegex("""-["']?D([\w."'\\-]+)=["']?([^\s"']*)""")]
+    [GeneratedRegex("""-["']?D([\w."'\\-]+)(?:=["']?([^\s"']*)|(?<=manager["']?))""")]
     private static partial Regex Property();
 
     /// <summary>A file for the shell or the JVM. A variable at the beginning of its path is taken for the folder of the zoo.cfg.</summary>

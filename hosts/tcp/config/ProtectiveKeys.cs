@@ -54,6 +54,8 @@ internal static class ProtectiveKeys
             : options.Sasl is not null && Sets(value, @"jdk\.sasl\.disabledMechanisms.*(DIGEST-MD5|GSSAPI)")
                 ? "its disabledMechanisms would be allowed. Remove their login modules from the JAAS file. Then remove the key"
             : options.Sasl is null && Sets(value, @"login\.config\.url") ? "set its JAAS file as java.security.auth.login.config" : null,
+        ["java.security.manager"] = static (value, _, _) => value.Value is "allow" or "disallow" ? null
+            : "Java's policy would not apply. Set its limits in a firewall and by file permissions, and remove the key",
         ["java.security.krb5.realm"] = static (_, _, options) => options.Sasl is null ? null
             : "the users of another realm could get short names. Set it as default_realm in krb5.conf, and remove the key",
         ["ssl.allowReverseDnsLookup"] = static (value, _, options) => Is(value, "false") && options.Tls is { VerifiesClientHosts: true }

@@ -142,7 +142,7 @@ public sealed class ZooConfig
             throw named.Refused($"a file with server lines that this user can read ({e.Message.TrimEnd('.')})");
         }
         if (_values[before..].Find(static it => !Regex.IsMatch(it.Key, @"^(server\.|group|weight|version$)")) is { } other)
-            throw other.Refused($"a {DynamicFileKey} has only server lines. Correct the line, or move it into the zoo.cfg");
+            throw Nameless(other).Refused($"a {DynamicFileKey} has only server lines. Correct the line, or move it into the zoo.cfg");
         if (!_values.Exists(IsServerLine))
             throw named.Refused("the file has no server line, so this server would serve alone. Write the lines of all members into it");
     }
@@ -305,8 +305,12 @@ public sealed class ZooConfig
             _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: {reason}.");
         else
             _builder.Note(LogLevel.Warning,
-                $"{value.Origin}: unknown key {value.Key}; it has no effect{(meant is null ? "" : $" (is {meant} meant?)")}.");
+                $"{value.Origin}: unknown key {(meant is null ? Nameless(value) : value).Key}; it has no effect"
+                + (meant is null ? "." : $" (is {meant} meant?)."));
     }
+
+    /// <summary>Hides a word without a value. It may be a password that has slipped onto a line of its own.</summary>
+    private static ConfigValue Nameless(ConfigValue line) => line.Value.Trim('=') is "" ? line with { Key = "…" } : line;
 
     private void NoteProvider(ConfigValue value)
     {

@@ -18,6 +18,24 @@ public sealed class JvmOptionTests : IDisposable
     }
 
     [Theory]
+    [InlineData("-Djava.security.manager -Djava.security.policy=/p"), InlineData("-Xmx1g '-Djava.security.manager'")]
+    [InlineData("-Djava.security.manager=default")]
+    public void A_security_manager_is_refused(string options) => Assert.Contains(
+        "Java's policy would not apply",
+        Assert.Throws<StartRefusedException>(() => Read("", new Dictionary<string, string> { ["JVMFLAGS"] = options })).Message);
+
+    [Theory]
+    [InlineData("-Djava.security.manager=allow", "java.security.manager"), InlineData("-Djute.maxbuffer=2000", "jute.maxbuffer has no")]
+    [InlineData("-Dcom.sun.security.enableCRLDP=true", "enableCRLDP"), InlineData("-Djavax.net.ssl.keyStore=/k", "keyStore")]
+    public void The_log_names_an_option_that_has_no_effect(string option, string words) => Assert.Contains(
+        Read("jute.maxbuffer=1000000", new Dictionary<string, string> { ["JVMFLAGS"] = option }).Notes, note => note.Text.Contains(words));
+
+    [Theory]
+    [InlineData("hush"), InlineData("hush=="), InlineData("quorate.peerSecrethush")]
+    public void A_word_on_a_line_of_its_own_is_not_logged(string line) => Assert.DoesNotContain("hush", Assert.Single(
+        Read(line, new Dictionary<string, string>()).Notes, static note => note.Text.Contains("unknown key")).Text);
+
+    [Theory]
     [InlineData("SERVER_JVMFLAGS", "zookeeper.quorate.closed=true")]
     [InlineData("JVMFLAGS", "zookeeper.audit.enable=true")]
     [InlineData("KAFKA_OPTS", "java.security.auth.login.config=/etc/jaas.conf")]
