@@ -29,6 +29,9 @@ internal static partial class FolderAccess
             && !IsOfGroup(folder) && FilesOfServer(folder).Max(static it => FileStatus.Of(it, false)?.Owner) is > Root and var user)
             throw new StartRefusedException($"{key}={folder} has files of the user {user}, who could not use those of root. "
                 + $"Run the command as that user. If that is the user of the server, you can also run: chown {user} {QuotedTree(folder)}");
+        if (FileStatus.Of(folder) is { Owner: > Root and var owner } && FileStatus.User() == Root && IsPlanted(folder, owner))
+            throw new StartRefusedException($"{key}={folder} belongs to the user {owner}, who could not use files of root. Root does not "
+                + "hand them over, because any user can create a folder there. Run the command as that user, or name another folder.");
         if (OperatingSystem.IsWindows() || (IsDenied(folder) ? folder : FilesOfServer(folder).FirstOrDefault(IsDenied)) is not { } path)
             return;
         if (path != folder)

@@ -319,6 +319,16 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
+    public async Task Root_does_not_serve_on_the_folder_of_a_user_below_a_public_one()
+    {
+        await Shell("install -d -m 777 above; install -d -o 1234 -m 700 above/data");
+        var refusal = Assert.Throws<StartRefusedException>(() => FolderAccess.Check(_folder["above/data"], "dataDir"));
+        Assert.Contains("Run the command as that user", refusal.Message, StringComparison.Ordinal);
+        await Shell("chmod 755 above");
+        FolderAccess.Check(_folder["above/data"], "dataDir");
+    }
+
+    [Fact]
     public async Task An_import_follows_a_link_to_the_folder_of_ZooKeeper_only_if_no_other_user_has_planted_it()
     {
         await Shell("mkdir private own planted; ln -s ../private own/version-2; ln -s ../private planted/version-2; "
