@@ -169,7 +169,8 @@ internal sealed class MemberTimeline(ServerId id, IncidentView? view = null)
     }
 
     private long TimeOf(ClockReading now) =>
-        _anchor.Wall.Milliseconds * 1000 + (now.Instant - _anchor.Instant).Ticks / TimeSpan.TicksPerMicrosecond;
+        (Int128)_anchor.Wall.Milliseconds * 1000 + (now.Instant - _anchor.Instant).Ticks / TimeSpan.TicksPerMicrosecond is var time
+        && Int128.Abs(time) < 1L << 55 ? (long)time : throw new InvalidDataException("A time in it is over a thousand years from 1970.");
 
     private void Add(IncidentSpan span)
     {

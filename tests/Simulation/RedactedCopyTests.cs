@@ -30,6 +30,10 @@ public sealed class RedactedCopyTests
         Assert.Throws<InvalidDataException>(() => RedactedReader.Tell(folder["copy"], new(new(1))));
     }
 
+    [Fact]
+    public void A_time_beyond_the_calendar_is_refused() =>
+        Assert.Throws<InvalidDataException>(() => new MemberTimeline(new(1)).Add(MemberEvent.Batch, [long.MaxValue, 0, 0]));
+
     private static Member[] Run(string secret)
     {
         var members = new Member[3];
