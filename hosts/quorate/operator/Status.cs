@@ -17,8 +17,8 @@ internal static class Status
             var (status, keys) = (await member.Status(cancel), parsed.GetValue<string[]>("--changing") ?? []);
             var idle = Array.FindAll(keys, key => !status.Problems.Any(problem => SharedSettings.IsAbout(problem, [key])));
             status = status with { Problems = [.. status.Problems.Where(problem => !SharedSettings.IsAbout(problem, keys))] };
-            if (status.Problems.Count > 0 && idle.Length > 0)
-                await Console.Error.WriteLineAsync($"quorate: --changing exempts nothing for: {string.Join(", ", idle)}.");
+            if (idle.Length > 0 && status.Problems.Any(static problem => problem.Contains("--changing", StringComparison.Ordinal)))
+                await Console.Error.WriteLineAsync($"Note: --changing exempts nothing for: {string.Join(", ", idle)}.");
             if (output.IsJson)
                 output.Line(JsonSerializer.Serialize(status, ControlJson.Default.ServerStatus));
             else

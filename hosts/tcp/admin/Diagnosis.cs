@@ -259,7 +259,7 @@ internal static class Diagnosis
                 $"follows the leader, but is not connected to this member{(member.Unreached is { } why ? $" ({why})" : "")}. "
                 + "If that lasts, check its address and the firewall.",
             { IsConnected: false } => $"is not connected{(member.Unreached is { } why ? $" ({why})" : "")}. "
-                + "Start it. If it runs, check its address and the firewall."
+                + "Start it. If it runs, check its address and the firewall, and that it has all server lines."
                 + (replace is null ? "" : " If it is gone for good, remove it from the members."
                     + $" If its disk is lost, start it with an empty data folder and run{replace}"),
             { SendsOlderFormat: true } => "has not followed the committed upgrade, or has not joined, and cannot take part. "

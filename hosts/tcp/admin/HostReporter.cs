@@ -8,7 +8,7 @@ internal sealed class HostReporter(
     ServerOptions options, ServerListeners listeners, ConnectionLimiter clients, AuditCursor audit)
 {
     private const long MiB = 1 << 20;
-    private const int RoundsPerWrite = 3;
+    private const int RoundsPerWrite = 3, RoundsPerLookup = 10;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1), DiskTimeout = TimeSpan.FromSeconds(5);
 
@@ -32,6 +32,9 @@ internal sealed class HostReporter(
             return null;
         }
     }
+
+    /// <summary>Looks up the hosts of the ports for the next <see cref="Examine"/>. It lasts as long as the name servers take.</summary>
+    public Task CheckNames() => Task.WhenAll(ports.Select(static port => port.CheckName()));
 
     /// <summary>Examines the disks, the certificates and the ports. It may block.</summary>
     public HostStatus Examine()
@@ -70,6 +73,8 @@ internal sealed class HostReporter(
         {
             Describe(status);
             await Task.Delay(Interval);
+            if (round % RoundsPerLookup == 0)
+                _ = CheckNames();
             // An idle ensemble writes nothing else, and would not notice a disk that hangs.
             var writes = round % RoundsPerWrite == 0 || _cannotWrite;
             var work = HostConnector.OnOwnThread(() =>

@@ -95,6 +95,7 @@ internal sealed class OperatorQueries(
         // A restart may follow at once, and would use the files as they are now.
         await Task.Factory.StartNew(
             () => files.ReadChanged(isRequested: false), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        await Task.WhenAny(host.CheckNames(), Task.Delay(ProbeTimeout));
         // A link outlives a change of the firewall or of a certificate, and either side may have opened it.
         await Task.WhenAny(Task.Delay(ProbeTimeout + PeerLinks.HandshakeTimeout), Task.WhenAll(
             report.Members.Where(static it => it.State is not null).Select(it => links?.Confirm(it.Member.Id) ?? Task.CompletedTask)));

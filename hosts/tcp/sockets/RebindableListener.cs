@@ -17,6 +17,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     private IListener? _current;
     private ListenAddress? _address;    // of the current listener
     private ListenAddress? _wanted;
+    private volatile ListenAddress? _misnamed;   // the current address, if its name no longer leads here
+    private Task _lookUp = Task.CompletedTask;
     private bool _mayBeSwapped, _isRunning, _isMoving, _isDisposed;
 
     /// <summary>The endpoint on which the port listens, or will listen once it is bound.</summary>
@@ -65,19 +67,38 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
 
     /// <summary>Says so if the host is a name with a loopback address, as that of the machine is on Debian; otherwise null.</summary>
     public string? FindLoopbackName() => Address is { } address && IPAddress.IsLoopback(address) && !HostName.IsLoopback(HostName.Of(Bound))
-        ? $"Other machines cannot connect to {Bound}, because that name is {address} on this one. Correct /etc/hosts, or make 0.0.0.0 "
-            + "the host of that port in the configuration of this server. Then restart it." : null;
+        ? $"Other machines cannot connect to {Bound}, because that name is {address} on this one. Correct /etc/hosts, or "
+            + (_address?.Key is "peer port" ? "set quorumListenOnAllIPs=true" : "make 0.0.0.0 the host of that port")
+            + " in the configuration of this server. Then restart it." : null;
 
-    /// <summary>Says so if the machine has lost the address of the port, which the socket does not notice; otherwise null.</summary>
+    /// <summary>Looks the host up again, as a restart would. The result is for <see cref="FindLostAddress"/>.</summary>
+    public Task CheckName() => _lookUp = !_lookUp.IsCompleted || _address is not { Host: { } host } named || IPAddress.TryParse(host, out _)
+        ? _lookUp : HostConnector.OnOwnThread(() =>
+        {
+            try
+            {
+                using var probe = (named with { Port = 0, Found = null }).Bind(backlog: 1);
+                return _misnamed = IPAddress.IsLoopback(((IPEndPoint)probe.LocalEndPoint!).Address) && !IPAddress.IsLoopback(Local.Address)
+                    ? named : null;
+            }
+            catch (Exception e) when (e is StartRefusedException or SocketException)
+            {
+                return _misnamed = e.InnerException is SocketException { SocketErrorCode: not SocketError.TryAgain } ? named : null;
+            }
+        });
+
+    /// <summary>Says so if the machine or the name has lost the address, which the socket does not notice; otherwise null.</summary>
     public string? FindLostAddress()
     {
+        var renamed = _misnamed?.IsSameAs(_address) != true ? null : $"The name in {Bound} no longer leads to {Address}, so nobody could "
+            + "connect there after a restart. Correct DNS or /etc/hosts, or configure another host for that port and restart the server.";
         if (Address is not { } address || IPAddress.IsLoopback(address) || ServerLine.IsAny(address.ToString()))
-            return null;
+            return renamed;
         try
         {
             using var probe = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
             probe.Bind(new IPEndPoint(address, 0));
-            return null;
+            return renamed;
         }
         catch (SocketException e)
         {

@@ -159,6 +159,14 @@ try:
     wait_for("single", "This machine has no address self.test")
     names[b"self"] = [LOCAL]
     subprocess.run([*QUORATE, "ls", "/", "--server", f"{LOCAL}:2189", "--wait", "120"], check=True)
+    # The socket does not notice a change of its name, but a restart would.
+    for addresses in ([DEAD], [LOCAL], ["127.0.1.1"], [LOCAL]):
+        names[b"self"] = addresses
+        deadline = time.monotonic() + 120
+        command = [*QUORATE, "status", "--dir", "single"]
+        while ("self.test:2189 no longer leads" in (status := subprocess.run(command, capture_output=True, text=True)).stdout) == (
+                addresses == [LOCAL]):
+            assert time.monotonic() < deadline, status
     # As with pods that have got each other's former addresses.
     names[b"four"], names[b"five"] = [DEAD], [LOCAL]
     os.mkdir("4")
