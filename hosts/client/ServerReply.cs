@@ -10,7 +10,5 @@ internal readonly ref struct ServerReply
     public required int ChrootBytes { get; init; }
 }
 
-/// <summary>
-/// Converts a reply to the caller's result. If the reply cannot be decoded, <see cref="JuteReader.Failed"/> is true afterwards.
-/// </summary>
+/// <summary>Converts a reply to the caller's result. A reply that cannot be decoded sets <see cref="JuteReader.Failed"/>.</summary>
 internal delegate T ReplyReader<out T>(in ServerReply answer, ref JuteReader reader);

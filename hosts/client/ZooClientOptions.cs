@@ -8,9 +8,7 @@ public sealed record ZooClientOptions
     /// <summary>The servers and the chroot: <c>host:2181,host:2181/chroot</c>.</summary>
     public required string ConnectionString { get; init; }
 
-    /// <summary>
-    /// The session timeout to request. The server may adjust it to its own limits; see <see cref="ZooClient.SessionTimeout"/>.
-    /// </summary>
+    /// <summary>The session timeout to request. The server may adjust it to its limits: <see cref="ZooClient.SessionTimeout"/>.</summary>
     public TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>How long <see cref="ZooClient.ConnectAsync(ZooClientOptions, CancellationToken)"/> tries to open a session.</summary>

@@ -18,9 +18,7 @@ public sealed class ZooReadBatch
     /// <summary>Adds a read of the names of a znode's children.</summary>
     public ZooReadBatch GetChildren(string path) => Add(OpCode.GetChildren, path);
 
-    /// <summary>
-    /// Sends the reads. Returns one result for each, in order. A failed read does not affect the others; its result has the error.
-    /// </summary>
+    /// <summary>Sends the reads, and returns their results in order. A failed read has its error there, and affects no other.</summary>
     public async ValueTask<IReadOnlyList<ReadResult>> ReadAsync(CancellationToken cancellationToken = default)
     {
         if (_isSent)

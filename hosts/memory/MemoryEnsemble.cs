@@ -268,9 +268,7 @@ public sealed class MemoryEnsemble : IDisposable
                 Advance(ElectionStep);
     }
 
-    /// <summary>
-    /// Waits until all clients have processed their messages. They do so on their own threads, and the time must not advance before.
-    /// </summary>
+    /// <summary>Waits until all clients have processed their messages on their own threads. The time must not advance before.</summary>
     private void AwaitClients()
     {
         MemoryTransport[] transports;

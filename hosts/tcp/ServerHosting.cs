@@ -9,9 +9,7 @@ namespace Quorate.Hosts.Tcp;
 /// </summary>
 public static class ServerHosting
 {
-    /// <summary>
-    /// Adds a server with the options from the section Quorate of the application's configuration and from QUORATE_ variables.
-    /// </summary>
+    /// <summary>Adds a server with options from the section Quorate of the app's configuration and from QUORATE_ variables.</summary>
     /// <exception cref="StartRefusedException">The configuration is invalid. The message says where.</exception>
     public static IHostApplicationBuilder AddQuorateServer(this IHostApplicationBuilder builder)
     {

@@ -88,9 +88,7 @@ public sealed class Effects
     /// <summary>Sends bytes that are already in the arena. Several members may share them.</summary>
     internal void Send(ServerId to, Slice frame) => Add(EffectKind.Send, to.Value, frame);
 
-    /// <summary>
-    /// Sends a client the whole frames written to <see cref="Writer"/> since the arena ended at <paramref name="start"/>.
-    /// </summary>
+    /// <summary>Sends a client the whole frames put in <see cref="Writer"/> since the arena ended at <paramref name="start"/>.</summary>
     internal void Reply(ConnectionId to, int start) => Reply(to, new Slice(start, Arena.Length - start));
 
     /// <summary>Sends a client bytes that are already in the arena. Several connections may share them.</summary>

@@ -26,9 +26,7 @@ public enum InputKind : byte
     ClientStalled,
     /// <summary>A client that was <see cref="ClientStalled"/> reads again.</summary>
     ClientDrained,
-    /// <summary>
-    /// A disk request completed; <see cref="Input.Subject"/> is its ticket. The bytes are the result of a read or a list.
-    /// </summary>
+    /// <summary>A disk request completed; <see cref="Input.Subject"/> is its ticket. The bytes are the result of a read or list.</summary>
     DiskDone,
     /// <summary>An operator's request; <see cref="Input.Subject"/> is an <see cref="OperatorRequest"/>.</summary>
     Operator,

@@ -155,9 +155,7 @@ public sealed record Limits
     /// <summary>Unacknowledged append frames per follower. At the limit, the leader waits for the follower.</summary>
     internal int InflightFrames { get; init; } = 64;
 
-    /// <summary>
-    /// Bytes of unacknowledged entries per follower, and of forwarded proposals per follower that are not yet in the leader's log.
-    /// </summary>
+    /// <summary>Bytes of unacknowledged entries per follower, and of its forwarded proposals that the leader's log still lacks.</summary>
     internal int InflightBytes { get; init; } = 8 << 20;
 
     /// <summary>The number of recent entries kept in memory. A few hundred small entries of the leader itself may exceed it.</summary>
@@ -205,9 +203,7 @@ public sealed record Limits
     /// <summary>Encoded bytes of the authenticated identities per connection. Beyond it, an auth request fails.</summary>
     public int IdentityBytes { get; init; } = 16 << 10;
 
-    /// <summary>
-    /// Ephemerals per session, which are deleted in one transaction. Beyond it, create fails with QuotaExceeded. Replicated.
-    /// </summary>
+    /// <summary>Ephemerals per session, which one transaction deletes. Beyond it, create fails with QuotaExceeded. Replicated.</summary>
     public int EphemeralsPerSession { get; init; } = 50_000;
 
     /// <summary>The number of znodes. Beyond it, create fails with QuotaExceeded. Replicated.</summary>
@@ -231,9 +227,7 @@ public sealed record Limits
     /// </summary>
     public int BytesPerAcl { get; init; } = 1 << 20;
 
-    /// <summary>
-    /// Bytes of all access control lists; equal lists count once. Beyond it, new lists fail with QuotaExceeded. Replicated.
-    /// </summary>
+    /// <summary>Bytes of all ACLs; equal lists count once. Beyond it, new lists fail with QuotaExceeded. Replicated.</summary>
     public long AclBytes { get; init; } = 64L << 20;
 
     /// <summary>Operations per multi; by default as many as fit into a frame. A longer multi is treated as malformed. Replicated.</summary>

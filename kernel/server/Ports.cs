@@ -12,9 +12,7 @@ public interface IPorts
     /// <summary>Appends whole frames to the output of a connection. Ignored if the connection is closed.</summary>
     void Reply(ConnectionId to, ReadOnlySpan<byte> frames);
 
-    /// <summary>
-    /// Closes a connection after its output has been written. The server still receives <see cref="InputKind.ClientClosed"/>.
-    /// </summary>
+    /// <summary>Closes a connection after its output is written. The server still receives <see cref="InputKind.ClientClosed"/>.</summary>
     void HangUp(ConnectionId connection);
 
     /// <summary>Stops or resumes reading from a connection.</summary>

@@ -75,9 +75,7 @@ internal static class RecipeRetries
         }
     }
 
-    /// <summary>
-    /// Creates an ephemeral znode. A znode that this session has created already, in an attempt with an unknown outcome, counts as success.
-    /// </summary>
+    /// <summary>Creates an ephemeral znode. It also succeeds if an attempt of this session with an unknown outcome has made it.</summary>
     /// <exception cref="NodeExistsException">Another session owns a znode at the path.</exception>
     public static async Task<Stat> CreateOwn(
         this ZooClient client, string path, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)

@@ -50,9 +50,7 @@ public sealed record ServiceInstance
     /// <inheritdoc/>
     public override string ToString() => $"{Service}/{Id} at {Endpoint}";
 
-    /// <summary>
-    /// Encodes the instance. Equal instances have equal bytes: a restarted instance recognizes its earlier registration by them.
-    /// </summary>
+    /// <summary>Encodes the instance. Equal instances have equal bytes: by them a restarted one knows its earlier registration.</summary>
     internal byte[] Encode()
     {
         var document = new JsonObject { ["endpoint"] = Endpoint.OriginalString };

@@ -1,8 +1,6 @@
 namespace Quorate;
 
-/// <summary>
-/// A number that many clients can change. It is stored as decimal text, as by kazoo's Counter. A znode that does not exist counts as 0.
-/// </summary>
+/// <summary>A number that many clients can change. It is decimal text, as in kazoo's Counter. A missing znode counts as 0.</summary>
 /// <remarks>
 /// Each write checks the version of the value that it is based on, so no change is lost. After an <see cref="UnknownOutcomeException"/> the
 /// change may have been made. Reading the number tells you only if you know all other changes.

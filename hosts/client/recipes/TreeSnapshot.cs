@@ -36,9 +36,7 @@ public sealed class TreeSnapshot
         [.. _nodes.Keys.Where(child => child.Length > path.Length && child.Length > 1 && ZnodePath.Parent(child) == path).Select(
             ZnodePath.Name)];
 
-    /// <summary>
-    /// Returns the differences from an earlier snapshot, sorted by path. A znode that was deleted and created again counts as changed.
-    /// </summary>
+    /// <summary>Returns the differences from an earlier snapshot, sorted by path. A znode that was recreated counts as changed.</summary>
     public IReadOnlyList<TreeChange> Since(TreeSnapshot former)
     {
         ArgumentNullException.ThrowIfNull(former);

@@ -4,9 +4,7 @@ using Quorate.Simulation.Incidents;
 
 namespace Quorate.Cli;
 
-/// <summary>
-/// quorate simulate --replay with recordings: runs an incident again, checks that the members do the same, and tells what happened.
-/// </summary>
+/// <summary>quorate simulate --replay with recordings: repeats an incident, checks that the members do the same, and narrates it.</summary>
 /// <param name="paths">Files, or folders with them.</param>
 /// <param name="options">What to do with the result.</param>
 internal sealed class Replay(IReadOnlyList<string> paths, ReplayOptions options)

@@ -48,9 +48,7 @@ internal sealed class ControlSocket : IDisposable
 
     public string Path => _path.Path;
 
-    /// <summary>
-    /// Listens in a data folder that this process has locked. If that fails, logs a message and returns null; the server works without it.
-    /// </summary>
+    /// <summary>Listens in a data folder that this process has locked. On failure it logs and returns null: the server goes on.</summary>
     public static ControlSocket? In(
         string folder, BackupRequests backups, OperatorQueries queries, ClientServices clients, ILogger log)
     {

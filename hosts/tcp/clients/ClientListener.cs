@@ -1,8 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>
-/// A port for clients, plain or TLS. It is bound by the constructor, so that a port in use is reported before the server starts.
-/// </summary>
+/// <summary>A port for clients, plain or TLS. The constructor binds it, so a port in use is reported before the server starts.</summary>
 internal sealed class ClientListener(
     ListenAddress address, int backlog, ConnectionLimiter limiter, ClientServices services, TlsAcceptor? tls)
     : SocketListener(Bind(address, backlog), services.Log)

@@ -252,9 +252,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         return handle;
     }
 
-    /// <summary>
-    /// Frees the blocks behind the end of each segment, which is never written again. Recovery has opened those of earlier processes.
-    /// </summary>
+    /// <summary>Frees the blocks behind the end of each segment, which stay unused. Recovery has opened those of earlier runs.</summary>
     private void ReleaseReserved()
     {
         foreach (var (file, handle) in _open)

@@ -95,9 +95,7 @@ internal static partial class FolderAccess
                 + "Delete files of other programs from that device.";
     }
 
-    /// <summary>
-    /// Whether a folder was given to a group, as Kubernetes (fsGroup) and OpenShift give volumes. The next server may be another user.
-    /// </summary>
+    /// <summary>Whether a folder was given to a group, as with fsGroup and in OpenShift. The next server may be another user.</summary>
     public static bool IsOfGroup(string folder) =>
         FileStatus.Of(folder) is { Mode: var mode } status && mode.HasFlag(GroupsFolder) && !mode.HasFlag(UnixFileMode.StickyBit)
         && (mode.HasFlag(UnixFileMode.SetGroup)

@@ -33,9 +33,7 @@ internal static class PrivateFiles
         return SafePaths.Open(path, options);
     }
 
-    /// <summary>
-    /// Creates a private file in the place of any other. A link or a file that another user has put there is removed and not written to.
-    /// </summary>
+    /// <summary>Creates a private file in the place of any other. A planted link or file is removed and not written to.</summary>
     /// <exception cref="IOException">The file cannot be created, or the name was taken again at once.</exception>
     /// <exception cref="UnauthorizedAccessException">This user may not remove or create the file.</exception>
     public static FileStream Replace(string path, FileShare share)

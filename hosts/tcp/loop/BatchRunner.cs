@@ -155,9 +155,7 @@ internal sealed class BatchRunner : IBatchRunner
             ReceiveBuffers.Return(input.Buffer);
     }
 
-    /// <summary>
-    /// Delivers all frames from another member at once. They are at most one buffer, and must not wait for the inputs of clients.
-    /// </summary>
+    /// <summary>Delivers all frames from another member at once. They fill one buffer at most, and must not wait for clients.</summary>
     private void DeliverFrames(in QueuedInput input, ClockReading now)
     {
         foreach (var frame in new PeerFrames(input.Bytes))

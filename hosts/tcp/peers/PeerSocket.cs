@@ -35,9 +35,7 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
         Ended = static () => { },
     };
 
-    /// <summary>
-    /// Completes when the link has ended and the kernel thread will learn that before any event of a new link with the same member.
-    /// </summary>
+    /// <summary>Completes when the link has ended. The kernel learns that before any event of a new link with the same member.</summary>
     public Task Ended => _ended.Task;
 
     /// <summary>Receives until the link ends.</summary>

@@ -26,9 +26,7 @@ internal static partial class FileDescriptors
     /// <param name="isFromMember">
     /// Whether it may come from another member. Members can use half of the reserve, so that clients cannot block them.
     /// </param>
-    /// <remarks>
-    /// The system assigns the lowest free number, so the number of a new descriptor shows how many are in use in the whole process.
-    /// </remarks>
+    /// <remarks>The system assigns the lowest free number, so a new descriptor shows how many the whole process uses.</remarks>
     public static string? Refuse(Socket accepted, int? reserved, bool isFromMember = false)
     {
         if (Max is not { } max)

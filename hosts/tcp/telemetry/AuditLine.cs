@@ -25,9 +25,7 @@ internal static class AuditLine
     public static string ResultOf(in AuditedRequest request) =>
         request.Error == ErrorCode.Ok ? "success" : $"failure error={request.Error}";
 
-    /// <summary>
-    /// Puts a text in quotation marks if it could be taken for several values. Clients choose it, and must not be able to forge a line.
-    /// </summary>
+    /// <summary>Quotes a text that could be taken for several values. Clients choose it, and must not be able to forge a line.</summary>
     public static string Quote(string text) =>
         text.Any(static it => it is '"' or '\\' or '=' || char.IsControl(it) || char.IsWhiteSpace(it))
             ? $"\"{JsonEncodedText.Encode(text)}\"" : text;

@@ -2,9 +2,7 @@ using System.Numerics;
 
 namespace Quorate.Kernel.Ground;
 
-/// <summary>
-/// A seeded random number generator (xoshiro256**, seeded through splitmix64). The same seed gives the same numbers on every platform.
-/// </summary>
+/// <summary>A seeded random number generator (xoshiro256**, seeded through splitmix64). A seed gives equal numbers everywhere.</summary>
 /// <remarks>The only source of random numbers in the kernel. The TCP host seeds it from the operating system's generator.</remarks>
 internal sealed class SeededRandom
 {

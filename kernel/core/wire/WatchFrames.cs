@@ -8,9 +8,7 @@ internal static class Notification
 
     private const int SyncConnected = 3;
 
-    /// <summary>
-    /// Writes a whole notification frame. <paramref name="zxid"/> is that of the change; −1 for an event sent after a reconnect.
-    /// </summary>
+    /// <summary>Writes a whole notification frame. <paramref name="zxid"/> is that of the change; −1 for one after a reconnect.</summary>
     public static void Write(JuteWriter writer, WatchEvent what, ReadOnlySpan<byte> path, Zxid zxid)
     {
         var frame = writer.BeginFrame();
@@ -36,9 +34,7 @@ internal readonly ref struct NotificationView
     }
 }
 
-/// <summary>
-/// The record of setWatches and setWatches2: the watches that a client had before it reconnected (docs/protocol.md#setwatches).
-/// </summary>
+/// <summary>The record of setWatches and setWatches2: a client's watches before it reconnected (docs/protocol.md#setwatches).</summary>
 internal readonly ref struct SetWatchesRequest
 {
     /// <summary>The xid that clients use for the request.</summary>
