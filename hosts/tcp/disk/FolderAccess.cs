@@ -29,6 +29,10 @@ internal static partial class FolderAccess
             && !IsOfGroup(folder) && FilesOfServer(folder).Max(static it => FileStatus.Of(it, false)?.Owner) is > Root and var user)
             throw new StartRefusedException($"{key}={folder} has files of the user {user}, who could not use those of root. "
                 + $"Run the command as that user. If that is the user of the server, you can also run: chown {user} {QuotedTree(folder)}");
+        if (IsOfGroup(folder) && FileStatus.User() == Root && FileStatus.Of(folder) is { Owner: Root } && HasAcl("access")
+            && !HasAcl("default"))
+            throw new StartRefusedException($"{key}={folder} has a POSIX ACL that new files do not get, so its users could not use those "
+                + $"of root. Run the command as the user of the server, or first run: setfacl -dm u:USER:rwx {DataFolder.Quoted(folder)}");
         if (FileStatus.Of(folder) is { Owner: > Root and var owner } && FileStatus.User() == Root && IsPlanted(folder, owner))
             throw new StartRefusedException($"{key}={folder} belongs to the user {owner}, who could not use files of root. Root does not "
                 + "hand them over, because any user can create a folder there. Run the command as that user, or name another folder.");
@@ -44,6 +48,8 @@ internal static partial class FolderAccess
         throw new StartRefusedException(
             $"{key}={folder} is not writable for this user: {UserName} may not change {path}. If the folder is right, run as root: "
             + CommandToOwn(folder));
+
+        bool HasAcl(string kind) => GetAttribute(folder, $"system.posix_acl_{kind}", 0, 0) > 0;
     }
 
     /// <summary>Refuses a new folder that would be root's, although the data folder is that of the server's user.</summary>
@@ -142,6 +148,9 @@ internal static partial class FolderAccess
 
     [LibraryImport("libc", EntryPoint = "access", StringMarshalling = StringMarshalling.Utf8, SetLastError = true)]
     private static partial int Access(string path, int mode);
+
+    [LibraryImport("libc", EntryPoint = "getxattr", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial nint GetAttribute(string path, string name, nint value, nint size);
 
     [LibraryImport("libc", EntryPoint = "statvfs", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int StatVfs(string path, [Out] ulong[] words);

@@ -329,6 +329,21 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
+    public async Task Root_does_not_serve_on_a_folder_whose_ACL_new_files_would_lack()
+    {
+        Tools.NeedKazoo();   // for its Python, because setfacl is seldom installed
+        await Shell("mkdir -m 700 data");
+        await Grant("access");
+        Assert.Contains("setfacl -dm", Assert.Throws<StartRefusedException>(() => FolderAccess.Check(_folder["data"], "dataDir")).Message);
+        await Grant("default");
+        FolderAccess.Check(_folder["data"], "dataDir");
+
+        // The entries are those of the owner, the user 1234, the group, the mask and all others.
+        Task Grant(string kind) => Shell($"{Tools.PythonWithKazoo} -c \"import os; os.setxattr('data', 'system.posix_acl_{kind}', "
+            + "bytes.fromhex('02000000 01000700ffffffff 02000700d2040000 04000000ffffffff 10000700ffffffff 20000000ffffffff'))\"");
+    }
+
+    [Fact]
     public async Task An_import_follows_a_link_to_the_folder_of_ZooKeeper_only_if_no_other_user_has_planted_it()
     {
         await Shell("mkdir private own planted; ln -s ../private own/version-2; ln -s ../private planted/version-2; "
