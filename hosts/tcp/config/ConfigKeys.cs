@@ -129,7 +129,7 @@ internal static class ConfigKeys
         new("clientPortListenBacklog", "connections that may wait to be accepted; -1 for the system's default",
             static (d, v) => d.Backlog = v.Number(-1, int.MaxValue, "or -1 for the system's default")),
         Limit("maxClientCnxns", "connections from the same address (60); 0 for no limit",
-            0, int.MaxValue, "0 for no limit", static (l, n) => l with { ConnectionsPerAddress = (int)n }),
+            -1, int.MaxValue, "0 for no limit", static (l, n) => l with { ConnectionsPerAddress = (int)Math.Max(0, n) }),
         Limit("maxCnxns", "connections in total; 0 for a limit by the memory",
             0, 1_000_000, "0 for a limit by the memory", static (l, n) => l with { Connections = n > 0 ? (int)n : l.Connections }),
         new("tickTime", "milliseconds (3000 in a zoo.cfg, else 2000); the unit of the session timeouts",

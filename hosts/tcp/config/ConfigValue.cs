@@ -109,11 +109,12 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
 
     /// <summary>Creates the exception for this value.</summary>
     /// <param name="allowed">The allowed values.</param>
-    public StartRefusedException Refused(string allowed) => new($"{Origin}: {Key}={Shown} is not allowed: {allowed}.");
+    public StartRefusedException Refused(string allowed) => new($"{Origin}: {Key}={Shown} is not allowed: {allowed}."
+        + (Value is "" && Key is not "…" ? " The value is empty. If you do not need the key, remove it." : ""));
 
     /// <summary>The value for messages; hidden if the key, however it is spelled, is about a secret.</summary>
     public string Shown => SecretKey().IsMatch($"{Key} {ZooConfig.KeyLike(Key, allowsTypo: true)}") && !(NamesSecretFile && IsPath)
-        ? "…" : Secrets().Replace(Value, "…");
+        && Value is not "" ? "…" : Secrets().Replace(Value, "…");
 
     /// <summary>Whether the value leads to a file or into a folder. Otherwise it may be a secret in the place of its file.</summary>
     private bool IsPath => Path.Exists(Value) || Path.Exists(Path.GetDirectoryName(Value));

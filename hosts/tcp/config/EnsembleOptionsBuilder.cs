@@ -143,7 +143,8 @@ internal sealed class EnsembleOptionsBuilder
             if (line != Own && line.IsUnspecified)
                 throw line.Source.Refused(
                     $"only a server itself can use {line.Host}, and this server is {Own!.Source.Key} (by its myid). "
-                    + $"Use the address or name at which this server reaches member {line.Id}, "
+                    + $"If this server is member {line.Id}, write {line.Id} into its myid. "
+                    + $"Otherwise use the address or name at which this server reaches member {line.Id}, "
                     + $"as in {line.Source.Key}=host{line.Id}:{line.PeerPort}:{line.ElectionPort}");
         if (!IsReachable(Own!))
             note(LogLevel.Information,

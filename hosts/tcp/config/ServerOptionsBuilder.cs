@@ -220,6 +220,11 @@ internal sealed class ServerOptionsBuilder
         if (Ensemble.Own is not { ClientPort: { } port } own)
             return Address(
                 ClientPort ?? (File is null && Ensemble.Own is null ? 2181 : 0), ClientPort == 0 ? null : ClientPortAddress, "clientPort");
+        if ((ClientPort ?? port) == port && own.ClientHost is null && ClientPortAddress is { } only && !ServerLine.IsAny(only))
+        {
+            Note(LogLevel.Warning, $"clientPortAddress={only} restricts the client port of {own.Source.Key}. ZooKeeper would ignore it.");
+            return Address(port, only, "clientPort");
+        }
         if ((ClientPort ?? port) != port || (ClientPortAddress is { } host && !own.ServesClientsAt(host)))
             throw own.Source.Refused(
                 "its client address differs from clientPort and clientPortAddress. Give those and the line the same host and port");

@@ -279,7 +279,9 @@ public sealed class ZooConfig
                 throw value.Refused($"{name} is in its value, where it protects nothing. Put each key at the beginning of its own line");
         if (SecretExposure.Check(value) is { } note)
             _builder.Note(note.Level, note.Text);
-        if (ConfigKeys.Find(NameOf(value)) is { } key)
+        if (value.Value is "" && Regex.IsMatch(value.Key, @"^ssl\..*(passwordPath|keyStore\.location)$|\.superDigest$"))
+            _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: it is empty.");   // as templates leave it
+        else if (ConfigKeys.Find(NameOf(value)) is { } key)
             key.Apply(_builder, value);
         else if (IsServerLine(value))
             _builder.Ensemble.Add(value);

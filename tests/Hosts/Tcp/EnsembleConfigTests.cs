@@ -126,7 +126,9 @@ public sealed class EnsembleConfigTests : IDisposable
         Assert.Null(Read(Lines + "clientPortAddress=0.0.0.0\n", "2").Clients!.Host);   // the same, as the container image sets it
         Refuses(Lines + "clientPort=2181\n", "2",
             "zoo.cfg:3: server.2=127.0.0.1:3:4;2182 is not allowed: its client address differs from clientPort");
-        Refuses(Lines + "clientPortAddress=10.0.0.1\n", "2", "its client address differs from clientPort");
+        Assert.Equal("10.0.0.1:2182", $"{Read(Lines + "clientPortAddress=10.0.0.1\n", "2").Clients}");
+        Refuses(Lines + "clientPortAddress=10.0.0.1\nclientPort=2181\n", "2", "its client address differs from clientPort");
+        Refuses(Lines.Replace("1=127.0.0.1", "1=0.0.0.0", StringComparison.Ordinal), "2", "If this server is member 1, write 1 into");
         const string Named = "server.1=127.0.0.1:1:2;2181\nserver.2=127.0.0.1:3:4;localhost:2182\n";
         Assert.Equal("localhost", Read(Named + "clientPortAddress=127.0.0.1\n", "2").Clients!.Host);
         Refuses(Named + "clientPortAddress=10.0.0.1\n", "2", "its client address differs from clientPort");

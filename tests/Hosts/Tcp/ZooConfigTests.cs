@@ -180,7 +180,7 @@ public class ZooConfigTests
         { "quorate.otlpEndpoint", "collector:4318", "a URL, as in http://collector:4318" },
         { "dataDir", "", "the path of a folder" },
         { "minSessionTimeout", "-2", "or -1 for the default" },
-        { "maxClientCnxns", "-1", "0 for no limit" },
+        { "maxClientCnxns", "-2", "0 for no limit" },
         { "maxCnxns", "-1", "0 for a limit by the memory" },
         { "jute.maxbuffer", "0x10", "a number of bytes from 1024" },
         { "jute.maxbuffer", "-5", "a number of bytes" },

@@ -181,6 +181,15 @@ public sealed class ProtectiveKeyTests : IDisposable
     public void A_separator_from_a_web_page_loses_no_protection(string line) => Assert.True(Config(line).Build().Settings.ClosedRoot);
 
     [Theory]
+    [InlineData("ssl.keyStore.passwordPath="), InlineData("ssl.quorum.keyStore.location="), InlineData("maxClientCnxns=-1")]
+    [InlineData("DigestAuthenticationProvider.superDigest=")]
+    public void A_harmless_value_of_a_template_starts(string line) => Assert.NotNull(Config(line).Build());
+
+    [Fact]
+    public void An_empty_value_is_called_so() => Assert.Contains(
+        "The value is empty", Assert.Throws<StartRefusedException>(() => Config("quorate.peerSecretFile=").Build()).Message);
+
+    [Theory]
     [InlineData("quorate.peerSecrt="), InlineData("quorate.peerSercet="), InlineData("QUORATE_PEER_SECERT=")]
     [InlineData("quorate.peerSecretFile="), InlineData("quorate.peerSecretFile=a/"), InlineData("quorate.peerSecretFle=")]
     [InlineData("ssl.keyStore.passwordPath="), InlineData("ssl.quorum.trustStore.passwordPath=")]
