@@ -11,6 +11,9 @@ Set("DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT", Math.Max(1, Environment.ProcessorC
 // .NET verifies no certificate for a user without a home folder. Container runtimes give such a user this one, too.
 if (Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify) is "" or "/")
     Set("HOME", "/");
+// .NET looks into the home folder at each handshake. That can be a network volume that hangs, and the server needs nothing there.
+if (args is ["serve" or "import", ..] && OperatingSystem.IsLinux())
+    Environment.SetEnvironmentVariable("HOME", "/");
 
 Terminal.ReserveStreams();
 // Each job waits for its guard, which needs none of the other commands.
