@@ -43,7 +43,8 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
         text.Gauge(
             "quorate_info", "The version and the id of the server, as labels.", 1, ("version", options.Settings.Version),
             ("id", $"{options.Settings.Id}"));
-        text.Gauge("quorate_serving", "1 if the server serves clients, otherwise 0.", state is { IsServing: true } ? 1 : 0);
+        text.Gauge(
+            "quorate_serving", "1 if the server serves clients, otherwise 0.", state?.IsServing == true && !server.LacksClientPort ? 1 : 0);
         if (state is not null)
             WriteState(text, state);
         WriteProcess(text);

@@ -162,6 +162,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
     /// <summary>Says whether clients can use the server, and if not, why.</summary>
     private Page Readiness(Server state) => state.State switch
     {
+        ServerState.Serving when server.LacksClientPort => Unavailable("A port for clients is not open. quorate status says why."),
         ServerState.Serving when state.ServesReads => Page.Text($"ready: {state.Admin.Mode}"),
         ServerState.Recovering => Unavailable("The server reads its data from the disk."),
         ServerState.Serving or ServerState.Looking when state.WritesAreStopped => Unavailable("An export has stopped the ensemble."),

@@ -47,6 +47,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// <summary>The address on which the port for clients without TLS listens; null while there is none.</summary>
     internal IPAddress? PlainClients => _listeners?.PlainClients;
 
+    /// <summary>Whether a port for clients is not open, as while a member waits for its name.</summary>
+    internal bool LacksClientPort => _listeners is null or { BoundClients: "" } or { BoundSecureClients: "" };
+
     /// <summary>The HTTP ports, whose problems the server reports. Add them before the start.</summary>
     internal List<RebindableListener> HttpListeners { get; } = [];
 

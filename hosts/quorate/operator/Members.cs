@@ -113,8 +113,8 @@ internal static class Members
                 && joining.Any(server => !server.IsObserver && server.Member.Id.Value == it.Id)) is { } absent
             ? new($"Only an observer that runs can become a voter. {Diagnosis.ProblemOf(absent, status)}")
             : joining.Any(server => !server.IsObserver && !status.Members.Any(it => it.Id == server.Member.Id.Value && !it.IsObserver))
-            ? new("A new voter is not connected or still copies the data, or too few voters work. It may have another secret, or data "
-                + "of its own. Run quorate status on its machine.")
+            ? new("A new voter is not connected or still copies the data, or too few voters work. It may have another secret, data "
+                + "of its own, or a firewall between it and the leader. Run quorate status on its machine.")
             : new(TooFewVoters);
     }
 

@@ -74,8 +74,8 @@ internal static class Status
     }
 
     /// <summary>Where the member says that it listens. The member list can lack that address, or have another one.</summary>
-    private static string ClientsAt(MemberStatus member) => (member.Host?.Clients ?? member.Host?.SecureClients) is { Length: > 0 } bound
-        ? bound.Replace("*", "0.0.0.0", StringComparison.Ordinal) : member.ClientAddress;
+    private static string ClientsAt(MemberStatus member) => (member.Host?.Clients ?? member.Host?.SecureClients) is { } bound
+        ? bound is "" ? "not open" : bound.Replace("*", "0.0.0.0", StringComparison.Ordinal) : member.ClientAddress;
 
     private static string Role(MemberStatus member) =>
         !member.IsConnected ? "not connected"

@@ -93,7 +93,10 @@ internal static class Serve
         {
             return 0;   // asked to stop
         }
-        StartupMessage.Write(options, server.Endpoints, server.PeerEndpoint);
+        if (server.LacksClientPort)
+            Console.WriteLine("Quorate has started, but a port for clients is not open yet. The log says why.");
+        else
+            StartupMessage.Write(options, server.Endpoints, server.PeerEndpoint);
         await host.WaitForShutdownAsync(cancellation);
         return server.Failure is null ? 0 : Failed;
     }

@@ -182,9 +182,9 @@ internal sealed class OperatorQueries(
     {
         var hosts = report.Members.ToDictionary(
             static it => it.Member.Id, it => it.Member.Id == report.Id ? own : HostReporter.Parse(it.HostReport.Span));
-        // The kernel counts a voter whose disk hangs until a write shows that.
+        // The kernel counts a voter that no client can reach, and one whose disk hangs until a write shows that.
         var stuck = report.Members.Count(it => it is { Member.IsObserver: false, IsBehind: false, State.Mode.Length: > 0 }
-            && hosts[it.Member.Id]?.IsStuck() == true);
+            && hosts[it.Member.Id] is { } its && (its.IsStuck() || its is { Clients: "" } or { SecureClients: "" }));
         var newest = report.Members.FirstOrDefault(member => member.Member.Id == report.Leader)?.State?.Applied.Value;
         return new()
         {

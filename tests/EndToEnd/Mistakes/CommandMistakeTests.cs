@@ -146,6 +146,24 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_member_without_its_client_port_is_not_ready()
+    {
+        var (cancel, port) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        await IsNotAdded(at: 1, $"server.3={_operator[3].Address};{taken.LocalEndpoint}", "is in use by another process");
+        _operator[3].Settings["admin.serverPort"] = $"{port}";
+        await _operator[3].Start();
+        await _operator.Until(async () => await _operator[3].Status() is { FailuresSurvived: 0, Self.Mode.Length: > 0 });
+        using var client = new HttpClient { BaseAddress = new($"http://127.0.0.1:{port}") };
+        using var answer = await client.GetAsync(new Uri("/readyz", UriKind.Relative), cancel);
+        Assert.Contains("A port for clients is not open", await answer.Content.ReadAsStringAsync(cancel), StringComparison.Ordinal);
+        Assert.Contains("\nquorate_serving 0\n", await client.GetStringAsync(new Uri("/metrics", UriKind.Relative), cancel));
+        taken.Stop();
+        await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 1);
+    }
+
+    [Fact]
     public async Task The_new_peer_port_of_a_member_is_in_use()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
