@@ -54,9 +54,7 @@ public enum OperatorRequest : ulong
     TransferLeadership = 3,
     /// <summary>Expire a session at once, if this member leads. The bytes are the session id: 8 bytes, little-endian.</summary>
     ExpireSession = 4,
-    /// <summary>
-    /// Write a snapshot that holds everything acknowledged so far, and keep it. <see cref="Server.Backup"/> reports the progress.
-    /// </summary>
+    /// <summary>Write and keep a snapshot with all acknowledged writes. <see cref="Server.Backup"/> reports the progress.</summary>
     Backup = 5,
     /// <summary>End the backup: its snapshot has been copied or is not needed.</summary>
     EndBackup = 6,

@@ -45,9 +45,7 @@ public sealed record Settings
     /// <summary>The minimum time without a leader after which a member starts an election.</summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>
-    /// The largest adaptive election timeout, reached when machines, disks or the network are slow: eight times the configured value.
-    /// </summary>
+    /// <summary>The largest adaptive election timeout, for slow machines, disks or networks: eight times the configured one.</summary>
     internal TimeSpan ElectionTimeoutMax => 8 * ElectionTimeout;
 
     /// <summary>

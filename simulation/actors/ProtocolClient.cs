@@ -89,9 +89,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
                 Attached(frame);
     }
 
-    /// <summary>
-    /// Runs when the client is connected and due. <see cref="Ping"/> and <see cref="Pause"/> set the time of the next call.
-    /// </summary>
+    /// <summary>Runs when the client is connected and due. <see cref="Ping"/> and <see cref="Pause"/> schedule the next call.</summary>
     protected abstract void Act();
 
     /// <summary>Returns the time between the loss of a connection and the next attempt.</summary>

@@ -45,9 +45,7 @@ public sealed class ChaosComputer
         _programs.Add(() => program(this));
     }
 
-    /// <summary>
-    /// Opens a session with the ensemble, as <see cref="ZooClient.ConnectAsync(ZooClientOptions, CancellationToken)"/> does.
-    /// </summary>
+    /// <summary>Opens a session, as <see cref="ZooClient.ConnectAsync(ZooClientOptions, CancellationToken)"/> does.</summary>
     public ValueTask<ZooClient> ConnectAsync(ChaosEnsemble ensemble, CancellationToken cancellationToken = default) =>
         ZooClient.ConnectAsync(Options(ensemble), cancellationToken);
 

@@ -100,9 +100,7 @@ public class ChaosResource
         return SendAsync(lease.FencingToken, lease.MayAct, what, delay);
     }
 
-    /// <summary>
-    /// Sends an action as <see cref="SendAsync(long, bool, string, TimeSpan?)"/> does, and does not wait for its arrival.
-    /// </summary>
+    /// <summary>Sends an action as <see cref="SendAsync(long, bool, string, TimeSpan?)"/> does, without waiting for its arrival.</summary>
     /// <inheritdoc cref="SendAsync(long, bool, string, TimeSpan?)"/>
     public void Send(long token, bool mayAct = true, string what = "", TimeSpan? delay = null) =>
         _ = SendAsync(token, mayAct, what, delay).AsTask();

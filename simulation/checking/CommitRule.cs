@@ -5,9 +5,7 @@ namespace Quorate.Simulation.Checking;
 /// them (thesis §3.6.2). An older entry on a majority can still be replaced by a leader with a newer entry that only one member has
 /// (figure 3.7 there).
 /// </summary>
-/// <remarks>
-/// An actual loss would need three leaders that fail at the right moments. So the rule itself is checked, and not only its consequences.
-/// </remarks>
+/// <remarks>An actual loss would need three leaders that fail at the right moments. So the rule itself is checked.</remarks>
 internal sealed class CommitRule : Checker
 {
     private readonly Dictionary<ServerId, (Term Led, LogIndex Index, Term Term)> _leaders = [];   // with the last entry that each commits
@@ -31,9 +29,7 @@ internal sealed class CommitRule : Checker
             _leaders[member] = (last.Led, index, term);
     }
 
-    /// <summary>
-    /// Checks the last committed entry. Several entries can be committed at once, and all are known before the first of them is applied.
-    /// </summary>
+    /// <summary>Checks the last committed entry. Several can be committed at once, and all are known before the first is applied.</summary>
     public override void Applied(ServerId member, in AppliedEntry entry)
     {
         if (_leaders.TryGetValue(member, out var last) && last.Term < last.Led)

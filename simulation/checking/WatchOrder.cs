@@ -122,9 +122,7 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
         return connection.DueEvents.Count > 0 ? connection.DueEvents[0] : null;
     }
 
-    /// <summary>
-    /// Returns the current connection of a client. A new connection inherits the watches of its session that have not been triggered.
-    /// </summary>
+    /// <summary>Returns the current connection of a client. A new connection inherits the untriggered watches of its session.</summary>
     private WatchingConnection ConnectionOf(int client, SessionId session, int ordinal)
     {
         if (_connections.TryGetValue(client, out var connection) && connection.Ordinal == ordinal)

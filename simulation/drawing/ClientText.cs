@@ -1,8 +1,6 @@
 namespace Quorate.Simulation.Drawing;
 
-/// <summary>
-/// Describes the messages of client connections. It must receive them in order, since a reply can be described only with its request.
-/// </summary>
+/// <summary>Describes the messages of client connections. It must receive them in order, since a reply needs its request.</summary>
 internal sealed class ClientText
 {
     private const int FramesMax = 6;

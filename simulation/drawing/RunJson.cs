@@ -107,9 +107,7 @@ internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string c
             (long)seen.Timeout.TotalMilliseconds));
     }
 
-    /// <summary>
-    /// Returns the lane of a client. User code can open several sessions, which are numbered round by round across the computers.
-    /// </summary>
+    /// <summary>Returns the lane of a client. The sessions of user code are numbered round by round across the computers.</summary>
     private int LaneOf(int client) => _world.Members.Length + (client - 1) % _world.Scenario.Clients.Count;
 
     /// <summary>Returns a time in microseconds, or −1 for never.</summary>

@@ -27,9 +27,7 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
         return InOrder();
     }
 
-    /// <summary>
-    /// Draws faults for tests of locks. Only clients fail, mostly lock holders, so that no other fault hides an error with fences.
-    /// </summary>
+    /// <summary>Draws faults for tests of locks. Only clients fail, mostly lock holders, so no other fault hides a fencing error.</summary>
     public IReadOnlyList<Fault> DrawForLocks()
     {
         DrawAmongClients();

@@ -7,9 +7,7 @@ namespace Quorate.Simulation;
 /// A rolling digest of a run: each input and each effect of each server, in order and with its bytes. If two runs of a seed have different
 /// digests, something in the kernel or the simulator does not depend on the seed alone.
 /// </summary>
-/// <remarks>
-/// Long inputs are hashed in four independent lanes for speed. Each lane starts from the previous state, and the results are combined.
-/// </remarks>
+/// <remarks>For speed, long inputs are hashed in four lanes. Each starts from the previous state, and all are combined.</remarks>
 internal sealed class TraceDigest
 {
     private const ulong First = 0xA0761D6478BD642F, Second = 0xE7037ED1A0B428DB, Third = 0x8EBC6AF09C88C6E3, Fourth = 0x589965CC75374CC3;

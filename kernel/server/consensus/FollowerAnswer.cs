@@ -41,9 +41,7 @@ internal readonly record struct FollowerAnswer
     public HeldEntry Held { get; init; }
     /// <summary>The index of <see cref="Held"/>.</summary>
     public LogIndex Matched => Held.Index;
-    /// <summary>
-    /// The last entry up to which the log agrees with the leader's. The entries after <see cref="Held"/> are being flushed.
-    /// </summary>
+    /// <summary>The last entry up to which the log agrees with the leader's. Those after <see cref="Held"/> are being flushed.</summary>
     public LogIndex Received { get; init; }
     /// <summary>The newest confirmation round that the follower has received.</summary>
     public ulong Round { get; init; }

@@ -34,9 +34,7 @@ internal sealed class PauseMonitor(Settings settings)
             _late += now - before - settings.HeartbeatInterval;
     }
 
-    /// <summary>
-    /// Ends the present window if its time is over. Returns true at the end of each window after which <see cref="IsLate"/> holds.
-    /// </summary>
+    /// <summary>Ends the present window if its time is over. Returns true if it has ended and <see cref="IsLate"/> holds.</summary>
     public bool IsLateAgain(Instant now)
     {
         if (now < _windowEnd)

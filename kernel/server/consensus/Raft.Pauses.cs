@@ -26,9 +26,7 @@ internal sealed partial class Raft
     private TimeSpan LeaderTimeout =>
         _leadersElectionTimeout > settings.ElectionTimeout ? _leadersElectionTimeout : settings.ElectionTimeout;
 
-    /// <summary>
-    /// Records a delay of the host, and the last time at which it is known to have run. Call this before <see cref="Tick"/>.
-    /// </summary>
+    /// <summary>Records a delay of the host, and the last time that it is known to have run. Call this before <see cref="Tick"/>.</summary>
     public void Late(TimeSpan lateness, Instant ranAt, ClockReading now)
     {
         _horizon.Late(lateness, settings.HeartbeatInterval, ranAt, now.Instant);

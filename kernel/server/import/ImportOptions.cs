@@ -3,9 +3,7 @@ namespace Quorate.Kernel;
 /// <summary>The options of an import.</summary>
 internal sealed record ImportOptions
 {
-    /// <summary>
-    /// Whether to accept logs without a snapshot, and replay them on an empty tree. ZooKeeper's <c>snapshot.trust.empty</c>.
-    /// </summary>
+    /// <summary>Whether to accept logs without a snapshot, replayed on an empty tree. ZooKeeper's <c>snapshot.trust.empty</c>.</summary>
     public bool TrustEmpty { get; init; }
 
     /// <summary>Whether to accept a snapshot without logs, because the server had none.</summary>

@@ -40,9 +40,7 @@ internal sealed class ZooKeeperFolder
         return _logs.GetRange(Math.Max(first, 0), _logs.Count - Math.Max(first, 0));
     }
 
-    /// <summary>
-    /// Parses a file name: <c>snapshot.</c> or <c>log.</c>, a hexadecimal number, and for snapshots the suffix of a compression.
-    /// </summary>
+    /// <summary>Parses a file name: <c>snapshot.</c> or <c>log.</c>, a hexadecimal number, and a snapshot's compression suffix.</summary>
     public static bool TryParse(string name, out ZooKeeperFile file)
     {
         var isLog = name.StartsWith("log.", StringComparison.Ordinal);

@@ -51,9 +51,7 @@ internal sealed class ZooKeeperSnapshotWriter(Machine machine)
         WriteAcls(writer);
     }
 
-    /// <summary>
-    /// Writes the sessions with the longest timeout that a client may still assume, so that ZooKeeper deletes no ephemeral too early.
-    /// </summary>
+    /// <summary>Writes the sessions with the longest timeout that a client may assume, so that no ephemeral is deleted early.</summary>
     private void WriteSessions(JuteWriter writer)
     {
         writer.Int(machine.Sessions.Count);

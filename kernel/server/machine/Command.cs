@@ -90,9 +90,7 @@ internal readonly ref struct Command
     public uint Attachment { get; init; }
     /// <summary>The sequence number within the attachment, or within the incarnation for a member's own proposals; starts at 1.</summary>
     public ulong Sequence { get; init; }
-    /// <summary>
-    /// The incarnation of the member that proposed the command, for itself or for a client; default for entries that the leader adds.
-    /// </summary>
+    /// <summary>The incarnation of the member that proposed the command, also for a client; default for the leader's own entries.</summary>
     public Incarnation Incarnation { get; init; }
     /// <summary>
     /// The number by which the proposing member identifies the command until it is applied. Increases within the incarnation; 0 for entries

@@ -1,8 +1,6 @@
 namespace Quorate.Kernel.Machines;
 
-/// <summary>
-/// The digests of recent states, by the index of the last applied entry. Members compare them (docs/design.md#contradicting-members).
-/// </summary>
+/// <summary>The digests of recent states, by their applied index. Members compare them (docs/design.md#contradicting-members).</summary>
 internal sealed class DigestRing
 {
     /// <summary>The number of entries between two digests, equal on all members.</summary>

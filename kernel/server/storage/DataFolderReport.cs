@@ -61,9 +61,7 @@ internal sealed record JournalSegmentReport(
 internal readonly record struct SnapshotChunkReport(
     long Offset, long Bytes, BlockCondition Condition, SnapshotChunkKind Kind, uint Number, LogPosition Position);
 
-/// <summary>
-/// Reads the files of a stopped member for inspection. These are pure functions over bytes, which neither decide nor change anything.
-/// </summary>
+/// <summary>Reads the files of a stopped member for inspection. These pure functions neither decide nor change anything.</summary>
 internal static class DataFolderReport
 {
     public static IReadOnlyList<SuperblockSlotReport> Superblock(ReadOnlySpan<byte> file)

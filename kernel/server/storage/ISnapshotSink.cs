@@ -3,9 +3,7 @@ namespace Quorate.Kernel.Storage;
 /// <summary>Receives the content of a snapshot while it is being taken.</summary>
 internal interface ISnapshotSink
 {
-    /// <summary>
-    /// Returns the buffer for a content record of <paramref name="length"/> bytes. The caller fills it before the next call.
-    /// </summary>
+    /// <summary>Returns the buffer for a content record of <paramref name="length"/> bytes. Fill it before the next call.</summary>
     Span<byte> Record(int length);
 
     /// <summary>Whether so many chunks are in flight that a cursor should wait if it can.</summary>

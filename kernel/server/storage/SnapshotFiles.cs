@@ -3,9 +3,7 @@ namespace Quorate.Kernel.Storage;
 /// <summary>An existing snapshot file and its size.</summary>
 internal readonly record struct SnapshotSpan(ulong Number, long Bytes);
 
-/// <summary>
-/// The snapshot files in the folder. Files that the superblock does not name any more are deleted, but not while they are being read.
-/// </summary>
+/// <summary>The snapshot files in the folder. Those that the superblock no longer names are deleted once nobody reads them.</summary>
 /// <param name="tickets">Issues the tickets.</param>
 /// <param name="present">The existing snapshots.</param>
 /// <param name="next">The number of the next snapshot. No snapshot has had it.</param>
@@ -51,9 +49,7 @@ internal sealed class SnapshotFiles(DiskTickets tickets, IEnumerable<SnapshotSpa
             Drop(number, effects);
     }
 
-    /// <summary>
-    /// Deletes the snapshots that a durable superblock does not name. A failed deletion only costs space; the next start repeats it.
-    /// </summary>
+    /// <summary>Deletes the snapshots that a durable superblock does not name. A failure only costs space until the next start.</summary>
     public void KeepOnly(SuperblockState durable, Effects effects)
     {
         for (var i = _present.Count - 1; i >= 0; i--)

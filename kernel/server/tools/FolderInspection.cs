@@ -36,9 +36,7 @@ internal readonly record struct ZnodeReport(string Path, Stat Stat, bool IsConta
 /// Recovers the state of a data folder as a server would, without changing the folder. Reads are passed on to the host; writes and
 /// deletions are answered as if they had succeeded.
 /// </summary>
-/// <remarks>
-/// The state is also available for a damaged folder if it can be rebuilt up to the damage. The operator can then see what would remain.
-/// </remarks>
+/// <remarks>A damaged folder has a state if that can be rebuilt up to the damage. It shows the operator what would remain.</remarks>
 internal sealed class FolderInspection : IRecoverySink
 {
     private readonly Recovery _recovery;
@@ -168,9 +166,7 @@ internal sealed class FolderInspection : IRecoverySink
         };
     }
 
-    /// <summary>
-    /// Whether the ensemble has no other member. An imported or restored folder belongs to no ensemble before its first start.
-    /// </summary>
+    /// <summary>Whether the ensemble has no other member. An imported or restored folder has no ensemble before its first start.</summary>
     private bool IsOnlyMember(Membership membership, ServerId self) =>
         _superblock.Ensemble == 0 || membership.IsAlone(self, _superblock.Birth);
 

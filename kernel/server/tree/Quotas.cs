@@ -141,9 +141,7 @@ internal sealed class Quotas
         path.EndsWith(name) && path.StartsWith(SystemNodes.Quota) && path.Length > SystemNodes.Quota.Length + name.Length
         && path[SystemNodes.Quota.Length] == '/';
 
-    /// <summary>
-    /// Like <see cref="IsQuotaZnode"/>, but includes the stats of the root, which has no quota; they are also counted once.
-    /// </summary>
+    /// <summary>Like <see cref="IsQuotaZnode"/>, but includes the stats of the root, which has no quota; they also count once.</summary>
     private static bool IsStats(ReadOnlySpan<byte> path) =>
         IsQuotaZnode(path, Stats)
         || path.Length == SystemNodes.Quota.Length + Stats.Length && path.StartsWith(SystemNodes.Quota) && path.EndsWith(Stats);

@@ -64,9 +64,7 @@ internal sealed partial class Tree : IBlobOwners
 
     public ReadOnlySpan<byte> PathOf(int slot) => slot == Root ? "/"u8 : _blobs[_slots[slot].Path];
 
-    /// <summary>
-    /// Returns where the path of a znode is stored. That is valid until the next <see cref="Sweep"/>, also after the znode is deleted.
-    /// </summary>
+    /// <summary>Returns where a znode's path is stored. That outlasts its deletion, until the next <see cref="Sweep"/>.</summary>
     public Blob StoredPathOf(int slot) => _slots[slot].Path;
 
     /// <summary>Returns a path from <see cref="StoredPathOf"/>; the root has the empty blob.</summary>
@@ -81,9 +79,7 @@ internal sealed partial class Tree : IBlobOwners
         return _blobs[znode.Data];
     }
 
-    /// <summary>
-    /// Returns the Stat that clients see: cversion counts creates and deletes, and containers and TTL znodes have no owner.
-    /// </summary>
+    /// <summary>Returns the Stat that clients see: cversion counts creates and deletes, and container and TTL znodes lack owners.</summary>
     public Stat StatOf(int slot)
     {
         ref readonly var znode = ref _slots[slot];

@@ -7,9 +7,7 @@ namespace Quorate.Simulation.Checking;
 /// <summary>An authenticated identity.</summary>
 internal readonly record struct ProvenIdentity(string Scheme, string Id);
 
-/// <summary>
-/// The rules of access control lists: their stored form, and the permissions that they grant (kernel/docs/semantics.md#acls).
-/// </summary>
+/// <summary>The rules of ACLs: their stored form, and the permissions that they grant (kernel/docs/semantics.md#acls).</summary>
 internal static partial class AccessRules
 {
     public static readonly ProvenIdentity[] NoIdentities = [];
