@@ -30,6 +30,15 @@ public sealed class HttpPrivacyTests
         }
     }
 
+    /// <summary>.NET looks there for certificates at each handshake, and a home folder can hang.</summary>
+    [Fact]
+    public async Task The_server_does_not_use_the_home_folder_of_its_user()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only there does .NET keep certificates in the home folder");
+        await using var server = await Start();
+        Assert.Contains("\nuser.home=/\n", await server.Word("envi", Cancel), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task The_members_are_shown_only_while_every_client_may_read_their_list()
     {
