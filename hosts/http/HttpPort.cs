@@ -79,6 +79,12 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
 
     async Task IHttpApplication<HttpContext>.ProcessRequestAsync(HttpContext context)
     {
+        // Kestrel would go on with the hundreds of requests that a caller has sent before it hung up or was evicted.
+        if (context.RequestAborted.IsCancellationRequested)
+        {
+            context.Response.Headers.Connection = "close";
+            return;
+        }
         // Clients choose how large a page is, and a caller that does not read keeps it in the memory.
         var page = await Answer(context.Request);
         var size = page.Body.Length > WriteBytes ? page.Body.Length : 0;

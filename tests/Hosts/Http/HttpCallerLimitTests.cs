@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging.Abstractions;
 using Quorate.Hosts.Http;
 using Quorate.Hosts.Tcp;
 
@@ -31,6 +33,32 @@ public sealed class HttpCallerLimitTests
             input.AdvanceTo(waiting.GetPosition(1));
         }
         await sending;
+    }
+
+    [Fact]
+    public async Task No_page_is_made_for_the_waiting_requests_of_a_caller_that_has_gone()
+    {
+        var (cancel, pages, asked) = (TestContext.Current.CancellationToken, 0, new TaskCompletionSource());
+        using var port = new HttpPort(new("127.0.0.1", 0, "port"), TimeSpan.FromMinutes(1), new(), Find, NullLogger.Instance);
+        await port.Run();
+        using (var caller = new TcpClient())
+        {
+            await caller.ConnectAsync(port.Endpoint, cancel);
+            var requests = string.Concat(Enumerable.Repeat("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", 50));
+            await caller.GetStream().WriteAsync(Encoding.ASCII.GetBytes(requests), cancel);
+            await asked.Task.WaitAsync(cancel);
+        }
+        await Task.Delay(500, cancel);   // a port that closes would take no further request anyway
+        await port.Close(cancel);
+        Assert.Equal(1, pages);
+
+        async Task<Page> Find(HttpRequest request)
+        {
+            pages++;
+            asked.TrySetResult();
+            await Task.Delay(Timeout.Infinite, request.HttpContext.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return Page.Text("");
+        }
     }
 
     [Fact]
