@@ -72,7 +72,7 @@ internal static partial class JvmOptions
         + @"|4lw\.commands\.whitelist=(?!srvr$)|maxClientCnxns=(?!([1-5]?[1-9]|[1-6]0)$)|server\.\d|dynamicConfig|standalone\w+=false)")]
     public static partial Regex Lifts();
 
-    [GeneratedRegex("""-["']?D([\w."'\\-]+)(?:=["']?([^\s"']*)|(?<=manager["']?))""")]
+    [GeneratedRegex("""-["']?D([\w."'\\-]+)(?:=["']?([^\s"']*)|(?![^\s"']))""")]
     private static partial Regex Property();
 
     /// <summary>A file for the shell or the JVM. A variable at the beginning of its path is taken for the folder of the zoo.cfg.</summary>

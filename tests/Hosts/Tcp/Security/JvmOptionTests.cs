@@ -17,6 +17,10 @@ public sealed class JvmOptionTests : IDisposable
         Assert.Contains("datadir.autocreate=false is not allowed", refusal, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void An_option_without_a_value_counts() => Assert.Throws<StartRefusedException>(
+        () => Read("", new Dictionary<string, string> { ["JVMFLAGS"] = "-Dzookeeper.DigestAuthenticationProvider.enabled -Xmx1g" }));
+
     [Theory]
     [InlineData("-Djava.security.manager -Djava.security.policy=/p"), InlineData("-Xmx1g '-Djava.security.manager'")]
     [InlineData("-Djava.security.manager=default")]
