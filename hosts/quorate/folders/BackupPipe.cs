@@ -11,7 +11,17 @@ internal sealed partial class BackupPipe : IDisposable
     private readonly Stream _target;
     private readonly DirectoryInfo _drafts;
 
-    private BackupPipe(Stream target) => (_target, _drafts) = (target, Directory.CreateTempSubdirectory("quorate-backup-"));
+    private BackupPipe(Stream target)
+    {
+        try
+        {
+            (_target, _drafts) = (target, Directory.CreateTempSubdirectory("quorate-backup-"));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new StartRefusedException($"The draft cannot be created in {Path.GetTempPath()} (TMPDIR). Name a writable folder.", e);
+        }
+    }
 
     /// <summary>The file to write the backup to first.</summary>
     public string Draft => Path.Combine(_drafts.FullName, "backup");

@@ -62,6 +62,7 @@ public sealed class BackupPipeTests
 
             (gzip < redirected | quorate restore - --to packed 2>&1 || true) | grep 'unpack it'
             (TMPDIR=/missing quorate snapshot data --to /dev/null 2>&1 || true) | grep '/missing/ (TMPDIR)'
+            TMPDIR=/missing quorate snapshot data --to /dev/null || test $? = 1
 
             (quorate snapshot data --to /dev/ptmx 2>&1 || true) | grep 'is a terminal'
 
