@@ -203,7 +203,8 @@ internal static class Members
                 return new("Too few of the other voters work. See: quorate status");
             isAccepted |= replaced.HasOtherDisk;
             return !isAccepted || !replaced.IsConnected
-                ? new($"Waiting for the new server {id}. Start it with an empty data folder, and with the server lines of all members.")
+                ? new($"Waiting for the new server {id}. Start it with an empty data folder, and with the server lines of all members. "
+                    + $"If it runs, check that its myid is {id}, and read its log.")
                 : replaced is { Mode.Length: > 0, HasOtherDisk: false, IsBehind: false } ? new($"Member {id} takes part again.", true)
                 : new($"Waiting for server {id} to copy the data. It must have begun with an empty data folder, not a restored one. "
                     + "If that lasts, run quorate status on its machine.");

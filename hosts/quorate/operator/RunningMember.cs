@@ -194,8 +194,9 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
                 if (_waited.Elapsed > waitMax)
                     throw new StartRefusedException(
                         $"No server answers at {_path.Path}: {(File.Exists(_path.Path) ? e.Message : "the socket does not exist")}. If the "
-                        + "server is still starting, wait. Otherwise the socket was deleted, or the log says why there is none. A restart "
-                        + "creates it; first check with quorate status on another member that the ensemble survives that.", e);
+                        + "server is still starting, read its log: with a wrong myid, or a name that leads elsewhere, it waits for ever. "
+                        + "If the socket was deleted, a restart creates it. First check on another member that the ensemble survives that: "
+                        + "quorate status", e);
             }
             await Task.Delay(RetryEvery, cancel);
         }

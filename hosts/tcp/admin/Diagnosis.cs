@@ -71,6 +71,16 @@ internal static class Diagnosis
         $"The changed line server.{line.Id} does not lead to that member, so a restart may cut this server off ({line.PeerAddress}: "
         + $"{why}). Correct the line. If that member is to move there, restart it first: quorate status --changing server.{line.Id}";
 
+    /// <summary>Describes a changed configuration with which only this machine could use a port for clients; otherwise null.</summary>
+    public static string? FindConfined(ServerOptions now, ServerOptions next, MemberList? list) =>
+        (Confines(MemberListPorts.Clients(now, list), MemberListPorts.Clients(next, list)) ? "clientPortAddress"
+        : Confines(now.SecureClients, next.SecureClients) ? "secureClientPortAddress" : null) is { } key
+            ? "After a restart, a port for clients would listen only on loopback, and clients on other machines could not connect. "
+                + $"Undo the change of its host. If you make it on all members: quorate status --changing {key}" : null;
+
+    private static bool Confines(ListenAddress? now, ListenAddress? next) =>
+        now is not null && !HostName.IsLoopback(now.Host ?? "") && HostName.IsLoopback(next?.Host ?? "");
+
     /// <summary>Returns a few sentences for each mistake that keeps a server apart from the members in its server lines.</summary>
     /// <param name="status">The state of the server.</param>
     /// <param name="options">Its configuration.</param>
@@ -259,7 +269,7 @@ internal static class Diagnosis
                 $"follows the leader, but is not connected to this member{(member.Unreached is { } why ? $" ({why})" : "")}. "
                 + "If that lasts, check its address and the firewall.",
             { IsConnected: false } => $"is not connected{(member.Unreached is { } why ? $" ({why})" : "")}. "
-                + "Start it. If it runs, check its address and the firewall, and that it has all server lines."
+                + "Start it. If it runs, check its address and the firewall, its myid, its server lines and its log."
                 + (replace is null ? "" : " If it is gone for good, remove it from the members."
                     + $" If its disk is lost, start it with an empty data folder and run{replace}"),
             { SendsOlderFormat: true } => "has not followed the committed upgrade, or has not joined, and cannot take part. "

@@ -132,12 +132,13 @@ internal sealed class OperatorQueries(
                 : links?.IsLinked(line.Id) == true
                     && !options.Settings.Ensemble.Any(it => it.Id == line.Id && it.PeerAddress == line.PeerAddress)))
             .Select(async line => await Probe(line.Id, line.PeerAddress) is { } why ? Diagnosis.Misleading(line, why) : null));
+        var confined = links?.HasRemote == true ? Diagnosis.FindConfined(options, next, list) : null;
         string[] problems =
         [
             .. Diagnosis.SetupProblems(status, options, list, listeners.Peers, report.OfOtherEnsemble),
             .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
             .. refusal is not null ? new[] { refusal } : own.Problems!,
-            .. misleading.Append(forClients).OfType<string>(),
+            .. misleading.Append(forClients).Append(confined).OfType<string>(),
             .. SharedSettings.RefusedSecrets(status.Members),
             .. SharedSettings.Differences(status.Members),
             .. report.ReachedLimits.Select(static it => $"{it.Key} is {it.Limit}, and {it.Used} are in use. Requests that need more fail. "

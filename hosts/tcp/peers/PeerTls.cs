@@ -34,7 +34,7 @@ internal sealed class PeerTls
     /// <summary>Says why other members would refuse this one's certificate, and what to do; null if they would not.</summary>
     public string? Problem => Certificates.Current.FaultAsMember(_verifyHosts ? OwnHost : null) is { } fault
         ? $"{Certificates.Source}: the certificate {fault}, so members refuse it. Replace the file that has the fault; "
-            + "the server reads it again." : null;
+            + "the server reads it again. If the host in the server line is wrong instead, correct that." : null;
 
     /// <summary>Says why a check for revocation would fail after a restart, which forgets all answers. Never waits for one.</summary>
     public string? RevocationProblem => _options.CheckRevocation

@@ -50,6 +50,18 @@ public sealed class DiagnosisTests : IDisposable
         Assert.Contains("Start it", Diagnosis.ProblemOf(absent with { IsBehind = true }, status), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(null, "127.0.0.1", true), InlineData("host1", "localhost", true), InlineData("203.0.113.1", "::1", true)]
+    [InlineData("127.0.0.1", "127.0.0.2", false), InlineData("127.0.0.1", null, false)]
+    public void A_port_for_clients_that_would_move_to_loopback_is_reported(string? now, string? next, bool isReported)
+    {
+        var (open, changed) = (new ListenAddress(now, 2181, "port"), new ListenAddress(next, 2181, "port"));
+        var plain = Diagnosis.FindConfined(new() { Clients = open }, new() { Clients = changed }, null);
+        var secure = Diagnosis.FindConfined(new() { SecureClients = open }, new() { SecureClients = changed }, null);
+        Assert.Equal(isReported, SharedSettings.IsAbout(plain ?? "", ["clientPortAddress"]));
+        Assert.Equal(isReported, SharedSettings.IsAbout(secure ?? "", ["secureClientPortAddress"]));
+    }
+
     [Fact]
     public void A_member_that_listens_for_clients_only_on_loopback_differs_from_the_others()
     {
