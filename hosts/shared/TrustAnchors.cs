@@ -7,8 +7,8 @@ internal static class TrustAnchors
 {
     private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
 
-    /// <summary>The size of the shortest encoding of an RSA key with 1024 bits.</summary>
-    private const int RsaKeyBytesMin = 138;
+    /// <summary>The sizes of the shortest encodings: of RSA and DSA keys with 1024 bits, and of a coordinate with 224 bits.</summary>
+    private const int RsaKeyBytesMin = 138, DsaKeyBytesMin = 126, CoordinateBytesMin = 28;
 
     /// <summary>Returns the faults of a built chain up to its first trusted certificate, and the number of certificates up to it.</summary>
     /// <remarks>A chain without a trusted certificate has the fault UntrustedRoot.</remarks>
@@ -22,6 +22,10 @@ internal static class TrustAnchors
             var isAnchor = chain.ChainPolicy.CustomTrustStore.Any(it => it.RawDataMemory.Span.SequenceEqual(element.Certificate.RawData));
             if (CanBeForged(element.Certificate, needsSignature: !isAnchor && length < chain.ChainElements.Count))
                 faults |= X509ChainStatusFlags.HasWeakSignature;
+            // OpenSSL lets the top of a chain issue certificates without basicConstraints. Java lets only one of version 1 do that.
+            if (length > 1 && element.Certificate is { Version: >= 3, Extensions: var extensions }
+                && !extensions.OfType<X509BasicConstraintsExtension>().Any(static it => it.CertificateAuthority))
+                faults |= X509ChainStatusFlags.InvalidBasicConstraints;
             if (isAnchor)
                 return (faults & ~NoRoot, length);
         }
@@ -30,11 +34,16 @@ internal static class TrustAnchors
         return (isTrusted ? faults : (faults & ~NoRoot) | X509ChainStatusFlags.UntrustedRoot, length);
     }
 
-    /// <summary>Java refuses RSA below 1024 bits, and signatures with MD2, MD4 or MD5. .NET on Linux accepts them.</summary>
+    /// <summary>Java refuses short keys, and signatures with MD2, MD4 or MD5. .NET on Linux accepts them.</summary>
     private static bool CanBeForged(X509Certificate2 certificate, bool needsSignature) =>
-        (certificate.GetKeyAlgorithm() is "1.2.840.113549.1.1.1" or "1.2.840.113549.1.1.10"
-            && certificate.GetPublicKey().Length < RsaKeyBytesMin)
-        || (needsSignature && HasBrokenHash(certificate.SignatureAlgorithm.Value));
+        (needsSignature && HasBrokenHash(certificate.SignatureAlgorithm.Value))
+        || (certificate.GetPublicKey() is var key && key.Length < certificate.GetKeyAlgorithm() switch
+        {
+            "1.2.840.113549.1.1.1" or "1.2.840.113549.1.1.10" => RsaKeyBytesMin,
+            "1.2.840.10040.4.1" => DsaKeyBytesMin,
+            "1.2.840.10045.2.1" => 1 + (key is [2 or 3, ..] ? 1 : 2) * CoordinateBytesMin,   // a compressed point has one coordinate
+            _ => 0,
+        });
 
     /// <summary>Whether the OID of a signature algorithm is that of RSA with MD2, MD4 or MD5.</summary>
     public static bool HasBrokenHash(string? oid) => oid is "1.2.840.113549.1.1.2" or "1.2.840.113549.1.1.3" or "1.2.840.113549.1.1.4";

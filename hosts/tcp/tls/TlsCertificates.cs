@@ -179,7 +179,10 @@ internal sealed class TlsCertificates
         _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) =>
             "is not valid for this use: keyUsage, extendedKeyUsage, nsCertType or requireExplicitPolicy forbids that, in this certificate "
             + "or in that of an authority above it (anyExtendedKeyUsage alone permits nothing)",
-        _ when faults.HasFlag(X509ChainStatusFlags.HasWeakSignature) => "depends on MD5, or on RSA below 1024 bits. Issue a new one",
+        _ when faults.HasFlag(X509ChainStatusFlags.HasWeakSignature) =>
+            "depends on MD5, on RSA or DSA below 1024 bits, or on a curve below 224 bits. Issue a new one",
+        _ when faults.HasFlag(X509ChainStatusFlags.InvalidBasicConstraints) =>
+            "depends on an issuer whose basicConstraints lack CA:true, or forbid a chain of this length",
         _ => $"is not valid: {faults}",
     };
 

@@ -8,6 +8,8 @@ namespace Quorate.Tests.Hosts;
 /// <summary>Chains that an attacker can forge or misuse. A client of .NET may not send them, so the tests ask the check itself.</summary>
 public sealed class WeakCertificateTests
 {
+    private const string Weak = "depends on MD5, on RSA or DSA below 1024 bits, or on a curve below 224 bits. Issue a new one";
+
     [Theory]
     [InlineData(2048, 1024, "SHA256", false)]
     [InlineData(2048, 512, "SHA256", true)]
@@ -33,7 +35,31 @@ public sealed class WeakCertificateTests
 
         var fault = certificates.Describe(certificates.Verify([client, issuer]), client);
 
-        Assert.Equal(isRefused ? "depends on MD5, or on RSA below 1024 bits. Issue a new one" : null, fault);
+        Assert.Equal(isRefused ? Weak : null, fault);
+    }
+
+    [Theory]
+    [InlineData("1.3.132.0.6", true, Weak), InlineData("1.2.840.10045.3.1.1", true, Weak), InlineData("1.3.132.0.33", true, null)]
+    [InlineData("1.2.840.10045.3.1.7", false, "depends on an issuer whose basicConstraints lack CA:true, or forbid a chain of this length")]
+    public void A_trusted_certificate_issues_others_only_as_an_authority_with_a_strong_key(string curve, bool isAuthority, string? fault)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "other systems have their own rules for weak keys");
+        using var folder = new TempFolder();
+        using var root = new Certificates();
+        using var server = root.Issue("CN=server");
+        using var key = ECDsa.Create(ECCurve.CreateFromValue(curve));
+        var (since, until) = (DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddDays(1));
+        var request = new CertificateRequest("CN=trusted", key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(isAuthority ? new X509BasicConstraintsExtension(true, false, 0, true)
+            : new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyCertSign, critical: true));
+        using var trusted = request.CreateSelfSigned(since, until);
+        using var client = new CertificateRequest(new("CN=admin"), server.PublicKey, HashAlgorithmName.SHA256)
+            .Create(trusted.SubjectName, X509SignatureGenerator.CreateForECDsa(key), since, until, [1]);
+        var (own, trust) = (folder.Write("key", Certificates.Pem(server)), folder.Write("trust", trusted.ExportCertificatePem()));
+        var certificates = TlsCertificates.Read(new() { KeyStore = own, TrustStore = trust }, "ssl.").Current;
+
+        Assert.Equal(fault, certificates.Describe(certificates.Verify([client]), client));
+        Assert.Equal(fault is Weak ? Weak : null, certificates.Describe(certificates.Verify([trusted]), trusted));
     }
 
     [Theory]
