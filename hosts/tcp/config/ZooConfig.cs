@@ -277,7 +277,7 @@ public sealed class ZooConfig
                 && !before.Contains("-D", StringComparison.Ordinal)
                 && ProtectiveKeys.MustNotBeLost(name, value with { Value = rest.TrimStart('=', ':', ' ', '\t') }))
                 throw value.Refused($"{name} is in its value, where it protects nothing. Put each key at the beginning of its own line");
-        if (SecretExposure.Check(value) is { } note)
+        if (SecretExposure.Check(ConfigKeys.Find(value.Key) is null ? Nameless(value) : value) is { } note)
             _builder.Note(note.Level, note.Text);
         if (value.Value is "" && Regex.IsMatch(value.Key, @"^ssl\..*(passwordPath|keyStore\.location)$|\.superDigest$"))
             _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: it is empty.");   // as templates leave it

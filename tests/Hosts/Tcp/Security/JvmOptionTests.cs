@@ -35,9 +35,13 @@ public sealed class JvmOptionTests : IDisposable
         Read("jute.maxbuffer=1000000", new Dictionary<string, string> { ["JVMFLAGS"] = option }).Notes, note => note.Text.Contains(words));
 
     [Theory]
-    [InlineData("hush"), InlineData("hush=="), InlineData("quorate.peerSecrethush")]
-    public void A_word_on_a_line_of_its_own_is_not_logged(string line) => Assert.DoesNotContain("hush", Assert.Single(
-        Read(line, new Dictionary<string, string>()).Notes, static note => note.Text.Contains("unknown key")).Text);
+    [InlineData("hush"), InlineData("hush=="), InlineData("quorate.peerSecrethush"), InlineData("ssl.keyStore.passwordhush")]
+    public void A_word_on_a_line_of_its_own_is_not_logged(string line)
+    {
+        var log = string.Concat(Read(line, new Dictionary<string, string>()).Notes.Select(static note => note.Text));
+        Assert.Contains("unknown key", log, StringComparison.Ordinal);
+        Assert.DoesNotContain("hush", log, StringComparison.Ordinal);
+    }
 
     [Theory]
     [InlineData("SERVER_JVMFLAGS", "zookeeper.quorate.closed=true")]
