@@ -35,6 +35,7 @@ public sealed class BackupPipeTests
             quorate() { "{{Tools.Dotnet}}" "{{QuorateProcess.CommandFile()}}" "$@"; }
             mkdir drafts; export TMPDIR=$PWD/drafts DOTNET_EnableDiagnostics=0
             (quorate export data --to - --no-wait 2>&1 || true) | grep 'cannot write to standard output'
+            echo dataDir=$PWD/data > zoo.cfg.new; quorate export zoo.cfg.new --to by-name --no-wait
             mkdir ./-
             quorate snapshot data --to - | gzip | gunzip | quorate restore - --to restored --no-wait
             test -f restored/superblock

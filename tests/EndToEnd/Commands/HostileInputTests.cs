@@ -358,7 +358,7 @@ public sealed class HostileInputTests : IDisposable
         {
             File.Delete(_folder["data/quorate.sock"]);
             var (_, _, errors) = await QuorateProcess.Run(Cancel, "snapshot", data, "--to", _folder["backup"], "--wait", "0");
-            Assert.Matches("the socket does not exist.* A restart creates it", errors);
+            Assert.Matches("the socket does not exist.* a restart creates it", errors);
         }
         Assert.Equal(0, (await QuorateProcess.Run(Cancel, "inspect", config)).Code);
         Assert.Contains(
