@@ -10,8 +10,9 @@ internal static class Diagnosis
 
     public const string HowToBegin = "A new ensemble begins when all its members run and are connected.";
 
+    public const long FreeBytesMin = 256 << 20;
+
     private const long LagMax = 10_000;
-    private const long FreeBytesMin = 256 << 20;
     private const string EmptyIt = "move everything but myid out of its data folder, start it again";
     private const string EmptyThem = "Then move everything but myid out of their data folders, and start them again.";
 
@@ -163,8 +164,7 @@ internal static class Diagnosis
         if (next.Peers is null && next.DataDir == now.DataDir
             && list?.Members.Any(it => !it.IsObserver && it.Id != now.Settings.Id) == true)
             throw new StartRefusedException(LacksLines(now.DataDir));
-        if (FindWrongId(next) is { } wrongId)
-            throw new StartRefusedException(wrongId.Text);
+        var wrongId = HostConnector.OnOwnThread(() => FindWrongId(next));
         foreach (var (used, named) in Folders(now).Zip(Folders(next)))
             if (named != used && (FileStatus.Of(named) is not { } folder || folder.Identity != FileStatus.Of(used)?.Identity))
                 throw new StartRefusedException($"It writes to {used}, and would look for those files in {named}. A copy there would "
@@ -175,8 +175,13 @@ internal static class Diagnosis
                 + "Lower preAllocSize, which is in kilobytes.");
         var (held, wanted) = (MemberListPorts.All(now, list), MemberListPorts.All(next, list));
         ListenAddress.RefuseShared(wanted);
-        foreach (var address in wanted.Where(it => !held.Any(it.IsSameAs)))
-            if (links?.HasRemote == true && !HostName.IsLoopback(address.Host ?? "") && address.LookUp().All(IPAddress.IsLoopback))
+        // Each name once, and all at the same time: behind a dead name server, a lookup takes half of the time that this check has.
+        var lookups = Task.WhenAll(wanted.Where(it => !held.Any(it.IsSameAs))
+            .Select(static it => HostConnector.OnOwnThread(() => it with { Found = it.LookUp() })));
+        if (wrongId.GetAwaiter().GetResult() is var (mistake, _))
+            throw new StartRefusedException(mistake);
+        foreach (var address in lookups.GetAwaiter().GetResult())
+            if (links?.HasRemote == true && !HostName.IsLoopback(address.Host ?? "") && address.Found!.All(IPAddress.IsLoopback))
                 throw new StartRefusedException($"Other machines could not connect to {address}, because that name leads to a loopback "
                     + "address on this one. Undo the change, or correct /etc/hosts.");
             else

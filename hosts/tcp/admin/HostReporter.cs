@@ -128,6 +128,9 @@ internal sealed class HostReporter(
             return $"This process may write files of at most {Diagnosis.Bytes(max)}, and stops at a larger segment or snapshot. Remove "
                 + $"that limit where the server is started (ulimit -f, LimitFSIZE), and run: prlimit --pid {Environment.ProcessId} "
                 + "--fsize=unlimited";
+        if (_free is >= Diagnosis.FreeBytesMin and var free && free < options.Settings.SegmentBytes)   // less is a problem anyway
+            return $"The next segment of the journal needs {Diagnosis.Bytes(options.Settings.SegmentBytes)}, and {Diagnosis.Bytes(free)} "
+                + "are free. The server stops at it. Make room, or lower preAllocSize, which is in kilobytes, and restart the server.";
         return FolderAccess.FindObstacle(folder.Path) ?? FolderAccess.FindObstacle(folder.LogPath);
     }
 

@@ -100,7 +100,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         // The own sockets can be in the way, so only the host is tried, unless another process listens there.
         var isTaken = held is [] || (IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
             .Where(it => it.Port == Port).Select(static it => it.Address).ToArray() is var all && all.Length > held.Length
-            && all.Except(held.SelectMany(static it => it.Resolve())).Any(other => Array.Exists(Resolve(), it => it.Equals(other)
+            && all.Except(held.SelectMany(static it => it.Resolve())).Any(other => Array.Exists(Found ?? Resolve(), it => it.Equals(other)
                 || it.Equals(IPAddress.IPv6Any) || (it.Equals(IPAddress.Any) && other.AddressFamily == it.AddressFamily))));
         (isTaken ? this : this with { Port = 0 }).Bind(backlog: 1).Dispose();
     }

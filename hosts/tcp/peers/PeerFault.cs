@@ -57,7 +57,7 @@ internal sealed record LinkFailure(PeerAddress Address, string Why, string? Reme
 internal static class PeerFaults
 {
     /// <summary>What to do if the TLS handshake fails, or the peer gives no reason.</summary>
-    public const string CompareTls = "The log of that server may say more. sslQuorum must be the same on all members, "
+    public const string CompareTls = "The log of that server may say more. If one uses TLS, sslQuorum must be the same on all members, "
         + "and each needs a certificate for its host from a trusted authority. Also compare ssl.quorum.protocol, ciphersuites and crl.";
 
     /// <summary>Says what to do about a fault of the handshake with the server at the address of a member.</summary>

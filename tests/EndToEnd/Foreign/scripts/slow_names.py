@@ -134,6 +134,13 @@ try:
     with open("resolv.conf", "w") as resolvers:
         resolvers.write(f"nameserver {DEAD}\nnameserver 127.0.0.1\n")
     subprocess.run([*QUORATE, "ls", "/", "--server", "two.test:2182", "--wait", "120"], check=True)
+    added = "\nadmin.serverPort=8091\nadmin.serverAddress=one.test\nclientPortAddress=one.test\n"
+    with open("1.cfg", "a") as config:
+        config.write(added)
+    deadline = time.monotonic() + 120
+    while "could not be checked in time" in (status := status_at("1")).stdout or status.returncode == 2:
+        assert time.monotonic() < deadline, status
+    os.truncate("1.cfg", os.path.getsize("1.cfg") - len(added))
     with open("resolv.conf", "w") as resolvers:
         resolvers.write("nameserver 127.0.0.1\n")
     # As on Debian, the name of the machine leads to a loopback address there.

@@ -164,6 +164,25 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
+    public async Task The_status_reports_a_volume_without_room_for_the_next_segment()
+    {
+        await Shell("mkdir volume");
+        var mount = await Script.Run(new("mount", ["-t", "tmpfs", "-o", "size=580m,mode=700", "x", _folder["volume"]]), Cancel);
+        Assert.SkipUnless(mount.Exit == 0, "may not mount a small device");
+        try
+        {
+            await using var server = await RunningServer.Start(
+                _folder["volume/data"], Cancel, static it => it with { Settings = it.Settings with { SegmentBytes = 300 << 20 } });
+            var problems = string.Concat((await server.Server.Operators!.Status()).Problems);
+            Assert.Contains("The next segment of the journal needs 300 MiB", problems, StringComparison.Ordinal);
+        }
+        finally
+        {
+            await Shell("umount -l volume");
+        }
+    }
+
+    [Fact]
     public async Task A_member_with_the_private_myid_of_another_user_names_the_command_that_corrects_it()
     {
         File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=data", "server.1=127.0.0.1:1:2;3", "server.2=127.0.0.1:4:5;6"]);
