@@ -55,6 +55,14 @@ internal sealed class SessionOptions
         All.Select(parsed.GetResult).Where(static given => given is { Implicit: false }).SelectMany(static given =>
             given!.Tokens.Select(token => $"{given.Option.Name}={token.Value}").DefaultIfEmpty(given.Option.Name));
 
+    /// <summary>Whether an option, with or without its value, chooses the servers, TLS or an identity.</summary>
+    public static bool SelectsSession(string option) => Regex.IsMatch(option, "^--(server|dir|auth|tls(-ca|-cert|-key)?)(=|$)");
+
+    /// <summary>Returns the first such option that was given to a command with a session; null if there is none.</summary>
+    public static string? FindGiven(ParseResult parsed) => parsed.CommandResult.Command.Options is var all
+        && all.Any(static it => it.Name is "--auth")
+            ? all.FirstOrDefault(it => SelectsSession(it.Name) && parsed.GetResult(it) is { Implicit: false })?.Name : null;
+
     /// <summary>Returns the options of a client.</summary>
     /// <exception cref="ArgumentException">A file for TLS cannot be used.</exception>
     public ZooClientOptions OptionsOf(ParseResult parsed) => new()

@@ -67,11 +67,21 @@ internal static partial class ShellCommand
             else if (words is ["addauth", var scheme, var credential])
                 await AddAuth(SessionOptions.Shared, scheme, credential);
             else if (words.Length > 0)
-                await CommandLines.Run(root.Parse(ZkCliVerbs.Translate(words), CommandLines.Literal));
+                await RunLine(root, [.. ZkCliVerbs.Translate(words)], session.ArgumentsOf(parsed).Where(SessionOptions.SelectsSession));
             // The command has taken the signal that was meant for the shell. Only Ctrl-C at a terminal leads back to the prompt.
             if (InterruptSignal.Latest is not 0 and var signal && (signal != Supervisor.Interrupt || Console.IsInputRedirected))
                 return InterruptSignal.Signalled + signal;
         }
+    }
+
+    /// <summary>Runs a command on the servers of the shell. One that opens a session of its own gets the options of the shell.</summary>
+    private static Task<int> RunLine(RootCommand root, string[] words, IEnumerable<string> ofShell)
+    {
+        var line = root.Parse(words, CommandLines.Literal);
+        if (SessionOptions.FindGiven(line) is { } name)
+            return Task.FromResult(CommandLines.Fail($"a line cannot have {name}, so it did not run. Start another shell with that.", 2));
+        return CommandLines.Run(words is ["lock" or "elect" or "register" or "witness" or "dns", .. var rest]
+            ? root.Parse([words[0], .. ofShell, .. rest], CommandLines.Literal) : line);
     }
 
     private static async Task AddAuth(ZooClient client, string scheme, string credential)

@@ -106,14 +106,17 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Theory(Timeout = 300_000)]
-    [InlineData("--dir", "A single server."), InlineData("--server", "does not use the --server of the shell")]
-    public async Task A_command_for_a_local_server_never_takes_another_than_that_of_the_shell(string option, string expected)
+    [InlineData("--dir", "status", "A single server."), InlineData("--server", "status", "does not use the --server of the shell")]
+    [InlineData("--server", "ls / --server 127.0.0.1:1", "a line cannot have --server"), InlineData("--dir", "ls / --tls", "have --tls")]
+    [InlineData("--server", "lock /l -- echo held", "held"), InlineData("--dir", "elect /e --wait 60 -- echo held", "held")]
+    public async Task A_line_never_takes_another_server_than_that_of_the_shell(string option, string line, string expected)
     {
+        Assert.SkipUnless(OperatingSystem.IsLinux() || expected is not "held", "jobs need Linux");
         var cancel = TestContext.Current.CancellationToken;
         var start = Tools.StartOf(QuorateProcess.CommandFile(), ["shell", option, option is "--dir" ? _server.Data : _server.Endpoint]);
         start.RedirectStandardInput = true;
         using var shell = Process.Start(start)!;
-        await shell.StandardInput.WriteAsync("status\n");
+        await shell.StandardInput.WriteAsync($"{line}\n");
         shell.StandardInput.Close();
         var printed = await Task.WhenAll(shell.StandardOutput.ReadToEndAsync(cancel), shell.StandardError.ReadToEndAsync(cancel));
         Assert.Contains(expected, string.Concat(printed), StringComparison.Ordinal);
