@@ -102,7 +102,9 @@ internal static class SharedSettings
     /// <summary>Whether a problem is that the members differ in one of some keys, or one that a restart with its new value ends.</summary>
     public static bool IsAbout(string problem, string[] keys) => problem.StartsWith(Differ, StringComparison.Ordinal)
         ? problem[Differ.Length..].Split(':')[0].Split(' ', ',', '(', ')').Any(word => word.Length > 0 && keys.Contains(word))
-        : keys.Any(key => problem.EndsWith($"--changing {key}", StringComparison.Ordinal));
+        : keys.Any(key => problem.EndsWith($"--changing {key}", StringComparison.Ordinal)
+            // A member that has moved is not at its former address, which the others try until their restart.
+            || (key.Split('.') is ["server", var id] && problem.StartsWith($"Member {id} has not been reached", StringComparison.Ordinal)));
 
     private static string Describe(IGrouping<string, int> same, int index) =>
         (same.Key is [Hashed, ..] ? $"variant {index + 1}" : same.Key is null or "" ? "none" : same.Key)

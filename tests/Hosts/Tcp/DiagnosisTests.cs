@@ -50,6 +50,15 @@ public sealed class DiagnosisTests : IDisposable
         Assert.Contains("Start it", Diagnosis.ProblemOf(absent with { IsBehind = true }, status), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_member_whose_line_is_being_changed_need_not_be_at_its_former_address()
+    {
+        MemberStatus moved = new() { Id = 2, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
+        var problem = Diagnosis.ProblemOf(moved with { NotReachedBy = [1] }, new() { Id = 1, DataDir = "", Members = [moved] })!;
+        Assert.True(SharedSettings.IsAbout(problem, ["server.2"]));
+        Assert.False(SharedSettings.IsAbout(problem, ["server.1", "server.22"]));
+    }
+
     [Theory]
     [InlineData(null, "127.0.0.1", true), InlineData("host1", "localhost", true), InlineData("203.0.113.1", "::1", true)]
     [InlineData("127.0.0.1", "127.0.0.2", false), InlineData("127.0.0.1", null, false)]
