@@ -5,6 +5,8 @@ namespace Quorate.Simulation.Incidents;
 /// <summary>Reads what <see cref="RedactedWriter"/> has written.</summary>
 internal static class RedactedReader
 {
+    private const int LineCharsMax = 4096;
+
     /// <summary>Returns the member of a copy.</summary>
     /// <exception cref="InvalidDataException">The file is damaged, or has another format.</exception>
     public static ServerId MemberOf(string path) => Read(path, story: null);
@@ -18,7 +20,7 @@ internal static class RedactedReader
         using var text = new StreamReader(new GZipStream(File.OpenRead(path), CompressionMode.Decompress));
         try
         {
-            if (text.ReadLine() is not { } title || !title.StartsWith(RedactedWriter.Title, StringComparison.Ordinal))
+            if (ReadLine(text) is not { } title || !title.StartsWith(RedactedWriter.Title, StringComparison.Ordinal))
                 throw new InvalidDataException("Its format is unknown.");
             if (story is not null)
                 ReadEvents(text, story);
@@ -32,11 +34,21 @@ internal static class RedactedReader
 
     private static void ReadEvents(StreamReader text, MemberTimeline story)
     {
-        while (text.ReadLine()?.Split(' ') is [var kind, .. var numbers])
+        while (ReadLine(text)?.Split(' ') is [var kind, .. var numbers])
             story.Add(
                 Enum.Parse<MemberEvent>(kind),
                 Array.ConvertAll(numbers, static number => long.Parse(number, CultureInfo.InvariantCulture)));
         if (story.Result is null)
             throw new InvalidDataException("Its end is missing.");
+    }
+
+    /// <summary>A small forged file can unpack to a line of gigabytes.</summary>
+    private static string? ReadLine(StreamReader text)
+    {
+        var line = new StringBuilder();
+        while (text.Read() is >= 0 and not '\n' and var next)
+            if (line.Append((char)next).Length > LineCharsMax)
+                throw new InvalidDataException("A line is too long.");
+        return line.Length == 0 && text.EndOfStream ? null : line.ToString();
     }
 }

@@ -31,6 +31,16 @@ public sealed class RedactedCopyTests
     }
 
     [Fact]
+    public void A_huge_line_is_refused_and_not_repeated()
+    {
+        using var folder = new TempFolder();
+        using (var text = new StreamWriter(new GZipStream(File.Create(folder["copy"]), CompressionLevel.Fastest)))
+            text.Write($"{RedactedWriter.Title}1\n{new string('a', 1 << 20)}");
+        var refusal = Assert.Throws<InvalidDataException>(() => RedactedReader.Tell(folder["copy"], new(new(1))));
+        Assert.Contains("A line is too long", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_time_beyond_the_calendar_is_refused() =>
         Assert.Throws<InvalidDataException>(() => new MemberTimeline(new(1)).Add(MemberEvent.Batch, [long.MaxValue, 0, 0]));
 

@@ -142,7 +142,8 @@ public sealed class ZooConfig
             throw named.Refused($"a file with server lines that this user can read ({e.Message.TrimEnd('.')})");
         }
         if (_values[before..].Find(static it => !Regex.IsMatch(it.Key, @"^(server\.|group|weight|version$)")) is { } other)
-            throw Nameless(other).Refused($"a {DynamicFileKey} has only server lines. Correct the line, or move it into the zoo.cfg");
+            throw (ConfigKeys.Find(other.Key) is null ? other with { Key = "…", Value = "…" } : other)   // it may be a file of passwords
+                .Refused($"a {DynamicFileKey} has only server lines. Correct the line, or move it into the zoo.cfg");
         if (!_values.Exists(IsServerLine))
             throw named.Refused("the file has no server line, so this server would serve alone. Write the lines of all members into it");
     }

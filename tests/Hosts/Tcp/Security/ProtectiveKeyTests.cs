@@ -246,6 +246,7 @@ public sealed class ProtectiveKeyTests : IDisposable
 
     [Theory]
     [InlineData("", "would serve alone"), InlineData("{{ servers }}", "has only server lines")]
+    [InlineData("bob:secret", "…=… is not allowed")]
     [InlineData(Three + "quorate.closed=false", "quorate.closed=false is not allowed")]
     public void A_dynamic_file_has_server_lines_and_no_other_keys(string content, string words)
     {
