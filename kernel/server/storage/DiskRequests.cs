@@ -74,6 +74,7 @@ internal sealed class DiskRequests(DiskTickets tickets, DiskFileKind owner)
         };
         return outcome == DiskOutcome.Full
             ? $"{request} failed: the device, the disk quota or the limit on file sizes has no space left. "
+                + (place is { File.Kind: DiskFileKind.Journal, Offset: 0 } ? "If the device is small, lower preAllocSize. " : "")
                 + $"Free some space{RecoveryText.ThenStart}"
             : outcome == DiskOutcome.Denied
             ? $"{request} failed: permission denied. Give the data folder to the user of the server (chown -R){RecoveryText.ThenStart}"

@@ -171,6 +171,9 @@ public sealed class VolumeTests : IDisposable
         Assert.SkipUnless(mount.Exit == 0, "may not mount a small device");
         try
         {
+            var refusal = await Assert.ThrowsAsync<StartRefusedException>(async () => await RunningServer.Start(
+                _folder["volume/other"], Cancel, static it => it with { Settings = it.Settings with { SegmentBytes = 600 << 20 } }));
+            Assert.Contains("lower preAllocSize", refusal.Message, StringComparison.Ordinal);
             await using var server = await RunningServer.Start(
                 _folder["volume/data"], Cancel, static it => it with { Settings = it.Settings with { SegmentBytes = 300 << 20 } });
             var problems = string.Concat((await server.Server.Operators!.Status()).Problems);
