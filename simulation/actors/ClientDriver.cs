@@ -135,9 +135,7 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
         }
     }
 
-    /// <summary>
-    /// Delivers notifications in order, including those that arise during delivery. Notifications of a former session are dropped.
-    /// </summary>
+    /// <summary>Delivers notifications in order, also those that arise during delivery. Those of a former session are dropped.</summary>
     private void Notify()
     {
         if (_isNotifying)

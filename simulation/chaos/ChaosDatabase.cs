@@ -9,9 +9,7 @@ public sealed class ChaosDatabase : ChaosResource
     internal ChaosDatabase(ChaosRun run, string name, bool comparesTokens)
         : base(run, name, comparesTokens) { }
 
-    /// <summary>
-    /// Sends a transaction. It arrives after milliseconds, sometimes after up to 30 s, even if its sender has crashed or cancelled.
-    /// </summary>
+    /// <summary>Sends a transaction. It arrives soon, or after up to 30 s, even if its sender has crashed or cancelled.</summary>
     /// <param name="token">The fencing token of the sender.</param>
     /// <param name="what">A description for reports, such as "add invoice 7".</param>
     /// <param name="transaction">Reads and changes the data in one step, if the token is accepted. Its exceptions go to the sender.</param>

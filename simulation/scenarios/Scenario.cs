@@ -107,9 +107,7 @@ internal sealed record Scenario
     /// <summary>The time that the core has to come to rest at the end.</summary>
     public TimeSpan Calm { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>
-    /// The members that are healthy in the calm phase: a majority. <see cref="FaultAtlas"/> decides which damage they may suffer.
-    /// </summary>
+    /// <summary>The majority that is healthy in the calm phase. <see cref="FaultAtlas"/> decides which damage they may suffer.</summary>
     public IReadOnlyList<ServerId> Core
     {
         get => _core.Count > 0 ? _core : [.. Ids];

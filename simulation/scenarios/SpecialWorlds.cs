@@ -340,9 +340,7 @@ internal static class SpecialWorlds
         Faults = [.. faults.Append("at 2.5s reconfig 1 only").Select(Parse).OrderBy(static fault => fault.At)],
     };
 
-    /// <summary>
-    /// Damages a leader that is cut off with entries that no other member has. A later term repairs it, and does not contain them.
-    /// </summary>
+    /// <summary>Damages a cut-off leader with entries that no other member has. A later term without them repairs it.</summary>
     private static Scenario WithDamageOfFormerLeader(Scenario scenario) => WithClients(scenario with
     {
         Core = [],

@@ -1,8 +1,6 @@
 namespace Quorate.Kernel;
 
-/// <summary>
-/// The origin of a connection and the identities that the host has verified: the content of <see cref="InputKind.ClientOpened"/>.
-/// </summary>
+/// <summary>A connection's origin and the identities that the host verified: the content of <see cref="InputKind.ClientOpened"/>.</summary>
 /// <remarks>
 /// Encoded as two ustrings and the identities: the address with port for display (127.0.0.1:45446), the address alone for the ip scheme,
 /// then what TLS proved (x509). The kernel adds the ip identity itself.

@@ -1,8 +1,6 @@
 namespace Quorate.Kernel.Machines;
 
-/// <summary>
-/// The body of <see cref="CommandKind.CreateSession"/> and <see cref="CommandKind.Attach"/>: password, then negotiated timeout.
-/// </summary>
+/// <summary>The body of <see cref="CommandKind.CreateSession"/> and <see cref="CommandKind.Attach"/>: password, then timeout.</summary>
 internal readonly record struct SessionCommand(UInt128 Password, int TimeoutMilliseconds)
 {
     public const int Length = ConnectResponse.PasswordLength + sizeof(int);

@@ -35,9 +35,7 @@ internal abstract record Request(OpCode Op, string Path)
 
     public sealed record AddWatch(string Path, bool Recursive) : Request(OpCode.AddWatch, Path);
 
-    /// <summary>
-    /// A removeWatches or checkWatches, with a watcher type of the protocol (1 child, 2 data, 3 any, 4 persistent, 5 recursive).
-    /// </summary>
+    /// <summary>A removeWatches or checkWatches, with a watcher type (1 child, 2 data, 3 any, 4 persistent, 5 recursive).</summary>
     public sealed record Watches(OpCode Op, string Path, int Type) : Request(Op, Path);
 
     /// <summary>A setWatches or setWatches2, which the client sends after a reconnect.</summary>

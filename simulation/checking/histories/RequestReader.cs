@@ -95,9 +95,7 @@ internal static class RequestReader
         };
     }
 
-    /// <summary>
-    /// Parses a multi or multiRead. The first fault decides whether a multi takes a zxid (kernel/docs/protocol.md#malformed-multis).
-    /// </summary>
+    /// <summary>Parses a multi or multiRead. Its first fault decides about a zxid (kernel/docs/protocol.md#malformed-multis).</summary>
     private static Request Multi(OpCode whole, scoped ref JuteReader reader)
     {
         var parts = new List<Request>();
