@@ -194,7 +194,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
                 if (_waited.Elapsed > waitMax)
                     throw new StartRefusedException(
                         $"No server answers at {_path.Path}: {(File.Exists(_path.Path) ? e.Message : "the socket does not exist")}. If the "
-                        + "server is still starting, read its log: with a wrong myid, or a name that leads elsewhere, it waits for ever. "
+                        + "server is still starting, read its log: with a wrong myid, or a name that leads elsewhere, it does not go on. "
                         + "If the socket was deleted, a restart creates it. First check on another member that the ensemble survives that: "
                         + "quorate status", e);
             }

@@ -292,7 +292,10 @@ internal static class Diagnosis
         { Mode: "" or "read-only" } => "has no leader, or has to catch up. If that lasts, run quorate status on its machine.",
         { NotConnectedTo: [_, ..] others } =>
             $"is not connected to member {string.Join(", ", others)}. If that lasts, run quorate status on its machine.",
-        { NotReachedBy: [_, ..] others } =>
+        { Lag: > LagMax } => $"lacks {member.Lag} entries. It catches up, or its disk or network is too slow.",
+        { IsBehind: true } => "does not keep up with the leader: it catches up or is being repaired, or its disk hangs. "
+            + "If that lasts, read its log, and run quorate status on the machine of the leader.",
+        { NotReachedBy: [_, ..] others } =>   // last, because --changing can exempt it
             $"has not been reached at its address {member.PeerAddress} by member {string.Join(", ", others)}, so a restart may cut it "
             + "off. If that lasts, the log there says why. Check the firewall and the name servers"
             + (member.Id == self ? "" : ", and run quorate status on its machine")
@@ -300,9 +303,6 @@ internal static class Diagnosis
             + "If its server line differs between the members, correct the wrong ones and restart them. If a copy of the member has "
             + "connected, stop it, and treat the disk of the member as lost. If the address is wrong: "
             + CommandToAdd(member.Id, member.IsObserver),
-        { Lag: > LagMax } => $"lacks {member.Lag} entries. It catches up, or its disk or network is too slow.",
-        { IsBehind: true } => "does not keep up with the leader: it catches up or is being repaired, or its disk hangs. "
-            + "If that lasts, read its log, and run quorate status on the machine of the leader.",
         _ => null,
     };
 }

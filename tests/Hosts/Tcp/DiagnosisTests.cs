@@ -57,6 +57,8 @@ public sealed class DiagnosisTests : IDisposable
         var problem = Diagnosis.ProblemOf(moved with { NotReachedBy = [1] }, new() { Id = 1, DataDir = "", Members = [moved] })!;
         Assert.True(SharedSettings.IsAbout(problem, ["server.2"]));
         Assert.False(SharedSettings.IsAbout(problem, ["server.1", "server.22"]));
+        problem = Diagnosis.ProblemOf(moved with { NotReachedBy = [1], IsBehind = true }, new() { Id = 1, DataDir = "", Members = [] })!;
+        Assert.False(SharedSettings.IsAbout(problem, ["server.2"]));
     }
 
     [Theory]
