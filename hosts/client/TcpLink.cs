@@ -152,7 +152,7 @@ internal sealed class TcpLink(
         }
     }
 
-    /// <summary>Takes the bytes queued since the last send. If there are none: false, and sending stops until <see cref="Send"/>.</summary>
+    /// <summary>Takes the queued bytes. If there are none, it returns false, and sending stops until <see cref="Send"/>.</summary>
     private bool TryTake(out ReadOnlyMemory<byte> bytes)
     {
         lock (_gate)

@@ -8,7 +8,7 @@ public abstract class ScheduledConnection(ConnectionId id)
     /// <summary>The id that the server knows from <see cref="InputKind.ClientOpened"/>.</summary>
     public ConnectionId Id { get; set; } = id;
 
-    /// <summary>Whether the client has too many unread replies. After that, call <see cref="ClientScheduler{TPorts}.Drained"/>.</summary>
+    /// <summary>Whether too many replies are unread. When that ends, call <see cref="ClientScheduler{TPorts}.Drained"/>.</summary>
     public abstract bool IsCongested { get; }
 
     /// <summary>Whether the server or the host is closing the connection. Its frames are dropped.</summary>

@@ -82,7 +82,8 @@ internal static class FaultText
                 return fault with { Period = ScenarioValueText.ParseSpan(Next(words, ref at)) };
             case "by" when fault.Kind is FaultKind.Jump or FaultKind.Lookup:
                 return ScenarioValueText.ParseSpan(Next(words, ref at), isSigned: true).TotalMilliseconds is var by
-                    && Math.Abs(by) <= int.MaxValue ? fault with { Amount = (int)by } : throw new FormatException("by is at most 24 days");
+                    && Math.Abs(by) <= int.MaxValue ? fault with { Amount = (int)by }
+                    : throw new FormatException("the duration after 'by' is too long: at most 24 days");
             case "end" when fault.Kind == FaultKind.Rot:
                 return fault with { IsAtEnd = true };
             case "on":

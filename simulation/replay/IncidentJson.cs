@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Quorate.Simulation.Incidents;
 
-/// <summary>Writes an incident as JSON for the page of seeds. The lanes are the members, then the clients that waited longest.</summary>
+/// <summary>Writes an incident as JSON for the diagram. The lanes are the members, then the clients that waited longest.</summary>
 /// <remarks>
 /// Clocks of different computers differ. Messages between two members show by how much: the fastest ones in both directions take about the
 /// same time. So the times of all members are given on the clock of the first one.

@@ -140,7 +140,7 @@ public class ScenarioTextTests
     [InlineData("storm 9999999999999s", "line 1: '9999999999999s' is not a duration, such as 12.5s, 200ms or 50us")]
     [InlineData("disk flush=99999999999999ms", "line 1: '99999999999999ms' is too long")]
     [InlineData("at 1s pause -1 for 1s", "line 1: '-1' is not a member"), InlineData("calm 1s core=256", "line 1: '256' is not a member")]
-    [InlineData("at 1s jump 1 by -9999999s", "line 1: by is at most 24 days")]
+    [InlineData("at 1s jump 1 by -9999999s", "line 1: the duration after 'by' is too long: at most 24 days")]
     [InlineData("storm 5", "line 1: '5' is not a duration, such as 12.5s, 200ms or 50us")]
     [InlineData("disk colour=red", "line 1: unknown name 'colour'. Known names: access, flush, tail, stalls, stall, bandwidth")]
     [InlineData("disk flush", "line 1: 'flush' does not have the form name=value")]

@@ -50,7 +50,7 @@ public sealed record ServiceInstance
     /// <inheritdoc/>
     public override string ToString() => $"{Service}/{Id} at {Endpoint}";
 
-    /// <summary>Encodes the instance. Equal instances have equal bytes: by them a restarted one knows its earlier registration.</summary>
+    /// <summary>Encodes the instance. Equal instances have equal bytes, so a restarted one finds its own registration.</summary>
     internal byte[] Encode()
     {
         var document = new JsonObject { ["endpoint"] = Endpoint.OriginalString };

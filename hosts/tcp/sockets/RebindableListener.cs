@@ -90,8 +90,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     /// <summary>Says so if the machine or the name has lost the address, which the socket does not notice; otherwise null.</summary>
     public string? FindLostAddress()
     {
-        var renamed = _misnamed?.IsSameAs(_address) != true ? null : $"The name in {Bound} no longer leads to {Address}, so nobody could "
-            + "connect there after a restart. Correct DNS or /etc/hosts, or configure another host for that port and restart the server.";
+        var renamed = _misnamed?.IsSameAs(_address) != true ? null : $"The name in {Bound} no longer leads to {Address}. A restart would "
+            + "lose that port. Correct DNS or /etc/hosts, or configure another host for the port and restart the server.";
         if (Address is not { } address || IPAddress.IsLoopback(address) || ServerLine.IsAny(address.ToString()))
             return renamed;
         try

@@ -4,7 +4,7 @@ namespace Quorate.Kernel;
 /// A 128-bit digest of a set of items. It is the sum of the items' hashes, so it does not depend on their order and is updated with
 /// <c>+=</c> and <c>-=</c>.
 /// </summary>
-/// <remarks>Equal sets have equal digests, however they were built. So members compare their trees, and snapshots are verified.</remarks>
+/// <remarks>Equal sets have equal digests, however they were built. The server compares trees and checks snapshots with it.</remarks>
 internal readonly record struct Digest(UInt128 Value)
 {
     public static readonly Digest Empty;

@@ -7,7 +7,7 @@ internal readonly ref struct MultiResult
     /// The kind of the result. It may differ from the requested operation: servers before ZooKeeper 3.9 answer a create2 as a create.
     /// </summary>
     public OpCode Op { get; private init; }
-    /// <summary>The error code if <see cref="Op"/> is <see cref="OpCode.Error"/>; Ok for one that a failed multi rolled back.</summary>
+    /// <summary>The error code if <see cref="Op"/> is <see cref="OpCode.Error"/>; Ok if a failed multi undid the operation.</summary>
     public ErrorCode Error { get; private init; }
     /// <summary>The path created by a create.</summary>
     public ReadOnlySpan<byte> Path { get; private init; }

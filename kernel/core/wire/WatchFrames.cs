@@ -8,7 +8,7 @@ internal static class Notification
 
     private const int SyncConnected = 3;
 
-    /// <summary>Writes a whole notification frame. <paramref name="zxid"/> is that of the change; −1 for one after a reconnect.</summary>
+    /// <summary>Writes a notification frame. <paramref name="zxid"/> is that of the change; −1 for an event after a reconnect.</summary>
     public static void Write(JuteWriter writer, WatchEvent what, ReadOnlySpan<byte> path, Zxid zxid)
     {
         var frame = writer.BeginFrame();

@@ -3,7 +3,7 @@ namespace Quorate.Kernel.Storage;
 /// <summary>An existing snapshot file and its size.</summary>
 internal readonly record struct SnapshotSpan(ulong Number, long Bytes);
 
-/// <summary>The snapshot files in the folder. Those that the superblock no longer names are deleted once nobody reads them.</summary>
+/// <summary>Keeps the snapshot files. Deletes a file when the superblock no longer names it and no read is under way.</summary>
 /// <param name="tickets">Issues the tickets.</param>
 /// <param name="present">The existing snapshots.</param>
 /// <param name="next">The number of the next snapshot. No snapshot has had it.</param>

@@ -166,7 +166,7 @@ internal sealed class FolderInspection : IRecoverySink
         };
     }
 
-    /// <summary>Whether the ensemble has no other member. An imported or restored folder has no ensemble before its first start.</summary>
+    /// <summary>Whether the ensemble has no other member. An imported or restored folder has no ensemble until it is served.</summary>
     private bool IsOnlyMember(Membership membership, ServerId self) =>
         _superblock.Ensemble == 0 || membership.IsAlone(self, _superblock.Birth);
 

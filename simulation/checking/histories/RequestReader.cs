@@ -95,7 +95,7 @@ internal static class RequestReader
         };
     }
 
-    /// <summary>Parses a multi or multiRead. Its first fault decides about a zxid (kernel/docs/protocol.md#malformed-multis).</summary>
+    /// <summary>Parses a multi or multiRead. A faulty multi may take no zxid (kernel/docs/protocol.md#malformed-multis).</summary>
     private static Request Multi(OpCode whole, scoped ref JuteReader reader)
     {
         var parts = new List<Request>();
