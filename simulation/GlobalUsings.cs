@@ -1,6 +1,9 @@
 global using System.Buffers.Binary;
 global using System.Globalization;
+global using System.Runtime.CompilerServices;
+global using System.Runtime.InteropServices;
 global using System.Text;
+global using System.Text.Json;
 global using Quorate.Kernel;
 global using Quorate.Kernel.Consensus;
 global using Quorate.Kernel.Ground;

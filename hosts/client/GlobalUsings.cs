@@ -1,4 +1,9 @@
+global using System.Collections.Concurrent;
+global using System.Diagnostics;
 global using System.Globalization;
+global using System.Net;
+global using System.Runtime.CompilerServices;
+global using System.Security.Cryptography;
 global using System.Text;
 global using Quorate.Kernel;
 global using Quorate.Kernel.Clients;

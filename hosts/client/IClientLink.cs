@@ -1,5 +1,3 @@
-using System.Net;
-
 namespace Quorate;
 
 /// <summary>A connection to one server. Calls do not overlap, do not block, and end with <see cref="Close"/>.</summary>

@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-
 namespace Quorate;
 
 // Completions for callers: delivered by the completion pump, on the transport's threads, outside the client's lock.

@@ -1,6 +1,3 @@
-using System.Collections.Concurrent;
-using System.Net;
-using System.Security.Cryptography;
 using Quorate.Hosts;
 
 namespace Quorate;

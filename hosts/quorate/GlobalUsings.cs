@@ -1,4 +1,6 @@
+global using System.Buffers;
 global using System.CommandLine;
+global using System.ComponentModel;
 global using System.Diagnostics;
 global using System.Globalization;
 global using System.Net;

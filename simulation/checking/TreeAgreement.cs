@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace Quorate.Simulation.Checking;
 
 /// <summary>Checks that members that have applied the same entry have the same zxid and the same digest of the tree.</summary>

@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace Quorate.Simulation.Drawing;
 
 /// <summary>Writes a recorded run as JSON for the script of the page. A lane is the node of a computer.</summary>

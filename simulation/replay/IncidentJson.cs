@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace Quorate.Simulation.Incidents;
 
 /// <summary>Writes an incident as JSON for the diagram. The lanes are the members, then the clients that waited longest.</summary>

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Members;
 

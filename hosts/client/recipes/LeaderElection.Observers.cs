@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace Quorate;
 
 // Who leads. These methods do not make the caller a candidate.

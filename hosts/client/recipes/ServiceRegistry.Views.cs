@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Quorate;
 
 // The caller's side: the shared views, and the names of the services.

@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace Quorate;
 
 /// <summary>The instances of a service, updated by watches. While no server answers, it has the last known instances.</summary>

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-
 namespace Quorate;
 
 // Recipes. They run inside the client's lock, one step at a time, so that they see the same session state and fence as the client.

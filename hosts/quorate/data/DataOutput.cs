@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace Quorate.Cli.Data;
 
 /// <summary>The output of a data command: text for people, or one JSON object per line for programs.</summary>

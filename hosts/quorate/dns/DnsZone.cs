@@ -1,4 +1,3 @@
-using System.Buffers;
 using ARSoft.Tools.Net;
 using ARSoft.Tools.Net.Dns;
 

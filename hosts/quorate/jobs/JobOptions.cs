@@ -1,5 +1,4 @@
 using System.CommandLine.Parsing;
-using System.ComponentModel;
 
 namespace Quorate.Cli.Jobs;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.IO.Compression;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
