@@ -24,8 +24,11 @@ internal sealed class EnsembleReport
     /// </summary>
     public int? FailuresSurvived { get; internal init; }
 
-    /// <summary>The limits on all data and sessions of which 99 % are in use, with their configuration keys.</summary>
-    public IReadOnlyList<(string Key, long Used, long Limit)> ReachedLimits { get; internal init; } = [];
+    /// <summary>The size of the state.</summary>
+    public StateSize Used { get; internal init; }
+
+    /// <summary>The limits on it, which the leader has set.</summary>
+    public StateSize Limits { get; internal init; }
 
     /// <summary>The members by ascending id; none while the server belongs to no ensemble.</summary>
     public IReadOnlyList<MemberReport> Members { get; internal init; } = [];
@@ -101,4 +104,15 @@ internal sealed record MemberState(string Mode, LogIndex Applied, int Connection
 
     /// <summary>What its host says about the machine.</summary>
     internal byte[] HostReport { get; init; } = [];
+}
+
+/// <summary>The numbers of znodes and sessions, and the bytes of all data and ACLs; or limits on them, with 0 for an unknown one.</summary>
+internal readonly record struct StateSize(long Znodes, long Sessions, long DataBytes, long AclBytes)
+{
+    /// <summary>Returns the limits of which this state uses 99 %, with their configuration keys.</summary>
+    public List<(string Key, long Used, long Limit)> Reached(StateSize limits) => new List<(string Key, long Used, long Limit)>
+    {
+        ("quorate.maxZnodes", Znodes, limits.Znodes), ("quorate.maxSessions", Sessions, limits.Sessions),
+        ("quorate.maxDataBytes", DataBytes, limits.DataBytes), ("quorate.maxAclBytes", AclBytes, limits.AclBytes),
+    }.FindAll(static it => it.Limit > 0 && it.Used >= it.Limit - it.Limit / 100);
 }

@@ -215,6 +215,16 @@ internal static class Diagnosis
         static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
     }
 
+    /// <summary>Describes the limits that are reached. Those of another voter count, because they apply as soon as it leads.</summary>
+    public static IEnumerable<string> LimitProblems(EnsembleReport report, IEnumerable<MemberStatus> members) =>
+        report.Used.Reached(report.Limits).Select(static it => (it, Whose: "", When: "")).Concat(
+            from voter in members.Where(static it => !it.IsObserver)
+            from it in report.Used.Reached(voter.Host?.Limits ?? default).Except(report.Used.Reached(report.Limits))
+            select (it, Whose: $" at member {voter.Id}", When: " when it leads"))
+        .Select(static found => $"{found.it.Key} is {found.it.Limit}{found.Whose}, and {found.it.Used} are in use. Requests that need more "
+            + $"fail{found.When}. Remove what is not needed, or raise the limit, whose default grows with the memory. Between the restarts "
+            + $"for that: quorate status --changing {found.it.Key}");
+
     /// <summary>Returns a few sentences if a repair has left folders with files that are set aside.</summary>
     public static IEnumerable<string> SetAsideProblems(IReadOnlyList<string> folders)
     {
@@ -297,10 +307,10 @@ internal static class Diagnosis
             + "If that lasts, read its log, and run quorate status on the machine of the leader.",
         { NotReachedBy: [_, ..] others } =>   // last, because --changing can exempt it
             $"has not been reached at its address {member.PeerAddress} by member {string.Join(", ", others)}, so a restart may cut it "
-            + "off. If that lasts, the log there says why. Check the firewall and the name servers"
+            + "off. If its server line differs between the members, even by a name for an address, correct the wrong ones and restart "
+            + "them. Otherwise the log there says why. Check the firewall and the name servers"
             + (member.Id == self ? "" : ", and run quorate status on its machine")
-            + ". If its name leads to another address of its machine than at its start, restart it. "
-            + "If its server line differs between the members, correct the wrong ones and restart them. If a copy of the member has "
+            + ". If its name leads to another address of its machine than at its start, restart it. If a copy of the member has "
             + "connected, stop it, and treat the disk of the member as lost. If the address is wrong: "
             + CommandToAdd(member.Id, member.IsObserver),
         _ => null,

@@ -56,7 +56,8 @@ internal sealed class HostReporter(
             return new(_free, files.FirstExpiry, [.. unusable.OfType<string>(), .. setAside, .. files.Warnings()],
                 options.Settings.Priority, SharedSettings.Of(options, files.Values, links?.HasRemote == true ? listeners.Clients : []),
                 listeners.BoundClients, _cannotWrite, listeners.BoundSecureClients,
-                obstacle is not null || _free < options.Settings.SegmentBytes);
+                obstacle is not null || _free < options.Settings.SegmentBytes,
+                Limits: new(options.Limits.Znodes, options.Limits.Sessions, options.Limits.DataBytes, options.Limits.AclBytes));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -141,8 +141,7 @@ internal sealed class OperatorQueries(
             .. misleading.Append(forClients).Append(confined).OfType<string>(),
             .. SharedSettings.RefusedSecrets(status.Members),
             .. SharedSettings.Differences(status.Members),
-            .. report.ReachedLimits.Select(static it => $"{it.Key} is {it.Limit}, and {it.Used} are in use. Requests that need more fail. "
-                + $"Remove what is not needed, or raise the limit. Between the restarts for that: quorate status --changing {it.Key}"),
+            .. Diagnosis.LimitProblems(report, status.Members),
             .. isStopped ? [WritesStopped] : Array.Empty<string>(),
         ];
         return status with

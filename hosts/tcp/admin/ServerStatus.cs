@@ -143,10 +143,11 @@ internal sealed record MemberStatus
 /// <param name="SecureClients">Its <see cref="ServerListeners.BoundSecureClients"/>.</param>
 /// <param name="CannotCreate">Whether it would stop, or could not start again, when it needs its next file.</param>
 /// <param name="Contacts">Its <see cref="PeerLinks.Contacts"/>. A report from before a reconfig or a restart lacks the new one.</param>
+/// <param name="Limits">The limits that it would set as a leader.</param>
 internal sealed record HostStatus(
     long? FreeBytes, DateTimeOffset? CertificateExpires, IReadOnlyList<string>? Problems, int Priority = 0,
     Dictionary<string, string>? Settings = null, string? Clients = null, bool CannotWrite = false, string? SecureClients = null,
-    bool CannotCreate = false, IReadOnlyList<string>? Contacts = null)
+    bool CannotCreate = false, IReadOnlyList<string>? Contacts = null, StateSize Limits = default)
 {
     /// <summary>Whether the server must not count for a majority because of its disk.</summary>
     public bool IsStuck() => CannotWrite || CannotCreate;

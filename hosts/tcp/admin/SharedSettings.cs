@@ -11,6 +11,7 @@ internal static class SharedSettings
     private const string ClientHostKey =
         "clientPortAddress or the host for clients in the server line (after a reconfig, only quorate members add changes that line)";
     private const string AuthorityKey = "the authority of their certificates (ssl.quorum.keyStore.location)";
+    private const string ClientAuthorityKey = $"the authority of their certificates for clients ({TlsCertificates.KeyStoreKey})";
 
     /// <summary>Returns the values of a server by their keys. A server without TLS or SASL has no keys for their details.</summary>
     /// <remarks>The endpoints for clients count only if members run on other machines. Otherwise pass none.</remarks>
@@ -23,7 +24,13 @@ internal static class SharedSettings
             ["quorate.digestFile"] = Hash([]),
             ["quorate.probationUntil"] = own.ProbationEnd.Milliseconds > DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() ? "not over" : null,
             ["quorate.maxIdentityBytes"] = options.Limits.IdentityBytes,
+            ["quorate.electionTimeout"] = own.ElectionTimeout.TotalMilliseconds,
             ["jute.maxbuffer"] = options.Limits.FrameBytes,
+            ["quorate.maxEphemeralsPerSession"] = options.Limits.EphemeralsPerSession,
+            ["quorate.maxMultiOperations"] = options.Limits.MultiOperations,
+            ["quorate.maxPathLevels"] = options.Limits.PathDepth,
+            ["quorate.maxAclEntries"] = options.Limits.AclEntries,
+            ["quorate.maxBytesPerAcl"] = options.Limits.BytesPerAcl,
             ["clientPort"] = options.Clients is null ? "closed" : "open",
             ["secureClientPort"] = options.SecureClients is null ? "closed" : "open",
             ["java.security.auth.login.config"] = null,
@@ -68,6 +75,8 @@ internal static class SharedSettings
                 all[certificates.TrustKey] = Hash(certificates.Policy.CustomTrustStore.Select(static anchor => anchor.Thumbprint));
                 if (certificates.TrustKey == PeerTls.TrustStoreKey)
                     all[AuthorityKey] = certificates.Authority;
+                else
+                    all[ClientAuthorityKey] = certificates.Authority is "" ? "unknown to ssl.trustStore.location" : "trusted";
             }
             else if (file is Reloadable<SaslAccounts> accounts)
                 all["java.security.auth.login.config"] = Hash(accounts.Current.Passwords.Select(static user => $"{user}"));
@@ -86,8 +95,8 @@ internal static class SharedSettings
         // As in ZooKeeper's guide, each member may have a certificate of its own in the trust store.
         where values.Length < key.Count()
             || key.Any(static it => it.Value?.StartsWith(TlsCertificates.Pinned, StringComparison.Ordinal) != true)
-        select $"{Differ}{key.Key}: {string.Join("; ", values)}. That can admit strangers at one of them, or cut one off "
-            + "at the next restart or change. Make it the same on all members. A member reads a changed file itself, and a changed key "
+        select $"{Differ}{key.Key}: {string.Join("; ", values)}. One of them can then admit strangers or refuse requests, or be cut "
+            + "off at the next restart or change. Make it the same on all members. A member reads a changed file itself, and a changed key "
             + "at a restart. While you restart one after the other for that: quorate status --changing KEY";
 
     /// <summary>Describes the first member whose secret another does not accept. No step of a planned change has that.</summary>

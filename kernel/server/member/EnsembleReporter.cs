@@ -118,7 +118,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
                 or { HasOtherEnsemble: true };
             newest = Math.Max(newest, members[^1].State?.NewestFormat ?? 0);
         }
-        var foreign = new List<ServerId>();
+        var (foreign, tree, limits) = (new List<ServerId>(), context.Machine.Tree, context.Machine.Limits);
         for (var id = 1; id <= byte.MaxValue; id++)
             if (members.Count > 0 && context.IsLinked[id] && _raft.Membership.Find(new((byte)id)) is null
                 && context.Senders[id].Ensemble is not 0 and var ensemble && ensemble != _raft.Identity.Ensemble)
@@ -132,24 +132,14 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             Missing = admin.Missing,
             JoinObstacle = bootstrap.Obstacle,
             FailuresSurvived = leader is null ? null : FailuresSurvived(members),
-            ReachedLimits = ReachedLimits(),
+            Used = new(tree.Count, context.Machine.Sessions.Count, tree.Bytes, tree.Acls.Bytes),
+            Limits = new(limits.Znodes, limits.Sessions, limits.DataBytes, limits.AclBytes),
             Members = members,
             IsComplete = isComplete,
             Format = context.HardState.DurableFormat,
             NewestFormat = newest,
             UpgradeObstacles = UpgradeObstacles(members, newest),
         };
-    }
-
-    private List<(string Key, long Used, long Limit)> ReachedLimits()
-    {
-        var (tree, limits) = (context.Machine.Tree, context.Machine.Limits);
-        List<(string Key, long Used, long Limit)> all =
-        [
-            ("quorate.maxZnodes", tree.Count, limits.Znodes), ("quorate.maxSessions", context.Machine.Sessions.Count, limits.Sessions),
-            ("quorate.maxDataBytes", tree.Bytes, limits.DataBytes), ("quorate.maxAclBytes", tree.Acls.Bytes, limits.AclBytes),
-        ];
-        return all.FindAll(static it => it.Limit > 0 && it.Used >= it.Limit - it.Limit / 100);
     }
 
     private int? FailuresSurvived(List<MemberReport> members)

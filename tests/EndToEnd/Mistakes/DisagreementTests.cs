@@ -45,6 +45,29 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_limit_that_would_be_reached_under_another_leader_is_a_problem()
+    {
+        (_operator[1].Settings["quorate.priority"], _operator[3].Settings["quorate.maxZnodes"]) = ("1", "16");
+        await _operator.StartThree();
+        await _operator.Until(async () => await _operator[1].Status() is { Leader: 1, Problems: [] });
+        using var client = await RawClient.Connect(_operator[1].ClientPort, 40_000, TestContext.Current.CancellationToken);
+        for (var i = 0; i < 16; i++)
+            await client.Create($"/{i}", [], 0, TestContext.Current.CancellationToken);
+        await _operator.Reads(at: 2, "quorate.maxZnodes is 16 at member 3, and ");
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[2], "status", "--changing", "quorate.maxZnodes")).Code == 0);
+    }
+
+    [Theory]
+    [InlineData("quorate.maxEphemeralsPerSession"), InlineData("quorate.maxMultiOperations"), InlineData("quorate.maxPathLevels")]
+    [InlineData("quorate.maxAclEntries"), InlineData("quorate.maxBytesPerAcl"), InlineData("quorate.electionTimeout")]
+    public async Task A_setting_that_would_change_with_the_leader_is_a_problem(string key)
+    {
+        _operator[3].Settings[key] = "2000";
+        await _operator.StartThree();
+        await _operator.Reads(at: 1, $"differ in {key}: ");
+    }
+
+    [Fact]
     public async Task A_member_that_takes_no_more_clients_is_a_problem_unless_its_limit_is_being_changed()
     {
         _operator[1].Settings["maxCnxns"] = "1";
@@ -252,6 +275,22 @@ public sealed class DisagreementTests : IAsyncDisposable
         var path = _operator[3].Files.Write(file, Certificates.Pem(other.Issue("CN=member")));
         await File.AppendAllTextAsync(_operator[3].Config, $"\nssl.keyStore.location={path}", TestContext.Current.CancellationToken);
         await _operator.Reads(at: 3, "A restart would use them as they are");
+    }
+
+    [Fact]
+    public async Task One_member_starts_with_a_certificate_for_clients_from_a_wrong_authority()
+    {
+        using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
+        using var other = new Certificates("CN=other", extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
+        foreach (var machine in Three)
+        {
+            machine.Settings["secureClientPort"] = $"{ServerProcess.FreePort()}";
+            machine.Settings["ssl.keyStore.location"] =
+                machine.Files.Write("key", Certificates.Pem((machine.Id == 3 ? other : issuer).Issue("CN=member")));
+            machine.Settings["ssl.trustStore.location"] = machine.Files.Write("trust", issuer.Authority.ExportCertificatePem());
+        }
+        await _operator.StartThree();
+        await _operator.Reads(at: 1, "(ssl.keyStore.location): trusted at member 1, 2; unknown to ssl.trustStore.location at member 3.");
     }
 
     [Fact]
