@@ -97,8 +97,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         FolderAccess.RefuseNewOfRoot(options.DataLogDir, options.DataDir);
         FolderAccess.RefuseNewOfRoot(options.Recording?.Folder, options.DataDir);
         var settings = options.Settings;
+        string[] hosts = [.. settings.Ensemble.Select(static it => PeerAddress.TryParse(it.PeerAddress, out var peer) ? peer.Host : "")];
         var tls = options.Tls is null ? null : new TlsAcceptor(
-            options.Tls with { OwnHosts = () => MemberListPorts.OwnHosts(options, _links?.OwnHost) },
+            options.Tls with { OwnHosts = () => MemberListPorts.OwnHosts(options, _links?.OwnHost), MemberHosts = hosts },
             settings.HandshakeTimeout, options.Limits.TlsHandshakes, _clientLog);
         _folder = new(options.DataDir, options.DataLogDir ?? options.DataDir, options.ConfigFile, options.Peers is not null);
         foreach (var note in _folder.Notes)

@@ -56,6 +56,9 @@ public sealed record TlsOptions
     /// <summary>The hosts by which clients may know the server.</summary>
     internal Func<string[]> OwnHosts { get; init; } = static () => [];
 
+    /// <summary>The hosts in the server lines of all members.</summary>
+    internal string[] MemberHosts { get; init; } = [];
+
     /// <summary>Returns the files, and no password.</summary>
     public override string ToString() => $"TlsOptions {{ KeyStore = {KeyStore}, TrustStore = {TrustStore} }}";
 }

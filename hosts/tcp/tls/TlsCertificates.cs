@@ -18,7 +18,7 @@ internal sealed class TlsCertificates
 
     private readonly X509Certificate2[] _chain;
     private readonly X509Certificate2 _firstToExpire;
-    private readonly bool _trustEndsFirst, _isRefusedByClients;
+    private readonly bool _trustEndsFirst, _isRefusedByClients, _isOfOtherMember;
     private volatile X509Certificate2[]? _lastTrusted;
     private volatile bool _distrustsLast;
 
@@ -31,6 +31,9 @@ internal sealed class TlsCertificates
         TrustKey = prefix + "trustStore.location";
         _isRefusedByClients = TrustKey != PeerTls.TrustStoreKey
             && ((own.Subject != own.Issuer && !MaySign(own)) || Lacks(own, ServerUsage));
+        _isOfOtherMember = Array.FindAll(HostsOf(own), static host => !HostName.IsLoopback(host)) is [_, ..] named
+            && !named.Except(options.MemberHosts, StringComparer.OrdinalIgnoreCase).Any()
+            && !options.OwnHosts().Any(host => !HostName.IsLoopback(host) && IsFor(host));
         // .NET sends a single chain, and would end it at a root instead of its cross-signed twin.
         Own = SslStreamCertificateContext.Create(own, [.. others.Where(it => it.Subject != it.Issuer
             || !others.Any(twin => twin.Subject == it.Subject && twin.Subject != twin.Issuer))], offline: true);
@@ -203,6 +206,8 @@ internal sealed class TlsCertificates
         return _chain[0].NotBefore > now ? "the certificate is not valid yet. Check the clock, or replace the file."
             : _isRefusedByClients ? "the certificate lacks the key usage serverAuth or digitalSignature, so clients refuse it. "
                 + "An nsCertType must include server. Replace the file; the server reads it again."
+            : _isOfOtherMember ? $"the certificate names only other members ({string.Join(", ", HostsOf(_chain[0]))}), so clients "
+                + "refuse it. If myid is right, replace the file; the server reads it again."
             : _distrustsLast ? $"the changed {TrustKey} refuses the last client, and has accepted no other. If that is a mistake, "
                 + "correct the file. Otherwise connect a client with a trusted certificate to this server."
             : Expires > now + WarnBefore ? null
@@ -324,7 +329,7 @@ internal sealed class TlsCertificates
         if (Array.Find(options.OwnHosts(), host => !HostName.IsLoopback(host) && IsFor(host) && !next.IsFor(host)) is { } lost)
             return [lost];
         string[] names = [.. HostsOf(_chain[0]), .. HostsOf(next._chain[0]), _chain[0].GetNameInfo(X509NameType.SimpleName, false)];
-        string[] hosts = [.. names.Where(IsFor).Distinct()];
+        string[] hosts = [.. names.Where(host => IsFor(host) && !_isOfOtherMember).Distinct()];
         return Array.TrueForAll(hosts, HostName.IsLoopback) ? hosts : Array.FindAll(hosts, static host => !HostName.IsLoopback(host));
     }
 

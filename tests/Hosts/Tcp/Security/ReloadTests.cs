@@ -209,6 +209,24 @@ public sealed class ReloadTests : IDisposable
             : Certificates.Pem(_authority.Issue("CN=server", hosts.Split(' ')[0], [.. hosts.Split(' ').Skip(1)]));
     }
 
+    [Theory]
+    [InlineData("other", true), InlineData("OTHER localhost", true), InlineData("other third", true)]
+    [InlineData("other own", false), InlineData("other balancer", false), InlineData("localhost", false)]
+    public void A_certificate_of_another_member_is_reported_at_the_start_and_can_be_replaced(string hosts, bool isWrong)
+    {
+        var key = _folder.Write("key", Certificates.Pem(_authority.Issue("CN=server", hosts.Split(' ')[0], [.. hosts.Split(' ')[1..]])));
+        var certificates = TlsCertificates.Read(
+            new() { KeyStore = key, OwnHosts = static () => ["own"], MemberHosts = ["own", "other", "third"] }, "ssl.");
+        using var files = new FileReloader([certificates], _log);
+        Assert.Equal(isWrong, IsReported());
+        _folder.Write("key", Certificates.Pem(_authority.Issue("CN=server", "own")));
+        files.Reload();
+        Assert.Equal(isWrong || hosts is "other own", certificates.Problem is null);
+        Assert.False(IsReported());
+
+        bool IsReported() => files.Warnings().Any(static it => it.Contains("names only other members", StringComparison.Ordinal));
+    }
+
     /// <summary>The trust store has the authority of the clients. The server's certificate is from another one, below a root.</summary>
     [Theory]
     [InlineData("same", null), InlineData("sibling", null), InlineData("both trusted", null)]
