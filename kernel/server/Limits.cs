@@ -249,6 +249,7 @@ public sealed record Limits
     {
         Demand(FrameBytes is >= 1024 and <= FrameBytesMax, "FrameBytes must be 1024 to 268435456");
         Demand(LogRingBytes >= 4L * FrameBytes, "LogRingBytes must hold at least four frames of FrameBytes");
+        Demand(LogRingBytes <= 1 << 30, "LogRingBytes must be at most 1073741824");
         Demand(LogRingBytes >= FrameBytes + (long)IdentityBytes + 1024,
             "LogRingBytes must hold one frame of FrameBytes with IdentityBytes of identities");
         Demand(PeerFrameBytes >= FrameBytes + (long)IdentityBytes + 1024,
