@@ -84,8 +84,8 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartRefusedException(
-                $"{name ?? path} cannot be read: {e.Message} It must be a file that the user {FolderAccess.UserName} may read.", e);
+            throw new StartRefusedException($"{name ?? path} cannot be read: {e.Message}"   // without a full stop, it ends with a command
+                + (e.Message.EndsWith('.') ? $" It must be a file that the user {FolderAccess.UserName} may read." : ""), e);
         }
     }
 

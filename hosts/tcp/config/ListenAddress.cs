@@ -135,7 +135,8 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
 
     /// <summary>A wrong myid selects the line of another member, which must not be changed.</summary>
     private string OtherId => Line is null || IsListed ? ""
-        : $" If {Line} is the line of another server, correct myid and restart this one. Otherwise:";
+        : $" {Line} may be the line of another server. {PeerFaults.SwappedIds} If only this one has a wrong id, correct myid and "
+            + "restart it. Otherwise:";
 
     private string LateName => Line is null || IPAddress.TryParse(Host, out _) ? ""
         : " If the name is right, wait until DNS leads it to its machine, or correct DNS or /etc/hosts: a running member tries again.";

@@ -58,7 +58,8 @@ public sealed class ZooConfig
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            throw new StartRefusedException($"The configuration {path} cannot be read: {e.Message} Name a file this user may read.", e);
+            throw new StartRefusedException($"The configuration {path} cannot be read: {e.Message}"
+                + (e.Message.EndsWith('.') ? " Name a file this user may read." : ""), e);
         }
         _builder.File = path;
         return this;

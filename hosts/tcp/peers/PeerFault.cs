@@ -60,6 +60,10 @@ internal static class PeerFaults
     public const string CompareTls = "The log of that server may say more. If one uses TLS, sslQuorum must be the same on all members, "
         + "and each needs a certificate for its host from a trusted authority. Also compare ssl.quorum.protocol, ciphersuites and crl.";
 
+    /// <summary>Comes before advice to change myid. Such members may serve, and would not start with another id than their data.</summary>
+    public const string SwappedIds =
+        "If members have each other's ids, change no myid: stop them, and exchange their data folders, with myid and a dataLogDir.";
+
     /// <summary>Says what to do about a fault of the handshake with the server at the address of a member.</summary>
     /// <param name="fault">The fault.</param>
     /// <param name="member">The member that was expected.</param>
@@ -67,14 +71,14 @@ internal static class PeerFaults
     public static string Remedy(PeerFault fault, ServerId member, ServerId found) => fault switch
     {
         PeerFault.WrongMember =>
-            $"The server there has the id {found}. Write {member} into its myid and restart it, or correct the line server.{member}. "
-            + "But if two members have each other's ids, stop both, and exchange their data folders, with myid.",
+            $"The server there has the id {found}. {SwappedIds} Otherwise: Write {member} into its myid and restart it, or correct the "
+            + $"line server.{member}.",
         PeerFault.SecretMissing or PeerFault.SecretMismatch =>
             "Give all members the same secret (quorate.peerSecretFile), and restart those that had another one.",
         PeerFault.AlreadyLinked => "If the myid of this server is wrong, correct it and restart. Run quorate status on that machine: if "
             + "it lists other members than this one, it is of another ensemble, so correct its line. Otherwise one of the two is a copy: "
             + "keep the one that runs at the address of their server line, and stop the other.",
-        PeerFault.WrongCertificate => "Give this server a certificate for the host in its server line, and restart it.",
+        PeerFault.WrongCertificate => "If its myid is right, give this server a certificate for the host in its line, and restart it.",
         PeerFault.NotListed => "If this server was removed, stop it. If it is to be a member, run on the machine of one: "
             + "quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\". A new ensemble needs the same server lines on all.",
         PeerFault.Incomplete or PeerFault.UnexpectedTls => CompareTls,

@@ -36,8 +36,8 @@ internal static class RecoveryText
     public static string OtherId(ServerId owner, ServerId id) =>
         $"This data folder belongs to member {owner}, but this server has the id {id}. If it is to be member {owner}, write {owner} into "
         + "the file myid, and check that the configuration has the server lines of its ensemble. "
-        + "If two servers have each other's data, empty no folder: stop both, and exchange their data folders. "
-        + "Otherwise move everything but myid out of the folder. Then start the server again.";
+        + "If two servers have each other's data, empty no folder: stop both, and exchange their data folders. Each myid must then "
+        + "have the id of its machine's server line. Otherwise move everything but myid out of the folder. Then start the server again.";
 
     public static string Newer(string what, uint version) =>
         $"{what} has format version {version}; this program reads up to {FormatVersion.Newest}. Use a newer version.";

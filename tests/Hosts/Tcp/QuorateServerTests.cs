@@ -144,7 +144,7 @@ public sealed class QuorateServerTests : IDisposable
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(_folder.Path, Cancel, _ => config.Build()));
         Assert.StartsWith($"Port {port} on 127.0.0.1 is in use", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("the peer port of server.2, in the configuration of every member", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains("If server.2 is the line of another server, correct myid", refusal.Message, StringComparison.Ordinal);
+        Assert.Matches(@"server\.2 may be the line of another server\. .* change no myid: .* correct myid", refusal.Message);
     }
 
     [Fact]
@@ -156,7 +156,7 @@ public sealed class QuorateServerTests : IDisposable
             $"dataDir={_folder.Path}\nquorate.peerInsecure=true\n"
             + string.Concat(Enumerable.Range(1, 3).Select(static id => $"server.{id}=203.0.113.{id}:2888:3888;203.0.113.{id}:2181\n"))));
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(_folder.Path, Cancel, _ => config.Build()));
-        Assert.Contains("If server.2 is the line of another server, correct myid", refusal.Message, StringComparison.Ordinal);
+        Assert.Matches(@"server\.2 may be the line of another server\. .* change no myid: .* correct myid", refusal.Message);
     }
 
     [Fact]
