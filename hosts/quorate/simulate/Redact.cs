@@ -44,6 +44,7 @@ internal static class Redact
         var file = PrivateFiles.Open(path, FileMode.CreateNew, FileShare.None);
         try
         {
+            FolderAccess.Inherit(path);
             using var copy = new RedactedWriter(file, member.Id);
             Console.WriteLine(member.Tell(new(member.Id), copy));
         }

@@ -116,7 +116,7 @@ internal static class Simulate
         catch (Exception e) when (
             e is StartRefusedException or IOException or InvalidDataException or UnauthorizedAccessException or FormatException)
         {
-            return CommandLines.Fail(e.Message, Refused);
+            return CommandLines.Fail(e.Message + (e is UnauthorizedAccessException ? " Run the command as its owner." : ""), Refused);
         }
     }
 

@@ -61,6 +61,14 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
+    public async Task A_redacted_copy_that_root_makes_belongs_to_the_owner_of_its_folder()
+    {
+        await WhileServing("--dataDir data --set quorate.recordingBytes=67108864", "grep -q Recording log", "kill $!; wait; trap '' EXIT");
+        await Shell($"install -d -o 1234 out; '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' redact data --to out/copy");
+        Assert.Equal("1234 600", await Shell("stat -c '%u %a' out/copy/*"));
+    }
+
+    [Fact]
     public async Task Root_does_not_take_an_open_volume_from_the_user_of_its_server()
     {
         await (await RunningServer.Start(_folder["volume"], Cancel)).DisposeAsync();
