@@ -8,6 +8,7 @@ internal static partial class ShellCommand
     /// <summary>The line that ends the shell.</summary>
     public const string Quit = "quit";
 
+    private const int CutLineBytes = 4095;   // what a terminal in its line mode keeps of a longer line
     private const char ByteOrderMark = '\ufeff';   // editors on Windows begin a script with it
 
     /// <summary>Creates the command.</summary>
@@ -47,7 +48,7 @@ internal static partial class ShellCommand
         MemberFolder.Shell = parsed;
         // The prompt cannot draw on a terminal without a size, such as a serial console.
         var prompt = Console.IsInputRedirected || Console.WindowWidth == 0 ? null : new ShellPrompt(root);
-        _ = Console.IsInputRedirected || Console.KeyAvailable;   // ends the line mode, in which a terminal cuts a paste at 4095 bytes
+        _ = Console.IsInputRedirected || Console.KeyAvailable;   // ends the line mode, in which a terminal cuts a long paste
         while (true)
         {
             if (SessionOptions.Shared is not { Ended.IsCompleted: false })
@@ -64,6 +65,9 @@ internal static partial class ShellCommand
                 return 0;
             if (matches.Any(static it => it.Groups["open"].Success))
                 await Console.Error.WriteLineAsync("quorate: a quote is not closed, so the line did not run. Keep a command on one line.");
+            else if (!Console.IsInputRedirected && Encoding.UTF8.GetByteCount(line) == CutLineBytes)
+                await Console.Error.WriteLineAsync("quorate: the terminal may have cut the line, so it did not run. Paste it again with "
+                    + "a space at its end.");
             else if (words is ["addauth", var scheme, var credential])
                 await AddAuth(SessionOptions.Shared, scheme, credential);
             else if (words.Length > 0)

@@ -174,6 +174,24 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task The_shell_does_not_run_a_line_that_the_terminal_has_cut_before_its_start()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Tools.NeedShell("sh");
+        var command = $"stty rows 0 cols 0; '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' shell --server {_server.Endpoint}";
+        using var terminal = Process.Start(
+            new ProcessStartInfo("script", ["-qc", command, "/dev/null"]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
+        using var kill = cancel.Register(() => terminal.Kill(entireProcessTree: true));
+        await terminal.StandardInput.WriteAsync($"create /cut {new string('x', 5000)}\nquit\n");
+        var shown = await terminal.StandardOutput.ReadToEndAsync(cancel);
+        // A very busy machine can deliver the line after the start, and then it is whole.
+        if (await Run(cancel, "get", "/cut") is (0, var data))
+            Assert.Equal(5000, data.Length);
+        else
+            Assert.Contains("may have cut the line", shown, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task The_shell_works_on_a_terminal_without_a_size()
     {
         var cancel = TestContext.Current.CancellationToken;
