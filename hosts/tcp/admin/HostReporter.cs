@@ -48,6 +48,8 @@ internal sealed class HostReporter(
         try
         {
             _free = FreeBytes(folder);
+            if (FileDescriptors.AreUsedUp(options.Limits.ReservedDescriptors))
+                clients.NoteShortage();
             var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
             var obstacle = FindObstacle();
             var unusable = ports.Select(port => port.Problem ?? port.FindLostAddress()

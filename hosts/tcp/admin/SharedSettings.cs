@@ -40,6 +40,7 @@ internal static class SharedSettings
             ["skipACL"] = own.SkipAcl ? "yes" : "no",
             ["forceSync"] = own.FlushBeforeReply ? "yes" : "no",
             ["enforceQuota"] = own.EnforceQuota,
+            ["extendedTypesEnabled"] = own.ExtendedTypes,
             ["reconfigEnabled"] = own.ReconfigEnabled,
             ["ensembleAuthName"] = List(own.EnsembleNames ?? []),
             ["superUser"] = List(own.SuperSasl),

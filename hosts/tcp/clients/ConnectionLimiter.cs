@@ -19,7 +19,7 @@ internal sealed class ConnectionLimiter(int perAddressMax, int max)
         : $"The server refuses new clients: {(Count < max ? "its limit of open files (ulimit -n, LimitNOFILE)" : "maxCnxns")} is reached. "
             + "Raise that limit, or move clients to other members. Between the restarts for that: quorate status --changing maxCnxns";
 
-    /// <summary>Notes that a connection was refused for lack of descriptors.</summary>
+    /// <summary>Notes that a connection was refused, or would be, for lack of descriptors.</summary>
     public void NoteShortage() => Volatile.Write(ref _shortUntil, Environment.TickCount64 + ShortageMs);
 
     /// <summary>Counts a new connection. If a limit is reached, does not count it, and returns why.</summary>

@@ -185,10 +185,9 @@ internal sealed class ServerOptionsBuilder
         CheckHoldsFrame(limits.RequestBytesPerConnection, "quorate.maxRequestBytesPerConnection", "request", frame);
         CheckHoldsFrame(limits.RequestBufferBytes, "quorate.maxRequestBufferBytes", "request", frame);
         CheckHoldsFrame(limits.PartialRequestBytes, "quorate.maxPartialRequestBytes", "request", frame);
-        if (limits.ReservedDescriptors >= FileDescriptors.Max)
-            throw Refused(string.Create(CultureInfo.InvariantCulture,
-                $"quorate.reservedDescriptors ({limits.ReservedDescriptors}) leaves no descriptors for clients: the process may open "
-                + $"{FileDescriptors.Max} files and connections (ulimit -n, LimitNOFILE)"));
+        if (limits.ReservedDescriptors > FileDescriptors.Max - FileDescriptors.ReserveMin)   // the open files of the server need those
+            throw Refused($"quorate.reservedDescriptors ({limits.ReservedDescriptors}) leaves no descriptors for clients: the process may "
+                + $"open {FileDescriptors.Max} files and connections (ulimit -n, LimitNOFILE)");
         return (limits with
         {
             PeerFrameBytes = Math.Max(limits.PeerFrameBytes, frame + limits.IdentityBytes + PeerFrameRoom),

@@ -179,7 +179,8 @@ internal sealed class PeerLinks : IDisposable
         }
     }
 
-    private static string Contact(ulong process, PeerAddress address) => $"{process:x}@{address}";
+    private static string Contact(ulong process, PeerAddress address) => $"{process:x}@{address with { Host = address.Host.TrimEnd('.') }}"
+        .ToLowerInvariant();
 
     private void Dial(ServerId id)
     {

@@ -6,8 +6,7 @@ namespace Quorate.Hosts.Tcp;
 /// </summary>
 internal static partial class FileDescriptors
 {
-    private const int ReserveMin = 64;
-    private const int ReserveMax = 1024;
+    public const int ReserveMin = 64, ReserveMax = 1024;
 
     private const int CountedMilliseconds = 1000;
 
@@ -38,6 +37,13 @@ internal static partial class FileDescriptors
                 CultureInfo.InvariantCulture,
                 $"the process may open {max} files and connections, and the last {reserve} are reserved for files "
                 + $"(quorate.reservedDescriptors). Raise the limit (ulimit -n, LimitNOFILE)");
+    }
+
+    /// <summary>Whether the next client would be refused. Counting the descriptors would take long with many connections.</summary>
+    public static bool AreUsedUp(int? reserved)
+    {
+        using var next = Max is null ? null : File.OpenHandle("/dev/null");
+        return Max is { } max && next?.DangerousGetHandle() >= max - Reserve(reserved, max);
     }
 
     /// <summary>Returns the number of reserved descriptors: the setting, or else the default for a limit.</summary>

@@ -67,9 +67,9 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
 
     /// <summary>Says so if the host is a name with a loopback address, as that of the machine is on Debian; otherwise null.</summary>
     public string? FindLoopbackName() => Address is { } address && IPAddress.IsLoopback(address) && !HostName.IsLoopback(HostName.Of(Bound))
-        ? $"Other machines cannot connect to {Bound}, because that name is {address} on this one. Correct /etc/hosts, or "
-            + (_address?.Key is "peer port" ? "set quorumListenOnAllIPs=true" : "make 0.0.0.0 the host of that port")
-            + " in the configuration of this server. Then restart it." : null;
+        ? $"Other machines cannot connect to {Bound}, because that name was {address} on this one when the port opened. If it still is, "
+            + $"correct /etc/hosts, or {(_address?.Key is "peer port" ? "set quorumListenOnAllIPs=true" : "make 0.0.0.0 its host")} "
+            + "in the configuration of this server. In any case, restart the server." : null;
 
     /// <summary>Looks the host up again, as a restart would. The result is for <see cref="FindLostAddress"/>.</summary>
     public Task CheckName() => _lookUp = !_lookUp.IsCompleted || _address is not { Host: { } host } named || IPAddress.TryParse(host, out _)

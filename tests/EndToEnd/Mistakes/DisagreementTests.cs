@@ -68,6 +68,15 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_case_of_a_host_in_the_server_lines_is_no_difference()
+    {
+        foreach (var machine in Three)
+            (machine.OwnHost, machine.Route) = ("LOCALHOST", machine.Address.Replace("127.0.0.1", "localhost", StringComparison.Ordinal));
+        await _operator.SetUp();
+        await _operator.Recovers(at: 1);
+    }
+
+    [Fact]
     public async Task A_member_that_takes_no_more_clients_is_a_problem_unless_its_limit_is_being_changed()
     {
         _operator[1].Settings["maxCnxns"] = "1";

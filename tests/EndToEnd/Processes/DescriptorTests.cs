@@ -118,6 +118,20 @@ public sealed class DescriptorTests
         Assert.Equal(0, await server.Terminate(cancel));
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task Status_reports_the_limit_before_a_client_has_been_refused()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "prlimit sets the limit");
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(new Dictionary<string, string>(Settings) { ["quorate.reservedDescriptors"] = "436" });
+        await server.Start(cancel);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "status", "--dir", server.Config)).Item1);
+        await Limit(server, 500, cancel);
+        var (code, output, _) = await QuorateProcess.Run(cancel, "status", "--dir", server.Config);
+        Assert.Equal(1, code);
+        Assert.Contains("refuses new clients: its limit of open files", output, StringComparison.Ordinal);
+    }
+
     /// <summary>Connects again while the server refuses. It releases the descriptors of closed connections a little later.</summary>
     private static async Task<RawClient> ConnectWhenAccepted(ServerProcess server, CancellationToken cancel)
     {

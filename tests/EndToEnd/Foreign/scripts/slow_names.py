@@ -150,7 +150,7 @@ try:
     with open("2.log", "a") as log:
         servers[1] = subprocess.Popen([*QUORATE, "serve", "2.cfg", "--admin.serverAddress", "debian.test"], stdout=log, stderr=log)
     deadline = time.monotonic() + 120
-    while "cannot connect to debian.test:8080, because that name is 127.0.1.1" not in (status := status_at("2")).stdout:
+    while "cannot connect to debian.test:8080, because that name was 127.0.1.1" not in (status := status_at("2")).stdout:
         assert time.monotonic() < deadline, status
     with open("1.cfg", "a") as config:
         config.write("\nadmin.serverAddress=debian.test\n")
