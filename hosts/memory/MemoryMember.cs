@@ -2,9 +2,7 @@ using System.Text;
 
 namespace Quorate.Hosts.Memory;
 
-/// <summary>
-/// A server of a <see cref="MemoryEnsemble"/>: the production kernel and driver, with queues and arrays instead of sockets and files.
-/// </summary>
+/// <summary>A server of a <see cref="MemoryEnsemble"/>: the production kernel and driver, with no real sockets or files.</summary>
 public sealed class MemoryMember
 {
     private readonly SortedDictionary<ulong, ServerEnd> _connections = [];

@@ -1,8 +1,6 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>
-/// A program on a simulated computer, such as a client or an operator. It is created when the computer starts, and again after each crash.
-/// </summary>
+/// <summary>A program on a simulated computer, such as a client or an operator. Each start of the computer creates it again.</summary>
 /// <remarks>
 /// Like a server, it is called for each event and never blocks. While its computer is paused it is not called. Afterwards all waiting
 /// events arrive at once, and its clock has advanced. After each call the world reads <see cref="NextDeadline"/>.

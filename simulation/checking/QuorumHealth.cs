@@ -89,9 +89,7 @@ internal sealed class QuorumHealth(World world)
         return true;
     }
 
-    /// <summary>
-    /// Removes the voter with the fewest connections until all remaining voters are connected to each other. Returns 0 if too few remain.
-    /// </summary>
+    /// <summary>Removes the voter with the fewest connections until all others are connected. Returns 0 if too few remain.</summary>
     private uint FindMajority(uint[] connected)
     {
         var group = 0u;

@@ -39,9 +39,7 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
     /// <summary>Creates a transaction that fails if the contender's znode no longer exists. Only valid once the lock is acquired.</summary>
     public ZooTransaction Transaction() => _client.Transaction().BeginGuarded(_contender.Guard!, this);
 
-    /// <summary>
-    /// Why the lock has ended. A caller that sees the fence reached before the client has processed it gets that reason as well.
-    /// </summary>
+    /// <summary>Why the lock has ended. A caller that sees the fence reached before the client has processed it gets that reason.</summary>
     public LeaseEndReason EndReason
     {
         get

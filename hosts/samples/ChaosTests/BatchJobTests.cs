@@ -25,9 +25,7 @@ public class BatchJobTests
         Assert.True(refused > 0, "No act was late, so these seeds prove nothing.");
     }
 
-    /// <summary>
-    /// Shows that an election alone does not stop a write that is already on its way. The receiver must compare fencing tokens.
-    /// </summary>
+    /// <summary>Shows that an election alone does not stop a write that is on its way. The receiver must compare fencing tokens.</summary>
     [Fact]
     public void An_archive_that_does_not_compare_tokens_accepts_late_writes()
     {

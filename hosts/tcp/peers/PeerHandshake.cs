@@ -75,9 +75,7 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
         return fault == PeerFault.None ? fault : await Refuse(fault);
     }
 
-    /// <summary>
-    /// Runs the handshake as the responder, up to the initiator's proof. Call <see cref="Accept"/> or <see cref="Refuse"/> next.
-    /// </summary>
+    /// <summary>Responds to the handshake, up to the initiator's proof. Call <see cref="Accept"/> or <see cref="Refuse"/> next.</summary>
     public async Task<PeerFault> Respond()
     {
         var fault = await Receive(HandshakeRecordKind.Hello);

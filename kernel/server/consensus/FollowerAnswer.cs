@@ -25,9 +25,7 @@ internal enum AnswerFlags : byte
     LacksVoters = 16,
 }
 
-/// <summary>
-/// The body of a follower's answer to appends and heartbeats. It reports the present state, so one answer covers all messages of a batch.
-/// </summary>
+/// <summary>The body of a follower's answer to appends and heartbeats. It has the present state, so one covers a whole batch.</summary>
 internal readonly record struct FollowerAnswer
 {
     public const int Bytes = 1 + HeldEntry.Bytes + 8 + 8 + 8 + 20 + 8 + 16 + 8;

@@ -35,9 +35,7 @@ internal enum HoldReasons : byte
     UnreadReplies = 8,
 }
 
-/// <summary>
-/// A client connection. Slots are reused: a holder of the object checks <see cref="IsGone"/> to see whether the slot is still its own.
-/// </summary>
+/// <summary>A client connection. Slots are reused: a holder of the object must check <see cref="IsGone"/> before each use.</summary>
 internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, WallTime established)
 {
     private byte[] _identities = [];

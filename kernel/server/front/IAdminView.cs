@@ -11,9 +11,7 @@ internal interface IAdminView
     bool IsServing { get; }
     /// <summary>Whether this member has no leader and serves reads to clients that accept a read-only server.</summary>
     bool IsReadOnly { get; }
-    /// <summary>
-    /// The members that are missing for a majority, as a sentence; null if that is not the reason why the server does not serve clients.
-    /// </summary>
+    /// <summary>The members that are missing for a majority, as a sentence; null if that is not why the server serves no clients.</summary>
     string? Missing { get; }
     /// <summary>The server's mode: standalone, leader, follower, observer or read-only.</summary>
     string Mode { get; }

@@ -22,9 +22,7 @@ internal sealed class IslandModel : ISequentialModel<IslandModel, Operation>
     /// <inheritdoc/>
     public bool TryStep(Operation operation, out IslandModel next) => TryStep(operation.Request, operation.Answer, out next);
 
-    /// <summary>
-    /// Returns whether the operation can have this answer in this state, and the next state. If the answer is null, any answer is possible.
-    /// </summary>
+    /// <summary>Returns whether the operation can have this answer in this state, and the next state. Null stands for any answer.</summary>
     public bool TryStep(Request request, Answer? answer, out IslandModel next)
     {
         if (request is Request.Multi multi)

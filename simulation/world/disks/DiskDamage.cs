@@ -10,9 +10,7 @@ namespace Quorate.Simulation.Disks;
 /// </remarks>
 internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomStream chance)
 {
-    /// <summary>
-    /// The time after which the journal has a witness for all earlier flushes. The tail mark is written after 10 ms without writes.
-    /// </summary>
+    /// <summary>The time after which the journal has a witness for all earlier flushes. The tail mark follows 10 idle ms.</summary>
     private static readonly TimeSpan Unwitnessed = TimeSpan.FromMilliseconds(500);
 
     private RandomStream _chance = chance;
