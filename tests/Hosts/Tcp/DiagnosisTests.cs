@@ -95,6 +95,17 @@ public sealed class DiagnosisTests : IDisposable
         static problem => problem.Contains("are free for /data or /journal.", StringComparison.Ordinal));
 
     [Fact]
+    public void Members_that_seem_well_are_not_enough_without_the_answer_of_a_leader()
+    {
+        MemberStatus follower = new() { Id = 1, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
+        ServerStatus status = new() { Id = 1, Leader = 2, DataDir = "", Members = [follower, follower with { Id = 2 }] };
+        var problem = Assert.Single(Diagnosis.Problems(status, joinObstacle: null, awaited: []));
+        Assert.StartsWith("No leader has answered.", problem, StringComparison.Ordinal);
+        status = status with { Members = [follower, follower with { Id = 2, Mode = "leader" }], FailuresSurvived = 0 };
+        Assert.Empty(Diagnosis.Problems(status, joinObstacle: null, awaited: []));
+    }
+
+    [Fact]
     public void The_full_disk_of_another_member_is_a_problem()
     {
         var other = new MemberStatus { Id = 2, PeerAddress = "a:1:2", ClientAddress = "", Host = new(FreeBytes: 1 << 20, null, null) };
