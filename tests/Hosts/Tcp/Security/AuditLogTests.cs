@@ -271,9 +271,15 @@ public sealed class AuditLogTests : IDisposable
         }
         foreach (var id in ids)
             await members.Log(id).Has($"znode=/by-{id} result=success", Cancel);
-        await LogLines.OneHas([.. ids.Select(members.Log)], "user=server client=- operation=closeSession", Cancel);
+        var expiry = await LogLines.OneHas([.. ids.Select(members.Log)], "user=server client=- operation=closeSession", Cancel);
         foreach (var id in ids)
+        {
+            // A member that has answered a later write has also applied the expiry.
+            using var later = await RawClient.Connect(members.Clients[id], 40_000, Cancel);
+            await later.Create($"/later-{id}", [], 0, Cancel);
             Assert.Single(members.Log(id).All, static line => line.Contains("znode=/by-", StringComparison.Ordinal));
+        }
+        Assert.Single(ids.SelectMany(id => members.Log(id).All), expiry);
     }
 
     [Fact]
