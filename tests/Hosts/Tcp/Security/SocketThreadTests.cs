@@ -3,6 +3,7 @@ using System.Diagnostics.Tracing;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
@@ -10,6 +11,9 @@ namespace Quorate.Tests.Hosts;
 /// <summary>As in the command quorate, sockets continue on the thread that polls them. What can block must leave that thread.</summary>
 public sealed class SocketThreadTests
 {
+    /// <summary>An answer of OCSP that has only the status tryLater.</summary>
+    private static readonly byte[] TryLater = [0x30, 3, 0x0a, 1, 3];
+
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
@@ -66,37 +70,20 @@ public sealed class SocketThreadTests
         Assert.Equal([false], lookups.AreOfPool.Distinct());
     });
 
-    /// <summary>The exception for an empty list shows which thread reads lists.</summary>
     [Fact]
     public async Task A_revocation_list_is_read_on_the_thread_pool()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "all sockets continue on the thread pool there");
-        await OwnProcess.Run(static async () =>
-        {
-            await ContinueSocketsInline();
-            var areOfPool = new ConcurrentQueue<bool>();
-            AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
-            {
-                if (thrown.Exception is FormatException { Message: "it is no revocation list" })
-                    areOfPool.Enqueue(Thread.CurrentThread.IsThreadPoolThread);
-            };
-            using var web = new TcpListener(IPAddress.Loopback, 0);
-            web.Start();
-            using var authority = new Certificates();
-            var point = CertificateRevocationListBuilder.BuildCrlDistributionPointExtension([$"http://{web.LocalEndpoint}/"]);
-            authority.Extensions.Add(point);
-            X509Certificate2[] chain = [authority.Issue("CN=client"), authority.Authority];
-            for (var i = 0; i < 20; i++)   // an answer that is there before the question has ended needs no socket thread
-            {
-                var checking = Revocation.FindFault(chain, 1, ageMax: null, isDoubtEnough: true, Cancel);
-                using var asker = web.AcceptSocket();
-                asker.Receive(new byte[1024]);
-                asker.Send("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"u8);
-                await checking;
-                await Task.Yield();
-            }
-            Assert.Equal([true], areOfPool.Distinct());
-        });
+        await OwnProcess.Run(static () => AnswersAreReadOnPool(
+            static url => CertificateRevocationListBuilder.BuildCrlDistributionPointExtension([url]), [], "it is no revocation list"));
+    }
+
+    [Fact]
+    public async Task An_answer_of_OCSP_is_read_on_the_thread_pool()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "all sockets continue on the thread pool there");
+        await OwnProcess.Run(static () => AnswersAreReadOnPool(
+            static url => new X509AuthorityInformationAccessExtension([url], null), TryLater, "it refuses the request"));
     }
 
     /// <summary>The status first tries the addresses of the other members, and then reads files.</summary>
@@ -127,6 +114,34 @@ public sealed class SocketThreadTests
             }
             Assert.Equal([false], areShared.Distinct());
         });
+    }
+
+    /// <summary>The exception for a useless answer shows which thread reads the answers of an authority.</summary>
+    private static async Task AnswersAreReadOnPool(Func<string, X509Extension> pointTo, byte[] answer, string fault)
+    {
+        await ContinueSocketsInline();
+        var areOfPool = new ConcurrentQueue<bool>();
+        AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
+        {
+            if (thrown.Exception is FormatException && thrown.Exception.Message == fault)
+                areOfPool.Enqueue(Thread.CurrentThread.IsThreadPoolThread);
+        };
+        using var web = new TcpListener(IPAddress.Loopback, 0);
+        web.Start();
+        using var authority = new Certificates();
+        authority.Extensions.Add(pointTo($"http://{web.LocalEndpoint}/"));
+        X509Certificate2[] chain = [authority.Issue("CN=client"), authority.Authority];
+        byte[] reply = [.. Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\nContent-Length: {answer.Length}\r\n\r\n"), .. answer];
+        for (var i = 0; i < 20; i++)   // an answer that is there before the question has ended needs no socket thread
+        {
+            var checking = Revocation.FindFault(chain, 1, ageMax: null, isDoubtEnough: true, Cancel);
+            using var asker = web.AcceptSocket();
+            asker.Receive(new byte[1024]);
+            asker.Send(reply);
+            await checking;
+            await Task.Yield();
+        }
+        Assert.Equal([true], areOfPool.Distinct());
     }
 
     /// <summary>Sets the variable that .NET reads at the first socket of a process, and checks that it has had its effect.</summary>
