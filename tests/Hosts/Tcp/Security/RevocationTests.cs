@@ -31,9 +31,10 @@ public sealed class RevocationTests : IAsyncDisposable
         _web.Close();
     }
 
-    [Fact]
+    [Fact(Timeout = 180_000)]
     public async Task A_certificate_that_is_revoked_later_is_refused_and_its_connection_ends()
     {
+        var cancel = TestContext.Current.CancellationToken;
         var (held, returning, good) = (Listed("CN=held"), Listed("CN=returning"), Listed("CN=good"));
         var list = List(_port.Authority);
         _ = Answer(_ => Task.FromResult(list));
@@ -41,10 +42,10 @@ public sealed class RevocationTests : IAsyncDisposable
         await using var client = await _port.Connect(TlsPort.As(held));
         list = List(_port.Authority, held, returning);
         while (await _port.Serves(TlsPort.As(returning)))
-            await Task.Delay(500, Cancel);
+            await Task.Delay(500, cancel);
         _port.Server.Server.ReloadFiles();
-        await _port.Log.Has("CN=returning has been revoked", Cancel);
-        await _port.Log.Has("CN=held has been revoked", Cancel);
+        await _port.Log.Has("CN=returning has been revoked", cancel);
+        await _port.Log.Has("CN=held has been revoked", cancel);
         Assert.True(await _port.Serves(TlsPort.As(good)));
     }
 
