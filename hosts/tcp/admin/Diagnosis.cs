@@ -202,7 +202,8 @@ internal static class Diagnosis
             && PeerAddress.TryParse(next.Settings.Ensemble.FirstOrDefault(it => it.Id == next.Settings.Id)?.PeerAddress ?? "", out var own)
             && new PeerTls(tls, after.VerifyHostNames) { OwnHost = own.Host }.Problem is { } problem)
             throw new StartRefusedException(problem);
-        if (after is { Tls: not null, DialsPlain: false } && Demands(before) != Demands(after)
+        // Files that are not watched may have changed under their names.
+        if (after is { Tls: not null, DialsPlain: false } && (Demands(before) != Demands(after) || before.Tls?.WatchesFiles == false)
             && links.ProbeAllWith(new(after.Tls, after.VerifyHostNames)).GetAwaiter().GetResult() is { } failure)
             throw new StartRefusedException($"With the changed configuration, it would not connect to the member at {failure.Address}: "
                 + $"{failure.Why}. Undo the change, or first correct that member.");

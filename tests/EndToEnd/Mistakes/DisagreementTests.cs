@@ -194,7 +194,8 @@ public sealed class DisagreementTests : IAsyncDisposable
     /// <summary>Member 1 changes its configuration. Its own certificate fits that, and the one of member 3 does not.</summary>
     [Theory]
     [InlineData("ssl.quorum.hostnameVerification", "does not name"), InlineData("ssl.quorum.trustStore.location", "is not from a trusted")]
-    public async Task A_restart_that_would_refuse_another_member_is_reported(string key, string words)
+    [InlineData("ssl.quorum.trustStore.location", "is not from a trusted", "trust")]
+    public async Task A_restart_that_would_refuse_another_member_is_reported(string key, string words, string newStore = "fewer")
     {
         using Certificates common = new(extraDays: 300), other = new("CN=other", extraDays: 300);
         common.IssuesUntil = other.IssuesUntil = DateTimeOffset.UtcNow.AddDays(200);
@@ -203,6 +204,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         {
             var own = machine.Id == 3 ? other.Issue("CN=member", "elsewhere") : common.Issue("CN=member");
             (machine.Settings["sslQuorum"], machine.Settings["ssl.quorum.hostnameVerification"]) = ("true", "false");
+            machine.Settings["sslQuorumReloadCertFiles"] = newStore is "trust" ? "false" : "true";
             machine.Settings["ssl.quorum.keyStore.location"] = machine.Files.Write("key", Certificates.Pem(own));
             machine.Settings["ssl.quorum.trustStore.location"] =
                 machine.Files.Write("trust", common.Authority.ExportCertificatePem() + "\n" + other.Authority.ExportCertificatePem());
@@ -210,7 +212,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.StartThree();
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 1);
         var value = key.EndsWith("location", StringComparison.Ordinal)
-            ? _operator[1].Files.Write("fewer", common.Authority.ExportCertificatePem()) : "true";
+            ? _operator[1].Files.Write(newStore, common.Authority.ExportCertificatePem()) : "true";
         var lines = await File.ReadAllTextAsync(_operator[1].Config, TestContext.Current.CancellationToken);
         _operator[1].Files.Write(
             "zoo.cfg", lines.Replace($"{key}={_operator[1].Settings[key]}", $"{key}={value}", StringComparison.Ordinal));
