@@ -78,8 +78,12 @@ internal sealed class LocalMember(byte id, string folder)
     }
 
     /// <summary>Creates the file for the output of the process.</summary>
-    public TextWriter CreateLog() => TextWriter.Synchronized(
-        new StreamWriter(PrivateFiles.Replace(Log, FileShare.Read)) { AutoFlush = true });
+    public TextWriter CreateLog()
+    {
+        var file = PrivateFiles.Replace(Log, FileShare.Read);
+        FolderAccess.Inherit(Log);
+        return TextWriter.Synchronized(new StreamWriter(file) { AutoFlush = true });
+    }
 
     /// <summary>Returns whether the member serves clients now.</summary>
     public async Task<bool> IsServing()

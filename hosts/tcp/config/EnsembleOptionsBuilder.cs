@@ -181,7 +181,8 @@ internal sealed class EnsembleOptionsBuilder
             FolderAccess.Check(dataDir, "dataDir");   // the whole folder may be another user's, with or without a myid
             if (!File.Exists(path))
                 throw;
-            throw new StartRefusedException($"{e.Message} Run as root: chown {FolderAccess.UserName} {DataFolder.Quoted(path)}", e);
+            var file = DataFolder.Quoted(path);
+            throw new StartRefusedException($"{e.Message} Run as root: chown {FolderAccess.UserName} {file} && chmod u+r {file}", e);
         }
         if (!byte.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id == 0)
             throw new StartRefusedException($"{path}: \"{Shown(text)}\" is not allowed: {which}.");

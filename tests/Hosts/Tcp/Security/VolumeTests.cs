@@ -61,6 +61,24 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
+    public async Task The_advice_for_a_folder_of_ZooKeeper_does_not_take_it_from_ZooKeeper()
+    {
+        var output = await Shell("install -d -o 1234 -m 755 data data/version-2; touch data/version-2/snapshot.0; "
+            + $"! setpriv --bounding-set -all --inh-caps -all '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data 2>&1");
+        Assert.Contains("run this command as the user of ZooKeeper. Otherwise, run as root: chown", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_advice_for_a_myid_that_its_owner_may_not_read_works()
+    {
+        var output = await Shell("mkdir data; install -m 200 /dev/null data/myid; "
+            + $"! setpriv --bounding-set -all --inh-caps -all '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data "
+            + "--set server.1=localhost:1:2 --set server.2=localhost:3:4 2>&1");
+        await Shell(output.Split("as root: ")[^1]);
+        Assert.Equal("600", await Shell("stat -c %a data/myid"));
+    }
+
+    [Fact]
     public async Task A_redacted_copy_that_root_makes_belongs_to_the_owner_of_its_folder()
     {
         await WhileServing("--dataDir data --set quorate.recordingBytes=67108864", "grep -q Recording log", "kill $!; wait; trap '' EXIT");
