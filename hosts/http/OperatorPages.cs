@@ -116,8 +116,8 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             {
                 Unreached = null,
                 Obstacle = member.Obstacle is null ? null : $"A server runs as member {member.Id}, but takes no part. {Advice}",
-                Host = member.Host is null ? null
-                    : member.Host with { Problems = null, Priority = 0, Clients = null, SecureClients = null },
+                Host = member.Host is not { } host ? null   // only what is named here, so that a new field stays hidden
+                    : new(host.FreeBytes, host.CertificateExpires, null, CannotWrite: host.CannotWrite, CannotCreate: host.CannotCreate),
             })],
         };
         string[] problems = [.. Diagnosis.Problems(rest with { DataDir = "the data of this server" }, joinObstacle: null, awaited: [])];

@@ -147,7 +147,7 @@ internal sealed record MemberStatus
 internal sealed record HostStatus(
     long? FreeBytes, DateTimeOffset? CertificateExpires, IReadOnlyList<string>? Problems, int Priority = 0,
     Dictionary<string, string>? Settings = null, string? Clients = null, bool CannotWrite = false, string? SecureClients = null,
-    bool CannotCreate = false, IReadOnlyList<string>? Contacts = null, StateSize Limits = default)
+    bool CannotCreate = false, IReadOnlyList<string>? Contacts = null, StateSize? Limits = null)
 {
     /// <summary>Whether the server must not count for a majority because of its disk.</summary>
     public bool IsStuck() => CannotWrite || CannotCreate;

@@ -39,6 +39,21 @@ public sealed class HttpPrivacyTests
         Assert.Contains("\nuser.home=/\n", await server.Word("envi", Cancel), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("srvr"), InlineData("conf")]
+    public async Task The_status_shows_settings_only_with_the_word_conf(string word)
+    {
+        using var folder = new TempFolder();
+        await using var server = await Hosts.RunningServer.Start(folder.Path, Cancel, options => options with
+        {
+            Settings = options.Settings with { FourLetterWordsAllowed = [word] },
+            Http = new() { Admin = new("127.0.0.1", _port, "admin.serverPort") },
+        });
+        var (_, text) = await Get("localhost", "/api/status");
+        Assert.All(["\"clients\"", "\"limits\"", folder.Path], (string setting) =>
+            Assert.Equal(word is "conf", text.Contains(setting, StringComparison.Ordinal)));
+    }
+
     [Fact]
     public async Task The_members_are_shown_only_while_every_client_may_read_their_list()
     {
@@ -48,7 +63,6 @@ public sealed class HttpPrivacyTests
         string[] pages = ["/api/status", "/commands/voting_view", "/commands/leader"];
         foreach (var page in pages)
             Assert.Equal(HttpStatusCode.OK, (await Get("localhost", page)).Status);
-        Assert.DoesNotContain($":{server.Port}\"", (await Get("localhost", "/api/status")).Item2, StringComparison.Ordinal);   // a setting
         Assert.Equal(0, (await QuorateProcess.Run(Cancel, "acl", "/zookeeper/config", "ip:192.0.2.1:r", "--dir", folder.Path)).Code);
         foreach (var page in pages)
             Assert.Equal(HttpStatusCode.Forbidden, (await Get("localhost", page)).Status);
