@@ -40,6 +40,9 @@ public static class ClientTls
         if (certificateFile is not null)
             Load(certificateFile, pem =>
             {
+                if ((key ?? pem).Contains("ENCRYPTED PRIVATE KEY-----", StringComparison.Ordinal)
+                    || (key ?? pem).Contains("Proc-Type: 4,ENCRYPTED", StringComparison.Ordinal))
+                    throw new ArgumentException("Its key is encrypted. Replace the key by the output of openssl pkey -in FILE.");
                 var chain = new X509Certificate2Collection();
                 chain.ImportFromPem(pem);
                 options.ClientCertificateContext =

@@ -108,7 +108,7 @@ internal sealed class SessionOptions
         : Environment.GetEnvironmentVariable(IdentityVariable) is { Length: > 0 } secret ? [secret] : [],
         static identity => identity.Split(':', 2) is [{ Length: > 0 } scheme, var credential]
             ? (scheme, Encoding.UTF8.GetBytes(credential))
-            : throw new ArgumentException($"The identity '{identity}' has no scheme. Expected: digest:user:password."));
+            : throw new ArgumentException($"An identity (--auth, {IdentityVariable}) has no scheme. Expected: digest:user:password."));
 
     private static Option<string?> PemFile(string name, string variable, string description) => ValueOption.Of<string?>(
         name, "PEM_FILE", $"{description} Without it, {variable} counts.",

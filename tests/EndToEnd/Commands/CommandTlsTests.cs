@@ -37,6 +37,12 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
         var (refused, _, errors) = await QuorateProcess.Run(cancel, "get", "/", "--tls-ca", "missing.pem");
         Assert.Equal(1, refused);
         Assert.Contains("'missing.pem' cannot be used for TLS", errors, StringComparison.Ordinal);
+        using var key = System.Security.Cryptography.ECDsa.Create();
+        await File.WriteAllTextAsync(authority["locked.key"], key.ExportEncryptedPkcs8PrivateKeyPem(
+            "secret", new(System.Security.Cryptography.PbeEncryptionAlgorithm.Aes128Cbc, new("SHA256"), 1)), cancel);
+        (_, _, errors) =
+            await QuorateProcess.Run(cancel, "get", "/", "--tls-cert", authority["bob.crt"], "--tls-key", authority["locked.key"]);
+        Assert.Contains("Its key is encrypted", errors, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 300_000)]
