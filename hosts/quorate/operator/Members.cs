@@ -114,7 +114,8 @@ internal static class Members
             ? new($"Only an observer that runs can become a voter. {Diagnosis.ProblemOf(absent, status)}")
             : joining.Any(server => !server.IsObserver && !status.Members.Any(it => it.Id == server.Member.Id.Value && !it.IsObserver))
             ? new("A new voter is not connected or still copies the data, or too few voters work. It may have another secret, data "
-                + "of its own, or a firewall between it and the leader. Run quorate status on its machine.")
+                + "of its own, or a firewall between it and the leader. Run quorate status on its machine. If that shows a single server, "
+                + "start it with an empty data folder and the server lines of all members.")
             : new(TooFewVoters);
     }
 
@@ -195,7 +196,7 @@ internal static class Members
             if (replaced.HasOtherEnsemble || (!isAccepted && replaced is { Mode: not null, HasOtherDisk: false }))
                 throw new ArgumentException(
                     $"Member {id} runs with {(replaced.HasOtherEnsemble ? "the data of another ensemble" : "its own, accepted data")}. "
-                    + "To replace its disk, stop it, and start it with an empty data folder.");
+                    + "To replace its disk, stop it, and start it with an empty data folder and the server lines of all members.");
             if (replaced.Obstacle is { } obstacle)
                 return new(obstacle);
             // A line without addresses accepts the server that runs with this id.

@@ -13,8 +13,9 @@ internal static class Diagnosis
     public const long FreeBytesMin = 256 << 20;
 
     private const long LagMax = 10_000;
-    private const string EmptyIt = "move everything but myid out of its data folder, start it again";
-    private const string EmptyThem = "Then move everything but myid out of their data folders, and start them again.";
+    private const string EmptyIt = "move everything but myid out of its data folder, start it with the server lines of all members";
+    private const string EmptyThem =
+        "Then move everything but myid out of their data folders, and start them with the server lines of all members.";
 
     /// <summary>Returns a sentence or two for each problem. There is none only if every member has answered that it works.</summary>
     /// <param name="status">The state of the server.</param>
@@ -86,7 +87,7 @@ internal static class Diagnosis
     /// <param name="status">The state of the server.</param>
     /// <param name="options">Its configuration.</param>
     /// <param name="list">Its member list; null if it has none yet.</param>
-    /// <param name="listening">The endpoint on which it listens for members; null if there is none.</param>
+    /// <param name="listening">The endpoint on which it listens for members; null if there is none, or they share its machine.</param>
     /// <param name="foreign">See <see cref="EnsembleReport.OfOtherEnsemble"/>.</param>
     public static IEnumerable<string> SetupProblems(
         ServerStatus status, ServerOptions options, MemberList? list, IPEndPoint? listening, IReadOnlyList<ServerId> foreign)
@@ -287,7 +288,7 @@ internal static class Diagnosis
             { IsConnected: false } => $"is not connected{(member.Unreached is { } why ? $" ({why})" : "")}. "
                 + "Start it. If it runs, check its address and the firewall, its myid, its server lines and its log."
                 + (replace is null ? "" : " If it is gone for good, remove it from the members."
-                    + $" If its disk is lost, start it with an empty data folder and run{replace}"),
+                    + $" If its disk is lost, start it with an empty data folder and all server lines, and run{replace}"),
             { SendsOlderFormat: true } => "has not followed the committed upgrade, or has not joined, and cannot take part. "
                 + "If its release is older, restart it with the new one. Otherwise run quorate status on its machine.",
             { Mode: null } => "is connected, but does not answer: it stands still or is overloaded, or the network loses packets. "

@@ -125,17 +125,16 @@ internal sealed class OperatorQueries(
             : "The configuration could not be checked in time. Before a restart, check the name servers, and the disks of its files.";
         // Until the first reconfig, a restart takes the addresses of the others from the server lines.
         var misleading = await Task.WhenAll(next.Settings.Ensemble
-            .Where(line => refusal is null && list is { IsReconfigured: false } && (line.Id == report.Id
-                // A server that listens on all addresses does not notice a wrong host. As a leader, it would put it into the list.
-                ? next.Peers?.Listen is { Host: null, Port: var port } && port == listeners.Peers?.Port
-                    && line.PeerAddress is not "" && line.PeerAddress != status.Self?.PeerAddress
-                : links?.IsLinked(line.Id) == true
-                    && !options.Settings.Ensemble.Any(it => it.Id == line.Id && it.PeerAddress == line.PeerAddress)))
+            .Where(line => refusal is null && list is { IsReconfigured: false } && line.PeerAddress is not ""
+                && !options.Settings.Ensemble.Any(it => it.Id == line.Id && it.PeerAddress == line.PeerAddress) is var isChanged
+                && (line.Id != report.Id ? isChanged && links?.IsLinked(line.Id) == true
+                    // A server that listens on all addresses does not notice a wrong host. As a leader, it would put it into the list.
+                    : line.PeerAddress != status.Self?.PeerAddress && (isChanged || next.Peers?.Listen.Host is null)))
             .Select(async line => await Probe(line.Id, line.PeerAddress) is { } why ? Diagnosis.Misleading(line, why) : null));
         var confined = links?.HasRemote == true ? Diagnosis.FindConfined(options, next, list) : null;
         string[] problems =
         [
-            .. Diagnosis.SetupProblems(status, options, list, listeners.Peers, report.OfOtherEnsemble),
+            .. Diagnosis.SetupProblems(status, options, list, linked?.HasRemote == false ? null : listeners.Peers, report.OfOtherEnsemble),
             .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
             .. refusal is not null ? new[] { refusal } : own.Problems!,
             .. misleading.Append(forClients).Append(confined).OfType<string>(),

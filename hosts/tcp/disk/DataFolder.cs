@@ -258,7 +258,10 @@ internal sealed class DataFolder : IDisposable
         foreach (var path in Directory.EnumerateFileSystemEntries(folder))
             if (DiskFiles.FileOf(System.IO.Path.GetFileName(path)) is { Number: > long.MaxValue })
                 throw new StartRefusedException($"{path} has a number that no server reaches. Move it out of the folder.");
-            else if (IsOwn(System.IO.Path.GetFileName(path)))
+            else if (System.IO.Path.GetFileName(path) is var name && (name is LockName or HolderName || DiskFiles.FileOf(name) is not null)
+                && FileStatus.Of(path, followsLink: false) is { IsFolder: true })
+                throw new StartRefusedException($"{path} is a folder, and the server needs that name for a file. Remove or rename it.");
+            else if (IsOwn(name))
                 PrivateFiles.RefuseLink(path);
     }
 

@@ -68,6 +68,39 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Another_peer_port_in_the_own_line_passes_the_gate_only_as_a_planned_change()
+    {
+        _operator[1].ChecksRestart = true;
+        await _operator.SetUp();
+        var lines = await File.ReadAllTextAsync(_operator[1].Config, TestContext.Current.CancellationToken);
+        var moved = $"127.0.0.1:{ServerProcess.FreePort()}:{ServerProcess.FreePort()}";
+        _operator[1].Files.Write("zoo.cfg", lines.Replace(_operator[1].Address, moved, StringComparison.Ordinal));
+        await _operator.Reads(at: 1, "The changed line server.1 does not lead to that member");
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", "server.1")).Code == 0);
+    }
+
+    [Fact]
+    public async Task A_folder_in_the_place_of_a_file_is_reported_before_and_at_the_restart()
+    {
+        await _operator.SetUp();
+        File.Delete(Path.Combine(_operator[3].Data, "quorate.pid"));
+        Directory.CreateDirectory(Path.Combine(_operator[3].Data, "quorate.pid"));
+        await _operator.Reads(at: 1, "quorate.pid is a folder");
+        await _operator[3].Start();
+        Assert.Contains("quorate.pid is a folder", _operator[3].Refusal, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_new_disk_comes_with_only_its_own_server_line()
+    {
+        await _operator.SetUp();
+        await _operator[3].Empty();
+        (_operator[3].Lines, _operator[3].Settings["standaloneEnabled"]) = ([3], "false");
+        await _operator[3].Start();
+        await _operator.Recovers(at: 1, "empty", "replace");
+    }
+
+    [Fact]
     public async Task The_case_of_a_host_in_the_server_lines_is_no_difference()
     {
         foreach (var machine in Three)

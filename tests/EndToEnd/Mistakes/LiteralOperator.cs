@@ -42,8 +42,8 @@ internal sealed class LiteralOperator : IAsyncDisposable
         ("empty with journal", "A dataLogDir counts as a part of its data folder. Move everything but myid out", static (at, _) =>
             at.Settings.TryGetValue("dataLogDir", out var journal) ? () => StartEmpty(at, journal) : null),
         ("empty", "Otherwise move everything but myid out|Move everything but myid out", static (at, _) => () => StartEmpty(at)),
-        ("empty", @"Member (\d) belongs to another ensemble.* stop it, move everything but myid", (_, words) =>
-            Of(words).IsLost ? () => StartEmpty(Of(words)) : null),
+        ("empty", @"Member (\d) belongs to another ensemble.* stop it, move everything but myid.* lines of all members", (_, words) =>
+            Of(words) is { IsLost: true } it ? () => StartEmpty(it, lines: [1, 2, 3]) : null),
         ("empty", "If they have a leader and the right data, stop this server, move everything but myid", static (at, _) =>
             at.IsLost ? () => StartEmpty(at) : null),
         ("empty", "To keep that ensemble and its data, stop this member, move everything", static (at, _) => () => StartEmpty(at)),
@@ -197,9 +197,10 @@ internal sealed class LiteralOperator : IAsyncDisposable
         return machine.Start();
     }
 
-    private static async Task StartEmpty(Machine machine, string? journal = null)
+    private static async Task StartEmpty(Machine machine, string? journal = null, int[]? lines = null)
     {
         await machine.Empty();
+        machine.Lines = lines ?? machine.Lines;
         if (journal is not null)
             Array.ForEach(Directory.GetFiles(journal), File.Delete);
         await machine.Start();
