@@ -7,6 +7,7 @@ namespace Quorate;
 /// <summary>Connections over TCP, optionally with TLS.</summary>
 public sealed class TcpTransport : ClientTransport
 {
+    private readonly ConcurrentDictionary<IPEndPoint, long> _tried = new();
     private readonly SslClientAuthenticationOptions? _tls;
     private readonly Func<ServerAddress, CancellationToken, Task<Socket>> _open;
 
@@ -37,6 +38,6 @@ public sealed class TcpTransport : ClientTransport
         return link;
     }
 
-    internal static Task<Socket> Open(ServerAddress server, CancellationToken cancellationToken) =>
-        HostConnector.Connect(server.Host, server.Port, Timeout.InfiniteTimeSpan, cancellationToken);
+    internal Task<Socket> Open(ServerAddress server, CancellationToken cancellationToken) =>
+        HostConnector.Connect(server.Host, server.Port, Timeout.InfiniteTimeSpan, _tried, cancellationToken);
 }

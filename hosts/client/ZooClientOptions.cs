@@ -23,9 +23,7 @@ public sealed record ZooClientOptions
     /// <summary>The largest error of the clock's rate, in parts per million. Fences are safe only within it.</summary>
     public int ClockDrift { get; init; } = 1000;
 
-    /// <summary>
-    /// The largest number of outstanding requests. Further requests fail at once with <see cref="TooManyRequestsException"/>.
-    /// </summary>
+    /// <summary>The limit of outstanding requests. Further ones fail at once with <see cref="TooManyRequestsException"/>.</summary>
     public int MaxOutstandingRequests { get; init; } = 10_000;
 
     /// <summary>

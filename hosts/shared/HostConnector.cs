@@ -20,22 +20,26 @@ internal static class HostConnector
     /// <param name="host">A name or an IP address.</param>
     /// <param name="port">The port.</param>
     /// <param name="timeout">How long the last address may take to accept. The time to resolve the name does not count.</param>
+    /// <param name="tried">When the caller last tried each endpoint, or null. The latest comes last: a frozen server still accepts.</param>
     /// <param name="cancel">Ends the attempt.</param>
     /// <exception cref="SocketException">The name has no address, or the last attempt has failed.</exception>
     /// <exception cref="OperationCanceledException">No address has answered in time, or the caller has cancelled.</exception>
-    public static async Task<Socket> Connect(string host, int port, TimeSpan timeout, CancellationToken cancel)
+    public static async Task<Socket> Connect(
+        string host, int port, TimeSpan timeout, ConcurrentDictionary<IPEndPoint, long>? tried, CancellationToken cancel)
     {
-        var untried = new Queue<IPAddress>(await Resolve(host, cancel).ConfigureAwait(false));
+        var untried = new Queue<IPEndPoint>((await Resolve(host, cancel).ConfigureAwait(false))
+            .Select(address => new IPEndPoint(address, port)).OrderBy(endpoint => tried?.GetValueOrDefault(endpoint)));
         var attempts = new List<Task<Socket>>();
         using var race = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         try
         {
             while (true)
             {
-                if (untried.TryDequeue(out var address))
+                if (untried.TryDequeue(out var endpoint))
                 {
+                    tried?[endpoint] = TimeProvider.System.GetTimestamp();
                     race.CancelAfter(timeout);
-                    attempts.Add(Attempt(new(address, port), race.Token));
+                    attempts.Add(Attempt(endpoint, race.Token));
                 }
                 var first = Task.WhenAny(attempts);
                 if (untried.Count > 0 && await Task.WhenAny(first, Task.Delay(Patience, cancel)).ConfigureAwait(false) != first)
@@ -53,6 +57,10 @@ internal static class HostConnector
             await race.CancelAsync().ConfigureAwait(false);
         }
     }
+
+    /// <summary>Connects an HTTP client, which would otherwise wait for the name server on a thread that serves sockets.</summary>
+    public static async ValueTask<Stream> Connect(SocketsHttpConnectionContext to, CancellationToken cancel) => new NetworkStream(
+        await Connect(to.DnsEndPoint.Host, to.DnsEndPoint.Port, TimeSpan.FromSeconds(5), null, cancel).ConfigureAwait(false), true);
 
     /// <summary>Returns the last addresses of a name, also if it has none now. They may belong to others since.</summary>
     public static IPAddress[] FormerAddresses(string host) => Former.GetValueOrDefault(host, []);

@@ -84,7 +84,7 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
         var accepted = default(CancellationToken?);
         try
         {
-            using var socket = await HostConnector.Connect(host, address.Port, PeerLinks.HandshakeTimeout, CancellationToken.None);
+            using var socket = await HostConnector.Connect(host, address.Port, PeerLinks.HandshakeTimeout, tried: null, default);
             var isRemote = !PeerServices.IsLocal(socket);
             using var late = new CancellationTokenSource(PeerLinks.HandshakeTimeout);
             using var cut = (accepted = late.Token).Value.Register(socket.Dispose);

@@ -88,13 +88,13 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
     {
         try
         {
-            return await HostConnector.Connect(address.Host, address.Port, ConnectTimeout, stop);
+            return await HostConnector.Connect(address.Host, address.Port, ConnectTimeout, tried: null, stop);
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.HostNotFound)
         {
             foreach (var former in HostConnector.FormerAddresses(address.Host))
             {
-                var attempt = HostConnector.Connect($"{former}", address.Port, ConnectTimeout, stop);
+                var attempt = HostConnector.Connect($"{former}", address.Port, ConnectTimeout, tried: null, stop);
                 await ((Task)attempt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 if (attempt.IsCompletedSuccessfully)
                     return await attempt;

@@ -35,8 +35,7 @@ internal static class Revocation
     {
         // .NET would reuse a connection that the responder is closing, as after HTTP/1.0, and does not repeat a POST that fails there.
         PooledConnectionLifetime = TimeSpan.Zero,
-        ConnectCallback = static async (to, cancel) => new NetworkStream(
-            await HostConnector.Connect(to.DnsEndPoint.Host, to.DnsEndPoint.Port, TimeSpan.FromSeconds(5), cancel), ownsSocket: true),
+        ConnectCallback = HostConnector.Connect,
     })
     { Timeout = TimeSpan.FromSeconds(30), MaxResponseContentBufferSize = 32 << 20 };
 

@@ -1,6 +1,7 @@
 """Two members and a client whose name server is slow. Runs in new network and mount namespaces. Arguments: the command quorate."""
 import fcntl
 import os
+import select
 import socket
 import struct
 import subprocess
@@ -102,6 +103,19 @@ try:
     wait_for("1", f"Listening for other members on {LOCAL}:2001")
     wait_for("1", f"http://{LOCAL}:8080/")
     assert urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{LOCAL}:8080/livez").status == 200
+    # Behind one name, servers accept connections and open no session. The client tries each before it repeats one.
+    frozen = [socket.create_server((f"127.0.2.{i}", 2190)) for i in range(1, 9)]
+    names[b"all"] = [port.getsockname()[0] for port in frozen]
+    asking = subprocess.Popen([*QUORATE, "ls", "/", "--server", "all.test:2190", "--wait", "120"])
+    try:
+        reached = []
+        while len(reached) < len(frozen):
+            reached += select.select(frozen, [], [], 120)[0][:1] or [None]
+            assert reached[-1] and reached[-1] not in reached[:-1], reached
+            reached[-1].accept()[0].close()
+    finally:
+        asking.kill()
+        asking.wait()
     # A new secret ends the link, while the names of both members do not exist.
     known, links = {name: names.pop(name) for name in (b"one", b"two")}, log_of("1").count("Linked with member 2")
     write_secret("the-second-of-two-secrets")
