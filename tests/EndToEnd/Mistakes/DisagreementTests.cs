@@ -67,6 +67,22 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.Reads(at: 1, $"differ in {key}: ");
     }
 
+    [Theory]
+    [InlineData("client.portUnification", "true"), InlineData("quorate.linearizableReads", "true"), InlineData("tickTime", "1000")]
+    [InlineData("extendedTypesEnabled", "false")]
+    public async Task A_member_that_serves_clients_in_another_way_is_a_problem_unless_that_is_being_changed(string key, string value)
+    {
+        foreach (var machine in Three)
+        {
+            (machine.Settings["secureClientPort"], machine.Settings["ssl.clientAuth"]) = ($"{ServerProcess.FreePort()}", "none");
+            machine.Settings["ssl.keyStore.location"] = machine.Files.Write("key", Certificates.SelfSignedPem(days: 365));
+        }
+        _operator[3].Settings[key] = value;
+        await _operator.StartThree();
+        await _operator.Reads(at: 1, key);
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", key)).Code == 0);
+    }
+
     [Fact]
     public async Task Another_peer_port_in_the_own_line_passes_the_gate_only_as_a_planned_change()
     {
