@@ -17,6 +17,7 @@ internal static class Recordings
 
     /// <summary>Whether a path is a recording, a redacted copy or a folder. A pipe can be read only once, as a scenario.</summary>
     public static bool IsRecording(string path) => Directory.Exists(path) || IsRedacted(path)
+        || (File.Exists(path) && path.EndsWith(RecordingFormat.Extension, StringComparison.Ordinal))
         || (File.Exists(path) && FileStatus.Of(path) is not { IsStream: true } && RecordingFile.IsRecording(path));
 
     /// <summary>Returns the members, sorted by id. The redacted copy of a member counts only if its recording is not there.</summary>

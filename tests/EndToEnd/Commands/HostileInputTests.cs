@@ -289,6 +289,10 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
+    public async Task An_empty_recording_is_not_taken_for_a_scenario() =>
+        Assert.Equal(2, (await QuorateProcess.Run(Cancel, "simulate", "--replay", _folder.Write("member-1-000001.recording", ""))).Item1);
+
+    [Fact]
     public async Task A_forged_file_ends_a_command_with_a_message()
     {
         await using (var copy = new GZipStream(File.Create(_folder["member-1.redacted.gz"]), CompressionLevel.Fastest))
