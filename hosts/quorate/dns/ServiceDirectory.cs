@@ -45,9 +45,7 @@ internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<stri
         Read(service, isOptional, view => keepsSuspects ? [.. view.Instances, .. view.Suspects] : view.Instances);
 
     /// <summary>Returns the leader, or none if nobody leads or its data are no address; null if no majority has confirmed that.</summary>
-    /// <remarks>
-    /// Each lookup asks the servers. A watch would be cheaper, but on a silent connection it keeps a deposed leader for seconds.
-    /// </remarks>
+    /// <remarks>Each lookup asks the servers. A watch is cheaper, but on a silent link it keeps a deposed leader for seconds.</remarks>
     public Task<IReadOnlyList<ServiceInstance>?> Leader(string name) => Ask(async cancel =>
     {
         var text = await elections[name].GetLeaderAsync(cancel) is { } leader ? Encoding.UTF8.GetString(leader.Data.Span).Trim() : "";

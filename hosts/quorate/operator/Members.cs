@@ -103,7 +103,8 @@ internal static class Members
         var done = configured.Zip(joining, (line, server) =>
             $"Server {line.Id} is a member. Put {line} into the configuration of all members."
             + (hasPortKeys && status.Self?.Host?.Clients is not null && PeerAddress.TryParse(server.Member.ClientAddress, out var address)
-                ? $" That server needs clientPort={address.Port}." : "")
+                ? $" That server needs clientPort={address.Port}." : hasPortKeys ? "" : " If that server sets clientPort or "
+                    + "clientPortAddress, make them match the line. Run quorate status there before you restart it.")
             + (HostName.IsLoopback(HostName.Of(server.Member.ClientAddress)) && !HostName.IsLoopback(HostName.Of(server.Member.PeerAddress))
                 ? $" Clients on other machines cannot use {server.Member.ClientAddress}: for them, add it again with only the port." : ""));
         var voters = VotersBut(status, joining.Select(static it => (int)it.Member.Id.Value)) + joining.Count(static it => !it.IsObserver);

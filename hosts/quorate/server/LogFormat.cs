@@ -17,9 +17,7 @@ internal static class LogFormats
     /// <summary>The file that standard error is. Its target has the form socket:[INODE].</summary>
     private const string StandardError = "/proc/self/fd/2";
 
-    /// <summary>
-    /// Returns <see cref="LogFormat.Journald"/> if standard error is connected to the journal, else <see cref="LogFormat.Text"/>.
-    /// </summary>
+    /// <summary>Returns <see cref="LogFormat.Journald"/> if stderr goes to the journal, else <see cref="LogFormat.Text"/>.</summary>
     public static LogFormat Detect()
     {
         // systemd sets the variable to DEVICE:INODE. A child process inherits it, even if its output goes elsewhere.

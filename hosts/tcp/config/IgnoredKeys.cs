@@ -83,7 +83,7 @@ internal static class IgnoredKeys
         ("clientTcpKeepAlive", Jvm),
         ("tcpKeepAlive", Jvm),
         ("nio.*", Jvm),
-        ("netty.*", Jvm),
+        ("netty.*", $"{Jvm}; quorate.maxTlsHandshakes limits the handshakes"),
         ("commitProcessor.*", Jvm),
         ("flushDelay", "flushes adapt to the disk automatically"),
         ("maxWriteQueuePollTime", "flushes adapt to the disk automatically"),

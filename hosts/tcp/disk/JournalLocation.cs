@@ -80,8 +80,9 @@ internal static class JournalLocation
         return (folder == dataLogDir
                 ? $"Mount the device, or put the files {files} back. "
                 : $"Set dataLogDir={folder}; or move the files {files} from there to {dataLogDir}. ")
-            + "If that journal is lost for good, start a member of an ensemble on an empty folder. A single server "
-            + $"continues from its last snapshot, without later writes, if you delete {Path.Combine(dataDir, LocationFile)}.";
+            + "If that journal is lost for good, and other members have the data, start this one on an empty folder. A single server, or a "
+            + "restored folder that has never served, continues from its last snapshot, without later writes, if you delete "
+            + $"{Path.Combine(dataDir, LocationFile)}.";
     }
 
     private static void Remember(string dataDir, string dataLogDir)

@@ -69,9 +69,7 @@ internal static class MemberListPorts
                     + "They change neither members nor roles: do that with quorate members add and quorate members remove.");
     }
 
-    /// <summary>
-    /// Returns a member's addresses from the list and from the configuration. Parts that only one of them sets do not count as different.
-    /// </summary>
+    /// <summary>Returns a member's addresses from the list and from the configuration. What only one sets is no difference.</summary>
     private static (string Listed, string Configured) Addresses(ServerOptions options, EnsembleMember line, EnsembleMember member)
     {
         var isOwn = member.Id == options.Settings.Id;

@@ -159,9 +159,7 @@ internal static class Reductions
             : target.Number == gone ? null : FaultTarget.Client(target.Number - 1)),
     };
 
-    /// <summary>
-    /// Changes the number of members. Voters keep the lowest ids, observers follow, and the faults of removed members are removed, too.
-    /// </summary>
+    /// <summary>Changes the number of members. Voters keep the lowest ids, observers follow, and removed members lose faults.</summary>
     private static Scenario WithMembers(Scenario scenario, int members, int observers)
     {
         var core = scenario.Core.Where(id => id.Value <= members).ToList();
