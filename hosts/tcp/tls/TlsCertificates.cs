@@ -320,7 +320,12 @@ internal sealed class TlsCertificates
     private static ReadOnlyMemory<byte>? IssuerKeyOf(X509Certificate2 certificate) =>
         certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault()?.KeyIdentifier;
 
-    private bool IsFor(string host) => Names(_chain[0], host.Replace('*', 'x'));   // any label stands for a wildcard
+    private bool IsFor(string host) => Names(_chain[0], host.Replace('*', 'x'))   // any label stands for a wildcard
+        && (TrustKey == PeerTls.TrustStoreKey || IPAddress.TryParse(host, out _) || HostsOf(_chain[0]) is not [_, ..] names
+            || names.Intersect(NamesForClients(host.TrimEnd('.')), StringComparer.OrdinalIgnoreCase).Any());
+
+    /// <summary>Clients with OpenSSL are stricter than members: no final dot, no wildcard such as *.local, and none for a "_".</summary>
+    private static string[] NamesForClients(string host) => [host, Regex.Replace(host, @"^[^._]+(?=\.[^.]+\.)", "*")];
 
     /// <summary>Returns the hosts of this certificate, of which the next must name one. Loopback counts only without others.</summary>
     /// <remarks>The next one may name a single host below a wildcard of this one. It must not lose a host of the server itself.</remarks>

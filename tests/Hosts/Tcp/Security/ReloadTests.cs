@@ -194,6 +194,8 @@ public sealed class ReloadTests : IDisposable
     [InlineData("*.zk.example.com", "*.zk.example.com two", true), InlineData("one localhost", "two localhost", false)]
     [InlineData("CN=one", "CN=two", false), InlineData("CN=one", "one", true), InlineData("CN=our server", "two", true)]
     [InlineData("all own", "all other", false), InlineData("all own other", "own", true), InlineData("all other", "all", true)]
+    [InlineData("one.local", "*.local", false), InlineData("a_b.zk.example.com", "*.zk.example.com", false)]
+    [InlineData("one.example.com", "one.example.com.", false), InlineData("one.example.com", "ONE.example.com", true)]
     public void A_certificate_for_clients_must_keep_a_host_of_the_former_one(string former, string next, bool isUsed)
     {
         var certificates = TlsCertificates.Read(
