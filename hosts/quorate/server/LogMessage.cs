@@ -17,22 +17,15 @@ internal readonly record struct LogMessage(
 
     private readonly DateTimeOffset _time = DateTimeOffset.Now;
 
-    /// <summary>Returns the message as a line, or as several lines if it has an exception.</summary>
+    /// <summary>Returns the message as one line. An exception is part of it, because its text could otherwise forge another.</summary>
     public string In(LogFormat format) => format switch
     {
         LogFormat.Json => Json(),
-        LogFormat.Journald => Journald(),
-        _ => $"{_time:yyyy-MM-dd HH:mm:ss.fffzzz}  {Describe(Level).Name,-7}  {Text.ReplaceLineEndings(" ")}"
-            + (Error is null ? "" : $"{Environment.NewLine}{Error}"),
+        LogFormat.Journald => $"<{Describe(Level).Priority}>{Line}",
+        _ => $"{_time:yyyy-MM-dd HH:mm:ss.fffzzz}  {Describe(Level).Name,-7}  {Line}",
     };
 
-    private string Journald()
-    {
-        var prefix = $"<{Describe(Level).Priority}>";
-        var line = prefix + Text.ReplaceLineEndings(" ");
-        // Each line is an entry of its own in the journal.
-        return Error is null ? line : $"{line}\n{prefix}{Error.ToString().ReplaceLineEndings("\n" + prefix)}";
-    }
+    private string Line => (Error is null ? Text : $"{Text} {Error}").ReplaceLineEndings(" ");
 
     private string Json()
     {

@@ -62,7 +62,7 @@ internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mai
         catch (Exception e)
         {
             // The framework throws exceptions of several types for faults of the Kerberos library and its configuration.
-            HostLog.SaslBroke(log, e, client.Remote);
+            HostLog.SaslBroke(log, client.Remote, e.Message);
             return SaslAnswer.Failed("the server could not evaluate its token");
         }
     }

@@ -118,8 +118,8 @@ internal static partial class HostLog
     [LoggerMessage(32, LogLevel.Error, "{Source}: the files have changed, and cannot be used. The former content stays in use. {Problem}")]
     public static partial void FilesNotRead(ILogger log, string source, string problem);
 
-    [LoggerMessage(60, LogLevel.Error, "The SASL token of {Client} could not be evaluated.")]
-    public static partial void SaslBroke(ILogger log, Exception exception, EndPoint client);
+    [LoggerMessage(60, LogLevel.Error, "The SASL token of {Client} could not be evaluated: {Reason}")]
+    public static partial void SaslBroke(ILogger log, EndPoint client, string reason);
 
     [LoggerMessage(33, LogLevel.Warning, "{Warning}")]
     public static partial void CertificateExpires(ILogger log, string warning);

@@ -116,6 +116,20 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     }
 
     [Fact]
+    public async Task A_lost_key_file_is_one_line_of_the_log_whatever_its_name()
+    {
+        Tools.NeedKerberos();
+        var keys = _folder["keys\naudit: forged"];
+        File.Copy(realm.ServerKeys, keys);
+        await using var server = await Start(false, Kerberos(keys.Replace("\n", "\\n"), "zookeeper/localhost") + ";\n");
+        File.Delete(keys);
+        using var client = await Processes.RawClient.Connect(server, 10_000, Cancel);
+        await client.Post(102, new JuteBytes().Buffer(Convert.FromHexString("600c06092a864886f71201020201")), Cancel);
+        Assert.True(await server.Prints("audit: forged", TimeSpan.FromSeconds(60), Cancel), server.Output);
+        Assert.Matches("could not be evaluated: .*keys audit: forged", server.Output);
+    }
+
+    [Fact]
     public void A_principal_without_a_key_is_refused_at_the_start()
     {
         Tools.NeedKerberos();
