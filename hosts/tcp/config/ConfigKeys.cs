@@ -150,7 +150,7 @@ internal static class ConfigKeys
         new("autopurge.snapRetainCount", "snapshots to keep (3, the minimum)",
             static (d, v) => d.SnapshotsKept = v.Number(1, 1000, "snapshots")),
         Setting("forceSync", "yes: writes are on disk before they are acknowledged; no: a crash may lose the latest writes",
-            static (s, v) => s with { FlushBeforeReply = v.YesOrNo() }),
+            static (s, v) => s with { FlushBeforeReply = v.Value is "true" or "" || v.YesOrNo() }),
         new("fsync.warningthresholdms", "duration in milliseconds from which a flush is logged as slow (1000)",
             static (d, v) => d.SlowFlush = v.Number(0, int.MaxValue, "milliseconds")),
         Setting("4lw.commands.whitelist", "four-letter words that are answered, separated by commas; * for all (srvr)",
@@ -179,7 +179,8 @@ internal static class ConfigKeys
             static (o, v) => o with { Otlp = Url(v) }),
         Setting("extendedTypesEnabled", "true: TTL znodes may be created (true)", static (s, v) => s with { ExtendedTypes = v.Boolean() }),
         Setting("enforceQuota", "true: hard quotas refuse writes (false)", static (s, v) => s with { EnforceQuota = v.Boolean() }),
-        Setting("skipACL", "yes: access control lists are ignored (no)", static (s, v) => s with { SkipAcl = v.YesOrNo() }),
+        Setting("skipACL", "yes: access control lists are ignored (no)",
+            static (s, v) => s with { SkipAcl = v.Value is not ("false" or "") && v.YesOrNo() }),
         Setting("readonlymode.enabled", "true: a member without a leader serves reads to clients that accept a read-only server (false)",
             static (s, v) => s with { ReadOnlyMode = v.Boolean() }),
         Setting("quorate.probationUntil", "time until which new sessions get ZooKeeper's guessable passwords, to survive an export (none)",
@@ -237,7 +238,8 @@ internal static class ConfigKeys
         new("client.certReload", "false: changed certificates for clients are read only after SIGHUP (true)",
             static (d, v) => d.Tls.Options = d.Tls.Options with { WatchesFiles = v.Boolean() }),
         new("ssl.clientAuth", "whether clients must show a certificate: none, want or need (need)",
-            static (d, v) => d.Tls.ClientCertificates = (ClientCertificates)v.OneOf("none", "want", "need")),
+            static (d, v) => d.Tls.ClientCertificates =
+                v.Value is "" ? ClientCertificates.Need : (ClientCertificates)v.OneOf("none", "want", "need")),
         new("ssl.clientHostnameVerification", "true: a client's certificate must name its address, or the DNS name of that (false)",
             static (d, v) => d.Tls.VerifiesClientHosts = v.Boolean()),
         new("ssl.hostnameVerification", "false: turns ssl.clientHostnameVerification off (true)",
@@ -359,8 +361,8 @@ internal static class ConfigKeys
         draft.Schemes = value.List().All(static scheme => scheme is "digest" or "x509" or "ip" or "sasl")
             ? value.List() : throw value.Refused("a list of digest, x509, ip, sasl");
 
-    private static SslProtocols Protocols(ConfigValue value) =>
-        value.List().Except(["TLSv1", "TLSv1.1"]).DefaultIfEmpty().Aggregate(SslProtocols.None, (all, name) => all | name switch
+    private static SslProtocols Protocols(ConfigValue value) => value.List()
+        .Except(["SSLv2Hello", "SSLv3", "TLSv1", "TLSv1.1"]).DefaultIfEmpty().Aggregate(SslProtocols.None, (all, it) => all | it switch
         {
             "TLSv1.2" => SslProtocols.Tls12,
             "TLSv1.3" => SslProtocols.Tls13,

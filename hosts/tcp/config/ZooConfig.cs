@@ -209,6 +209,7 @@ public sealed class ZooConfig
             ("ZOO_ADMINSERVER_ENABLED" or "ZOO_ENABLE_ADMIN_SERVER", false) when text is not "" => "admin.enableServer=false",
             ("ZOO_MAX_CLIENT_CNXNS" or "ZOOKEEPER_MAX_CLIENT_CNXNS", _) when Regex.IsMatch(text, "^[1-5]?[1-9]$|^[1-5]0$") =>
                 $"maxClientCnxns={text}",   // below the default
+            ("ZOO_MAX_CNXNS" or "ZOOKEEPER_MAX_CNXNS", _) when Regex.IsMatch(text, "^[1-9][0-9]*$") => $"maxCnxns={text}",
             ("ZOO_TLS_CLIENT_ENABLE", true) => "secureClientPort=PORT",
             ("ZOO_TLS_QUORUM_ENABLE", true) => "sslQuorum=true",
             ("ZOO_ENABLE_QUORUM_AUTH", true) => "quorum.auth.enableSasl=true",

@@ -137,7 +137,7 @@ public sealed class JvmOptionTests : IDisposable
     [InlineData("ZOO_CFG_EXTRA", "snapCount=5000 audit.enable=true", "audit.enable=true is not allowed")]
     [InlineData("ZOO_ENABLE_AUTH", "yes", "java.security.auth.login.config")]
     [InlineData("ZOOKEEPER_SSL_OCPS", "true", "ssl.ocsp"), InlineData("ZOOKEEPER_SSL_QUORUM_OCPS", "true", "ssl.quorum.ocsp")]
-    [InlineData("ZOO_MAX_CLIENT_CNXNS", "10", "maxClientCnxns=10")]
+    [InlineData("ZOO_MAX_CLIENT_CNXNS", "10", "maxClientCnxns=10"), InlineData("ZOO_MAX_CNXNS", "5", "maxCnxns=5")]
     [InlineData("PULSAR_EXTRA_OPTS", "-Dzookeeper.sessionRequireClientSASLAuth=true", "sessionRequireClientSASLAuth")]
     [InlineData("ZOO_TLS_CLIENT_ENABLE", "true", "secureClientPort")]
     [InlineData("ZOO_TLS_QUORUM_ENABLE", "true", "sslQuorum")]
