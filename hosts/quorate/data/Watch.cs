@@ -55,6 +55,7 @@ internal static class Watch
                 DataOutput.DataMember(json, data);
         });
         if (!output.IsJson && data is { Length: > 0 })
-            output.DataLine(data);
+            // Indented, so that data cannot pass for an event.
+            output.DataLine(Encoding.UTF8.GetBytes($"  {Encoding.UTF8.GetString(data).TrimEnd('\n').Replace("\n", "\n  ")}"));
     }
 }

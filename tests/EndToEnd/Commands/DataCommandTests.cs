@@ -240,9 +240,10 @@ public sealed class DataCommandTests : IAsyncLifetime
         await Run(cancel, "create", "/a");
         using var watch = new CommandProcess("watch", "/", "--recursive", "--data", "--server", _server.Endpoint);
         for (var i = 0; !watch.Output.Contains("changed   /a", StringComparison.Ordinal); i++)   // until the watch is set
-            await Run(cancel, "set", "/a", $"new {i}");
+            await Run(cancel, "set", "/a", $"first\nnew {i}");
         while (!watch.Output.Contains("new ", StringComparison.Ordinal))
             await Task.Delay(20, cancel);
+        Assert.Matches("\n  first\r?\n  new ", watch.Output);   // so that data cannot pass for an event
         watch.Signal(Signals.Terminate);
         Assert.Equal(128 + Signals.Terminate, await watch.Exit(cancel));
     }
