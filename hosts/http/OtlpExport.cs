@@ -43,7 +43,7 @@ internal sealed class OtlpExport(ServerOptions options) : IHostedService, IDispo
         var isGrpc = Environment.GetEnvironmentVariable(ProtocolVariable) == "grpc";
         exporter.Protocol = isGrpc ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf;
         exporter.Endpoint = isGrpc ? collector : new($"{collector.ToString().TrimEnd('/')}/v1/metrics");
-        // Only the exporter's own client uses the certificates that these variables name.
+        // The exporter's own client waits for DNS on the thread pool. But only it uses the certificates that these variables name.
         if (!Environment.GetEnvironmentVariables().Keys.OfType<string>().Any(static it => Regex.IsMatch(it, "^OTEL_.*_CERTIFICATE$")))
             exporter.HttpClientFactory = () => new(new SocketsHttpHandler { ConnectCallback = HostConnector.Connect })
             { Timeout = TimeSpan.FromMilliseconds(exporter.TimeoutMilliseconds) };

@@ -115,8 +115,8 @@ internal static class Members
             ? new($"Only an observer that runs can become a voter. {Diagnosis.ProblemOf(absent, status)}")
             : joining.Any(server => !server.IsObserver && !status.Members.Any(it => it.Id == server.Member.Id.Value && !it.IsObserver))
             ? new("A new voter is not connected or still copies the data, or too few voters work. It may have another secret, data "
-                + "of its own, or a firewall between it and the leader. Run quorate status on its machine. If that shows a single server, "
-                + "start it with an empty data folder and the server lines of all members.")
+                + "of its own, or a firewall between it and the leader. Run quorate status on its machine. If that shows a single server "
+                + "whose data are not needed, start it with an empty data folder and the server lines of all members.")
             : new(TooFewVoters);
     }
 

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The settings that must be alike on all members, because they protect the ensemble or admit its members.</summary>
+/// <summary>The settings that must be alike on all members, because the safety, the members or the clients depend on them.</summary>
 internal static class SharedSettings
 {
     /// <summary>Begins a value that is a hash of secrets or of the content of a file. No message shows it.</summary>

@@ -47,7 +47,7 @@ internal static partial class FolderAccess
                 + $"Set {key}={below}, and run as root: {CommandToOwn(below)}");
         throw new StartRefusedException(
             $"{key}={folder} is not writable for this user: {UserName} may not change {path}. " + (ZooKeeperFiles.AreIn(folder)
-                ? "While ZooKeeper may run on it again, run this command as the user of ZooKeeper. Otherwise" : "If the folder is right")
+                ? "If ZooKeeper may need it again, run this command as the user of ZooKeeper. Otherwise" : "If the folder is right")
             + $", run as root: {CommandToOwn(folder)}");
 
         bool HasAcl(string kind) => GetAttribute(folder, $"system.posix_acl_{kind}", 0, 0) > 0;
