@@ -106,9 +106,7 @@ public sealed class Server : IReplica
     /// <summary>The current term.</summary>
     public Term Term => _raft.Term;
 
-    /// <summary>
-    /// When the server needs a tick if no other input comes before. Valid after the end of a batch, <see cref="EndBatch"/>.
-    /// </summary>
+    /// <summary>When the server needs a tick if no other input comes before. Valid after <see cref="EndBatch"/>.</summary>
     public Instant NextDeadline => _deadline.Next;
 
     internal int ReadyReads => _context.Front?.ReadyReads ?? 0;
@@ -116,9 +114,7 @@ public sealed class Server : IReplica
     /// <summary>Whether committed entries wait for earlier reads of their sessions (docs/design.md#reads-before-later-writes).</summary>
     internal bool HasBacklog => _applier.HasBacklog && State is not ServerState.Failed;
 
-    /// <summary>
-    /// The members as recorded in the log; null while this server belongs to no ensemble. Each change creates a new object.
-    /// </summary>
+    /// <summary>The members in the log; null while this server belongs to no ensemble. Each change creates a new object.</summary>
     internal MemberList? MemberList => _contacts.MemberList;
 
     /// <summary>

@@ -139,9 +139,7 @@ internal sealed class ClientSocket : ScheduledConnection
         release?.SetResult();
     }
 
-    /// <summary>
-    /// Closes the connection after all replies are sent, or after a timeout if the client does not read. Kernel thread only.
-    /// </summary>
+    /// <summary>Closes the connection when all replies are sent, or after a timeout if they are not read. Kernel thread only.</summary>
     /// <param name="stops">Whether the server is stopping. Then a client that does not read is not logged.</param>
     public void HangUp(bool stops = false)
     {
@@ -161,9 +159,7 @@ internal sealed class ClientSocket : ScheduledConnection
         _transport.Dispose();
     }
 
-    /// <summary>
-    /// Receives until the client closes the connection. Returns what was wrong with the received bytes; empty if nothing.
-    /// </summary>
+    /// <summary>Receives until the client closes the connection. Returns the fault in the received bytes; empty if none.</summary>
     private async ValueTask<string> Receive()
     {
         var buffer = ReceiveBuffers.Rent(_receiveBytes);

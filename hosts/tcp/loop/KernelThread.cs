@@ -16,9 +16,7 @@ internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mai
     private Instant _waitsUntil = Instant.Origin;   // the first tick is due at once
     private Exception? _exception;
 
-    /// <summary>
-    /// Completes when the server has recovered and, in an ensemble of one, serves clients; also when it has ended before that.
-    /// </summary>
+    /// <summary>Completes when the server has recovered and, in an ensemble of one, serves clients; or when it ends before that.</summary>
     public Task Started => _started.Task;
 
     /// <summary>Completes when the server has ended: with null after a normal stop, otherwise with the reason.</summary>

@@ -192,9 +192,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
         }
     }
 
-    /// <summary>
-    /// Continues after a buffer was sent. Returns false if there is nothing left to send; otherwise returns the next buffer.
-    /// </summary>
+    /// <summary>Continues after a buffer was sent. Returns the next buffer, or false if nothing is left to send.</summary>
     private bool Next(ref byte[] buffer, ref int length)
     {
         ArrayPool<byte>.Shared.Return(buffer);

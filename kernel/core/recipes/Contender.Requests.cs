@@ -30,9 +30,7 @@ internal sealed partial class Contender
         _creating = Request(OpCode.Create, effects, start);
     }
 
-    /// <summary>
-    /// Creates the queue's path and missing ancestors as containers, which are deleted when they have been used and are empty.
-    /// </summary>
+    /// <summary>Creates the queue's path and missing ancestors as containers, which are deleted when they become empty.</summary>
     private void CreateParents(RecipeEffects effects)
     {
         var path = _settings.Path.Span;
@@ -90,9 +88,7 @@ internal sealed partial class Contender
         _deleting = Request(OpCode.Delete, effects, start);
     }
 
-    /// <summary>
-    /// Reads a znode and watches it. Uses getData, because exists would leave a watch on a deleted znode that never returns.
-    /// </summary>
+    /// <summary>Reads and watches a znode with getData, because exists would leave a watch on a deleted znode that never returns.</summary>
     private ulong Watch(ReadOnlySpan<byte> name, RecipeEffects effects)
     {
         var start = effects.Writer.Position;

@@ -83,9 +83,7 @@ internal sealed partial class Contender : Recipe
         _ => Instant.Never,
     };
 
-    /// <summary>
-    /// Whether a server has said which contenders there are. If not, a wait that timed out says nothing about other holders.
-    /// </summary>
+    /// <summary>Whether a server has said which contenders there are. If not, a timeout says nothing about other holders.</summary>
     public bool HasSeenQueue { get; private set; }
 
     /// <summary>The number of znodes that turned out to be later when they were read; 0 before the end of the counter.</summary>

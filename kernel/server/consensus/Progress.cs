@@ -7,9 +7,7 @@ internal enum ProgressState : byte
     Probe,
     /// <summary>The leader sends entries as far as the window allows.</summary>
     Replicate,
-    /// <summary>
-    /// The follower lacks entries that are not in memory any more. The server reads them from the journal, frame by frame.
-    /// </summary>
+    /// <summary>The follower lacks entries that are no longer in memory. The server reads them from the journal, frame by frame.</summary>
     Journal,
     /// <summary>The follower lacks entries that the journal does not have either. The server sends a snapshot.</summary>
     Snapshot,
@@ -105,9 +103,7 @@ internal sealed class Progress(Member member, Limits limits)
     private int _stepsBack;
     private LogIndex _lowestRejected = LogIndex.Max;
 
-    /// <summary>
-    /// Returns how far to go back if the logs do not agree at an entry that is not in memory any more. The step doubles each time.
-    /// </summary>
+    /// <summary>Returns how far to go back if the logs do not agree at an entry that has left the memory. Each step doubles.</summary>
     public ulong StepBack() => 1UL << Math.Min(_stepsBack++, 32);
 
     /// <summary>Returns whether the rejected index is lower than all earlier ones, so that the search makes progress.</summary>

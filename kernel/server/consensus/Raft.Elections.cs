@@ -49,9 +49,7 @@ internal sealed partial class Raft
             GrantVote(effects);
     }
 
-    /// <summary>
-    /// Records that the link to another member has opened or closed. Frames that were being sent are lost when it closes.
-    /// </summary>
+    /// <summary>Records that the link to another member has opened or closed. Frames in transit are lost when it closes.</summary>
     public void Linked(ServerId peer, bool up, ClockReading now)
     {
         _linked[peer.Value] = up;
@@ -301,9 +299,7 @@ internal sealed partial class Raft
         Leader != default && Leader != candidate
         && (Role == Role.Leader || (!_leaderLinkIsClosed && now.Instant - _leaderHeardAt < LeaderTimeout));
 
-    /// <summary>
-    /// Returns whether a candidate's log is at least as up to date as this member's (election restriction, thesis §3.6.1).
-    /// </summary>
+    /// <summary>Whether a candidate's log is at least as up to date as this member's (election restriction, thesis §3.6.1).</summary>
     private bool IsUpToDate(in VoteRequest ballot)
     {
         var own = VotingPosition;

@@ -45,9 +45,7 @@ internal sealed partial class Raft
 {
     private readonly bool[] _repairs = new bool[byte.MaxValue + 1];   // members that receive what the server is reading from the journal
 
-    /// <summary>
-    /// Whether this member holds everything that it may have acknowledged. If not, the superblock keeps the repair target.
-    /// </summary>
+    /// <summary>Whether this member holds all that it may have acknowledged. If not, the superblock keeps the repair target.</summary>
     public bool IsIntact => _repairTarget.IsNone;
 
     /// <summary>The end of the log for votes: the repair target as long as the log does not reach it.</summary>

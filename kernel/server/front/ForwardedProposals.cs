@@ -158,9 +158,7 @@ internal sealed class ForwardedProposals(Limits limits)
         ResendUnlogged(now);
     }
 
-    /// <summary>
-    /// Sends the proposals again that are not in the log: the leader has not accepted them, or they were lost in transit.
-    /// </summary>
+    /// <summary>Sends the proposals again that are not in the log: the leader has not accepted them, or they were lost.</summary>
     public void ResendUnlogged(Instant now)
     {
         _sent = 0;

@@ -182,9 +182,7 @@ internal sealed class Front
         _connections.HangUp(connection, effects);
     }
 
-    /// <summary>
-    /// Records that a client does not read its replies. Of its reads, only those that are admitted already are still answered.
-    /// </summary>
+    /// <summary>Records that a client does not read its replies. Of its reads, only those that are admitted are answered.</summary>
     public void Stalled(ConnectionId id)
     {
         if (_connections.Find(id) is { } connection)
@@ -201,9 +199,7 @@ internal sealed class Front
         _pipeline.Resume(connection, effects);
     }
 
-    /// <summary>
-    /// Removes a connection that is closed, by the client or by the server. Writes that the client requested are still proposed.
-    /// </summary>
+    /// <summary>Removes a connection that either side has closed. Writes that the client requested are still proposed.</summary>
     public void Closed(ConnectionId id)
     {
         if (_connections.Find(id) is { State: ConnectionState.Established or ConnectionState.Closing } connection)

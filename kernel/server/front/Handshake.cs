@@ -86,9 +86,7 @@ internal sealed class Handshake(
         });
     }
 
-    /// <summary>
-    /// Answers the connection whose session was created, attached or refused, if it is a connection of this server and still open.
-    /// </summary>
+    /// <summary>Answers the connection whose session was created, attached or refused, if it is still open at this server.</summary>
     /// <returns>The connection whose session is established; null if there is none.</returns>
     public Connection? Applied(in Command command, in Outcome outcome, Effects effects)
     {

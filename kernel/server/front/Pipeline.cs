@@ -2,9 +2,7 @@ using Quorate.Kernel.Machines;
 
 namespace Quorate.Kernel.Fronts;
 
-/// <summary>
-/// The order of requests on a connection. Each request enters the connection's queue, and replies are sent in the same order.
-/// </summary>
+/// <summary>The order of requests on a connection. Each request enters the connection's queue, and replies leave in that order.</summary>
 /// <remarks>
 /// A write is proposed at once and answered when it is applied. A read is ready when it is admitted (<see cref="ReadWindow"/>) and every
 /// earlier request is answered or is itself a ready read. Requests behind a read that is not admitted are not proposed.

@@ -1,8 +1,6 @@
 namespace Quorate.Kernel.Fronts;
 
-/// <summary>
-/// The connections that wait to propose, in arrival order. Each can make one proposal before the next connection follows.
-/// </summary>
+/// <summary>The connections that wait to propose, in arrival order. Each can make one proposal before the next one follows.</summary>
 /// <remarks>
 /// While a connection waits, every other connection with a proposal joins the queue behind it. So free space goes to the connection that
 /// has waited longest, not to the one whose request was just answered.

@@ -3,9 +3,7 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Kernel.Machines;
 
 /// <summary>The writes of clients: create, delete, setData, setACL and check, as single requests and as operations of a multi.</summary>
-/// <remarks>
-/// Clients see the order of the checks from the error they get, so it is the same as ZooKeeper's (docs/semantics.md#order-of-checks).
-/// </remarks>
+/// <remarks>The errors show clients the order of the checks, so it is ZooKeeper's (docs/semantics.md#order-of-checks).</remarks>
 internal sealed partial class Machine
 {
     /// <summary>

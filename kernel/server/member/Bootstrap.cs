@@ -298,9 +298,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
                 $"Following member {from} until a reconfig adds this server to the ensemble:", effects);
     }
 
-    /// <summary>
-    /// Continues after a write of the superblock is durable: announces a promise, or begins to take part in the ensemble.
-    /// </summary>
+    /// <summary>Continues after a write of the superblock is durable: announces a promise, or takes part in the ensemble.</summary>
     public void SuperblockDurable(Effects effects)
     {
         FinishPromise(effects);

@@ -99,9 +99,7 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorNotes not
     /// <summary>Removes all proposals, because a new incarnation begins.</summary>
     public void Clear() => _proposals.Clear();
 
-    /// <summary>
-    /// Records that an entry was written to this member's journal. A proposal of this member in the entry is not sent again.
-    /// </summary>
+    /// <summary>Records that an entry was written to this member's journal. Its own proposal in the entry is not sent again.</summary>
     public void Logged(in Entry entry)
     {
         // An entry can be applied before it is written here. If it was not executed then, its proposal is sent again and does not count

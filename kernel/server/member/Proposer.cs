@@ -191,9 +191,7 @@ internal sealed class Proposer(
     /// <summary>Forgets the proposals of other members, which send them to the next leader.</summary>
     public void Restart() => _queue.Clear();
 
-    /// <summary>
-    /// Queues proposals forwarded by another member. Proposals beyond the limit are refused, and that member sends them again.
-    /// </summary>
+    /// <summary>Queues proposals forwarded by another member, which sends those beyond the limit again after their refusal.</summary>
     public void ForwardReceived(ServerId from, in PeerMessage message, Effects effects)
     {
         if (!_raft.IsEstablishedLeader)

@@ -68,9 +68,7 @@ internal sealed class ReadIndex(ServerContext context)
     /// <summary>The entry that must be applied before a confirmation. A sync must see everything committed when it started.</summary>
     private LogIndex IndexToApply => _touchedThrough > _raft.Committed ? _touchedThrough : _raft.Committed;
 
-    /// <summary>
-    /// Requests a read index and returns its number. It is confirmed when <see cref="Confirmed"/> has reached the number.
-    /// </summary>
+    /// <summary>Requests a read index and returns its number. It is confirmed when <see cref="Confirmed"/> reaches it.</summary>
     public ulong Request() => ++_requested;
 
     /// <summary>Records that the last entry of the log ended a silence. Later confirmations wait until it is applied.</summary>

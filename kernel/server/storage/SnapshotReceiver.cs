@@ -15,9 +15,7 @@ internal enum SnapshotReceiveResult : byte
     Abandoned,
 }
 
-/// <summary>
-/// Receives another member's snapshot in portions: verifies them, loads the content, and writes it to a new snapshot file.
-/// </summary>
+/// <summary>Receives another member's snapshot in portions: verifies them, loads the content, and writes it to a new file.</summary>
 /// <remarks>
 /// Each chunk is verified when it is complete, then delivered and written with this member's snapshot number in its header. Only the
 /// present chunk is in memory. A portion that does not fit leaves the received bytes unchanged. Duplicate and late portions are normal, and

@@ -11,9 +11,7 @@ internal enum SnapshotProgress : byte
     Flushing,
     /// <summary>The file is complete and durable. The superblock may point to it.</summary>
     Finished,
-    /// <summary>
-    /// The snapshot was given up, for example after a disk error. The file is being deleted. The server continues without it.
-    /// </summary>
+    /// <summary>The snapshot was given up, as after a disk error. The file is being deleted. The server continues without it.</summary>
     Abandoned,
 }
 

@@ -20,9 +20,7 @@ internal sealed partial class Tree
     /// <summary>The highest slot ever used, plus 1.</summary>
     internal int HighWater => _slots.HighWater;
 
-    /// <summary>
-    /// Begins a snapshot of the current state. There can be only one at a time, and it cannot begin inside a transaction.
-    /// </summary>
+    /// <summary>Begins a snapshot of the current state. Only one runs at a time, and it cannot begin inside a transaction.</summary>
     /// <param name="sink">Receives the records.</param>
     /// <param name="overflowBytes">The bytes of changing znodes that a full sink still gets at once.</param>
     public void BeginSnapshot(ISnapshotSink sink, int overflowBytes = TreeCursor.OverflowBytes)

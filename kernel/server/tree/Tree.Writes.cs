@@ -227,9 +227,7 @@ internal sealed partial class Tree
         AddToIndexes(slot);
     }
 
-    /// <summary>
-    /// Must be called before any change: writes the old state to the snapshot and the undo log, and subtracts it from the digest.
-    /// </summary>
+    /// <summary>Before each change: writes the old state to the snapshot and the undo log, and subtracts it from the digest.</summary>
     private void BeforeChange(int slot, UndoKind kind)
     {
         _cursor?.BeforeChange(slot);
