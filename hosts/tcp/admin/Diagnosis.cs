@@ -209,8 +209,8 @@ internal static class Diagnosis
             throw new StartRefusedException($"With the changed configuration, it would not connect to the member at {failure.Address}: "
                 + $"{failure.Why}. Undo the change, or first correct that member.");
 
-        static (string?, bool?, bool, bool) Demands(PeerOptions peers) =>
-            (peers.Tls?.TrustStore, peers.Tls?.CheckRevocation, peers.VerifyHostNames, peers.DialsPlain);
+        static (string?, string?, bool?, bool, bool) Demands(PeerOptions peers) =>
+            (peers.Tls?.KeyStore, peers.Tls?.TrustStore, peers.Tls?.CheckRevocation, peers.VerifyHostNames, peers.DialsPlain);
 
         static string[] Folders(ServerOptions options) => [options.DataDir, options.DataLogDir ?? options.DataDir];
 

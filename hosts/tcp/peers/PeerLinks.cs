@@ -48,6 +48,8 @@ internal sealed class PeerLinks : IDisposable
             DialsPlain = options.DialsPlain,
             AcceptsPlain = options.Tls is { UnifiesPort: true },
         };
+        if (!options.DialsPlain)
+            tls?.TryChangesWith(ProbeAllWith);
     }
 
     /// <summary>The secrets and certificates that are read again when their files change.</summary>

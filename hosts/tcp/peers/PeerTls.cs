@@ -3,8 +3,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>TLS between members. Both sides present a certificate from the trusted authority.</summary>
 internal sealed class PeerTls
 {
-    public const string TrustStoreKey = Prefix + "trustStore.location";
-    private const string Prefix = "ssl.quorum.";
+    public const string Prefix = "ssl.quorum.", TrustStoreKey = Prefix + "trustStore.location";
 
     private static readonly TimeSpan RevocationInterval = TimeSpan.FromSeconds(15);
 
@@ -45,6 +44,10 @@ internal sealed class PeerTls
     /// <summary>Says why other members would refuse this one after a restart with other files; null if they would not.</summary>
     public string? FaultOf(TlsOptions next) => Certificates.Current.FaultOfSuccessor(
         _options, next, TlsCertificates.Read(next, Prefix).Current, _verifyHosts && OwnHost is { } own ? [own] : []);
+
+    /// <summary>From now on, a changed certificate is tried with the other members first. Their trust stores may differ.</summary>
+    public void TryChangesWith(Func<PeerTls, Task<LinkFailure?>> probe) => Certificates.Postpone = (former, next) =>
+        former.KeepIfRefused(next, _options, () => probe(new(_options, _verifyHosts)).GetAwaiter().GetResult());
 
     /// <summary>Runs the TLS handshake on a connection: to a host, or an accepted one if that is null.</summary>
     /// <exception cref="AuthenticationException">The handshake failed; the message says why.</exception>

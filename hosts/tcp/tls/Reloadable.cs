@@ -55,6 +55,9 @@ internal sealed class Reloadable<T>(string source, string?[] files, bool isWatch
 
     public T Current => _current;
 
+    /// <summary>Gets the value in use and a sound new one. Returns what to use until others are ready for that, and why; or null.</summary>
+    public Func<T, T, (T Interim, string? Why)?>? Postpone { get; set; }
+
     /// <summary>Returns why a value must not replace the one in use; null if it may.</summary>
     public string? FaultOf(T next) => check?.Invoke(_current, next);
 
@@ -68,8 +71,9 @@ internal sealed class Reloadable<T>(string source, string?[] files, bool isWatch
         try
         {
             var next = OrRefuse(Source, read);
-            _current = OrRefuse(Source, () => FaultOf(next) is { } fault ? throw new StartRefusedException(fault) : next);
-            Problem = null;
+            (_current, var fault) = OrRefuse(
+                Source, () => FaultOf(next) is { } found ? (_current, found) : Postpone?.Invoke(_current, next) ?? (next, null));
+            Problem = fault is null ? null : throw new StartRefusedException(fault);
             return true;
         }
         catch (StartRefusedException e) when (e.Message == Problem)
@@ -84,7 +88,7 @@ internal sealed class Reloadable<T>(string source, string?[] files, bool isWatch
     }
 
     /// <summary>Libraries throw many types for odd files. None may end the watch over all files, or the process at a SIGHUP.</summary>
-    private static T OrRefuse(string name, Func<T> get)
+    private static TResult OrRefuse<TResult>(string name, Func<TResult> get)
     {
         try
         {

@@ -22,10 +22,10 @@ internal sealed class TlsCertificates
     private volatile X509Certificate2[]? _lastTrusted;
     private volatile bool _distrustsLast;
 
-    private TlsCertificates(TlsOptions options, string prefix)
+    private TlsCertificates(TlsOptions options, string prefix, X509Certificate2[]? kept = null)
     {
         ChainScreen.Install();
-        var (own, others) =
+        var (own, others) = kept is not null ? (kept[0], [.. kept[1..]]) :
             TlsFiles.Identity(options.KeyStore, PasswordOf(options.KeyStorePassword, options.KeyStorePasswordFile), prefix + "keyStore");
         _chain = [own, .. others];
         TrustKey = prefix + "trustStore.location";
@@ -132,6 +132,13 @@ internal sealed class TlsCertificates
                 + next.AdviceIfIntended(memberHosts is not null)
             : null);
 
+    /// <summary>Keeps a member's certificate while another member refuses the next. That one may wait for the new trust store.</summary>
+    public (TlsCertificates, string?)? KeepIfRefused(TlsCertificates next, TlsOptions options, Func<LinkFailure?> tryNext) =>
+        next._chain.SequenceEqual(_chain) || tryNext() is not { } refusal ? null
+        : (new TlsCertificates(options, PeerTls.Prefix, _chain).Succeed(this), $"The member at {refusal.Address} refuses the new "
+            + $"certificate {next._chain[0].Subject}, so only the new trust store is in use. Do not restart this server. Put the "
+            + $"authority of that certificate into {TrustKey} on all members; this server then takes it. Or put the former one back.");
+
     /// <summary>Notes that the trust store has accepted a certificate, which its intermediate certificates follow.</summary>
     public void NoteTrusted(X509Certificate2[] chain) => (_lastTrusted, _distrustsLast) = (chain, false);
 
@@ -177,7 +184,8 @@ internal sealed class TlsCertificates
         _ when (faults & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0 => Untrusted
             + (!Policy.CustomTrustStore.Any(it => it.Subject == certificate.Issuer) ? ""
             : ", although one has the name of its issuer: the keys differ, or an extension is malformed, or key identifiers are missing"),
-        _ when faults.HasFlag(X509ChainStatusFlags.NotTimeValid) => !IsValidNow(certificate) ? "has expired, or is not valid yet"
+        _ when faults.HasFlag(X509ChainStatusFlags.NotTimeValid) => certificate.NotAfter < DateTime.Now ? "has expired"
+            : certificate.NotBefore > DateTime.Now ? "is not valid yet (compare the clocks)"
             : $"depends on an authority that has expired, or is not valid yet (in its chain or in {TrustKey})",
         _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) =>
             "is not valid for this use: keyUsage, extendedKeyUsage, nsCertType or requireExplicitPolicy forbids that, in this certificate "

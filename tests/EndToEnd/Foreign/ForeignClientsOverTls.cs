@@ -45,7 +45,7 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
         await Script.RunToVerdict(Kazoo("tls_admission", [server.Endpoint, .. fates]), Cancel);
         await Logged("nobody", "it has no certificate (ssl.clientAuth=need).");
         await Logged("stranger", "its certificate CN=stranger is not from a trusted authority (ssl.trustStore.location).");
-        await Logged("late", "its certificate CN=late has expired, or is not valid yet.");
+        await Logged("late", "its certificate CN=late has expired.");
 
         async Task Logged(string client, string fault)
         {

@@ -192,6 +192,9 @@ public sealed class DisagreementTests : IAsyncDisposable
         Change(_operator[3], next, former);
         _operator[3].Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
         _operator[3].Reload();
+        await _operator.Reads(at: 3, "refuses the new certificate CN=member, so only the new trust store is in use");
+        await _operator[1].Start();   // the links are made again, which the new certificate would not permit
+        await _operator.Until(async () => (await _operator[3].Status()).FailuresSurvived == 1);
         foreach (var key in (string[])["ssl.quorum.trustStore.location", "quorate.peerSecretFile", "quorate.digestFile"])
             await _operator.Reads(at: 1, $"differ in {key}: variant 1 at member 1, 2; variant 2 at member 3.");
 
@@ -223,6 +226,28 @@ public sealed class DisagreementTests : IAsyncDisposable
             machine.Files.Write("users", $"{Bob}\n{Super}");
             machine.Reload();
         }
+    }
+
+    [Fact]
+    public async Task All_members_get_a_new_authority_and_its_certificates_in_one_step()
+    {
+        using Certificates former = new("CN=former", extraDays: 300), next = new("CN=next", extraDays: 300);
+        former.IssuesUntil = next.IssuesUntil = DateTimeOffset.UtcNow.AddDays(200);
+        next.IssuesUntil += TimeSpan.FromDays(50);
+        foreach (var machine in Three)
+        {
+            machine.Settings["sslQuorum"] = "true";
+            machine.Settings["ssl.quorum.keyStore.location"] = machine.Files.Write("key", Certificates.Pem(former.Issue("CN=member")));
+            machine.Settings["ssl.quorum.trustStore.location"] = machine.Files.Write("trust", former.Authority.ExportCertificatePem());
+        }
+        await _operator.SetUp();
+        foreach (var machine in Three)
+        {
+            machine.Files.Write("trust", $"{former.Authority.ExportCertificatePem()}\n{next.Authority.ExportCertificatePem()}");
+            machine.Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
+        }
+        await _operator.Until(async () => await _operator[1].Status() is { Problems: [] } status
+            && status.Members.All(it => it.Host?.CertificateExpires > former.IssuesUntil));
     }
 
     /// <summary>Each letter is the certificate of a member. A and B are in the trust store, c and d are below a root that is.</summary>
@@ -314,8 +339,8 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.SetUp();
         _operator[3].Files.Write("trust", $"{issuer.Authority.ExportCertificatePem()}\n{other.Authority.ExportCertificatePem()}");
         _operator[3].Files.Write("key", Certificates.Pem(other.Issue("CN=member")));
-        Assert.Contains((await _operator[3].Status()).Problems, static it => it.Contains("although a server runs at")
-            && it.Contains("certificate") && !SharedSettings.IsAbout(it, [PeerTls.TrustStoreKey, "ssl.quorum.keyStore.location"]));
+        Assert.Contains((await _operator[3].Status()).Problems, static it => it.Contains("refuses the new certificate")
+            && !SharedSettings.IsAbout(it, [PeerTls.TrustStoreKey, "ssl.quorum.keyStore.location"]));
     }
 
     [Theory]
