@@ -124,15 +124,17 @@ internal static class Members
     private static async Task<Attempt?> FindUnreached(RunningMember member, ServerSpec[] joining, CancellationToken cancel)
     {
         var status = await member.Status(cancel);
-        foreach (var server in joining.Select(static it => it.Member))
+        foreach (var (server, role) in joining.Select(static it => (it.Member, it.IsObserver ? "an observer" : "a voter")))
             if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
-                return new($"Member {server.Id} has the address {server.PeerAddress} now, but cannot be reached there: {why}. "
+                return new($"The member list was changed: member {server.Id} is {role} with the client address {server.ClientAddress}, "
+                    + $"and has the address {server.PeerAddress} now, but cannot be reached there: {why}. "
                     + (status.Members.FirstOrDefault(it => it.Id == server.Id.Value)?.Host?.Problems is [_, ..] known
                         ? string.Join(' ', known) : "If it is down, start it.") + " Check its line before you restart a member.");
         foreach (var listed in status.Members.Where(it => Array.Exists(joining, server => server.Member.Id.Value == it.Id)))
             if (listed is { IsConnected: false } or { HasOtherDisk: true } or { HasOtherEnsemble: true } or { NotConnectedTo: [_, ..] }
                 or { NotReachedBy: [_, ..] })
-                return new($"The member list has the line of server {listed.Id} now. {Diagnosis.ProblemOf(listed, status)}");
+                return new($"The member list has the line of server {listed.Id} now, as {(listed.IsObserver ? "an observer" : "a voter")}. "
+                    + Diagnosis.ProblemOf(listed, status));
             else if (listed.Host?.IsStuck() == true)
                 return new($"Server {listed.Id} is a member now, but its disk is full or fails. See: quorate status");
         // The member itself tells where it listens: a firewall may close its client port to this machine.

@@ -31,7 +31,8 @@ internal static class Status
             ["MEMBER", "ROLE", "ADDRESS", "CLIENTS AT", "CONNECTIONS", "LAG", "DISK", "FREE", "CERTIFICATE UNTIL"],
             .. status.Members.Select(member => new[]
             {
-                Text(member.Id), Role(member), member.PeerAddress, ClientsAt(member), Text(member.Connections), Text(member.Lag),
+                Text(member.Id), Role(member) + (member is { IsObserver: true, Mode: not "observer" } ? " (observer)" : ""),
+                member.PeerAddress, ClientsAt(member), Text(member.Connections), Text(member.Lag),
                 Size(member.DiskBytes), Size(member.Host?.FreeBytes),
                 member.Host?.CertificateExpires?.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture) ?? Unknown,
             }),
@@ -74,8 +75,9 @@ internal static class Status
     }
 
     /// <summary>Where the member says that it listens. The member list can lack that address, or have another one.</summary>
-    private static string ClientsAt(MemberStatus member) => (member.Host?.Clients ?? member.Host?.SecureClients) is { } bound
-        ? bound is "" ? "not open" : bound.Replace("*", "0.0.0.0", StringComparison.Ordinal) : member.ClientAddress;
+    private static string ClientsAt(MemberStatus member) => member.Host is null or { Clients: null, SecureClients: null }
+        ? member.ClientAddress : string.Join(", ", new[] { member.Host.Clients, member.Host.SecureClients }.OfType<string>()
+            .Select(static bound => bound is "" ? "not open" : bound.Replace("*", "0.0.0.0", StringComparison.Ordinal)));
 
     private static string Role(MemberStatus member) =>
         !member.IsConnected ? "not connected"

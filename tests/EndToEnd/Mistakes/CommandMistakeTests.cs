@@ -238,7 +238,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator[3].Start();
         await _operator.Until(async () => await _operator[1].Status() is { Members: [_, _, { NotConnectedTo: [2] }] });
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", _operator[3].Line, "--wait", "0"))
-            .Contains("The member list has the line of server 3 now.", StringComparison.Ordinal));
+            .Contains("The member list has the line of server 3 now, as a voter.", StringComparison.Ordinal));
         // As the leader, member 2 or 3 would leave the other one without service.
         await _operator.Until(async () => (await _operator[1].Status()).Leader is { } leader
             && (await LiteralOperator.Run(_operator[1], "leader", "move", leader == 3 ? "2" : "3")).Errors
@@ -253,6 +253,26 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         var line = $"server.3=127.0.0.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", line, "--wait", "0"))
             .Contains("cannot be reached there", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_member_that_is_down_gets_another_role_and_client_port()
+    {
+        await _operator[3].Stop();
+        var line = $"server.3={_operator[3].Address}:observer;127.0.0.1:1";
+        await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", line, "--wait", "0"))
+            .Contains("was changed: member 3 is an observer with the client address 127.0.0.1:1,", StringComparison.Ordinal));
+        var listed = await QuorateProcess.Run(TestContext.Current.CancellationToken, "members", "list", _operator[1].Config);
+        Assert.Contains("not connected (observer)", listed.Output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("members --dir d list", "--dir is an option of list"), InlineData("--dir=d status", "--dir is an option of status")]
+    [InlineData("upgrade --json status", "--json is an option of status"), InlineData("--server s ls /", "--server is an option of ls")]
+    public async Task An_option_comes_before_its_command(string line, string words)
+    {
+        var (code, _, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken, line.Split(' '));
+        Assert.Equal((1, $"quorate: {words}. Put it after that word."), (code, errors.TrimEnd()));
     }
 
     [Fact]
