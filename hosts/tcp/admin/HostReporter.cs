@@ -10,7 +10,8 @@ internal sealed class HostReporter(
     private const long MiB = 1 << 20;
     private const int RoundsPerWrite = 3, RoundsPerLookup = 10;
 
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1), DiskTimeout = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private long? _free = FreeBytes(folder);   // when the folders could last be examined

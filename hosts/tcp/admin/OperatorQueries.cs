@@ -8,14 +8,15 @@ internal sealed class OperatorQueries(
     private const string ReadMetric = "readlatency", WriteMetric = "updatelatency";
     private const string WritesStopped = "The ensemble serves no clients, because quorate export --stop-writes has stopped it. "
         + "Stop all members, and start ZooKeeper on the export.";
+    private const string Hangs = "The file system of dataDir or dataLogDir does not answer. Repair it before a restart.";
+    private const string Unchecked =
+        "The configuration could not be checked in time. Before a restart, check the name servers, and the disks of its files.";
 
-    private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1), LookInterval = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2), LookupTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(5);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _gate = new(), _examining = new(), _rereading = new();
     private Task<ServerStatus>? _status;
 
     /// <summary>Returns the state of the server and of its ensemble.</summary>
@@ -29,7 +30,8 @@ internal sealed class OperatorQueries(
     /// <summary>Returns why no server with an id can be reached at a peer address; null if one can.</summary>
     public async Task<string?> Probe(ServerId id, string address) =>
         links is null || !PeerAddress.TryParse(address, out var it) ? "that is no peer address"
-        : links.Probe(id, it) is var probe && await EndsInTime(probe) ? (await probe)?.Why : "it or its name server is silent";
+        : links.Probe(id, it) is var probe && await EndsIn(LookupTimeout, probe) ? (await probe)?.Why
+        : "it or its name server is silent";
 
     /// <summary>Requests the end of all writes. Returns whether this member has applied it.</summary>
     public Task<bool> StopWrites()
@@ -66,8 +68,27 @@ internal sealed class OperatorQueries(
     /// <summary>Says why no snapshot can be written. The attempt would make the disk refuse all further writes.</summary>
     public string? FindMovedFolder() => Directory.Exists(folder.Path) ? null : folder.FindLost();
 
-    /// <summary>Waits for work that may look up a name, but not so long that a command takes this server for frozen.</summary>
-    private static async Task<bool> EndsInTime(Task work) => await Task.WhenAny(work, Task.Delay(LookupTimeout)) == work;
+    /// <summary>Waits for work that may hang, but not so long that a command takes this server for frozen.</summary>
+    private static async Task<bool> EndsIn(TimeSpan patience, Task work) => await Task.WhenAny(work, Task.Delay(patience)) == work;
+
+    /// <summary>Runs work that can hang. It holds a lock meanwhile, so that repeated inquiries do not pile up threads.</summary>
+    private static async Task<T> InTime<T>(Lock running, TimeSpan patience, T ifLate, Func<T> work)
+    {
+        var result = HostConnector.OnOwnThread(() =>
+        {
+            if (!running.TryEnter())
+                return ifLate;
+            try
+            {
+                return work();
+            }
+            finally
+            {
+                running.Exit();
+            }
+        });
+        return await EndsIn(patience, result) ? await result : ifLate;
+    }
 
     /// <summary>Asks all members for their state, and waits for the answers, up to a timeout.</summary>
     private async Task AskMembers()
@@ -99,11 +120,10 @@ internal sealed class OperatorQueries(
         // A link outlives a change of the firewall or of a certificate, and either side may have opened it.
         await Task.WhenAny(Task.Delay(ProbeTimeout + PeerLinks.HandshakeTimeout), Task.WhenAll(
             report.Members.Where(static it => it.State is not null).Select(it => links?.Confirm(it.Member.Id) ?? Task.CompletedTask)));
-        var (own, status) = await HostConnector.OnOwnThread(() =>
-        {
-            var own = host.Examine();
-            return (own, Read(report, own) with { Sessions = sessions, GuessableSessions = guessable, Znodes = znodes });
-        });
+        var hanging = new HostStatus(null, files.FirstExpiry, [Hangs, .. files.Warnings()], CannotWrite: true);
+        var (own, used) = await InTime(
+            _examining, HostReporter.DiskTimeout, (hanging, 0), () => (host.Examine(), DiskSpace.OfFolders(folder.Path, folder.LogPath)));
+        var status = Read(report, own) with { Sessions = sessions, GuessableSessions = guessable, Znodes = znodes, UsedBytes = used };
         status = status with { Members = await Task.WhenAll(status.Members.Select(WithLink)) };
         var awaited = await Task.WhenAll(options.Settings.Ensemble
             .Where(line => report.Members.Count == 0 && line.Id != report.Id && links?.IsLinked(line.Id) == false)
@@ -112,7 +132,7 @@ internal sealed class OperatorQueries(
         var linked = status.Members.Any(it => it.Id != status.Id && it.IsConnected) ? links : null;
         var (next, forClients) = (options, default(string));
         // A file that is in use and has changed for the worse is among the own problems, with better advice.
-        var restart = HostConnector.OnOwnThread(() =>
+        var refusal = await InTime(_rereading, LookupTimeout, Unchecked, () =>
             own.Problems!.All(static it => SharedSettings.IsAbout(it, ["maxCnxns", TlsCertificates.KeyStoreKey]))
             ? options.FindRefusal?.Invoke(read =>
             {
@@ -121,8 +141,6 @@ internal sealed class OperatorQueries(
                     .FirstOrDefault(static it => it is { Problem: null, Current.TrustKey: not PeerTls.TrustStoreKey })
                     ?.FaultOf(TlsCertificates.Read(read.Tls, "ssl.").Current);
             }) : null);
-        var refusal = await EndsInTime(restart) ? await restart
-            : "The configuration could not be checked in time. Before a restart, check the name servers, and the disks of its files.";
         // Until the first reconfig, a restart takes the addresses of the others from the server lines.
         var misleading = await Task.WhenAll(next.Settings.Ensemble
             .Where(line => refusal is null && list is { IsReconfigured: false } && line.PeerAddress is not ""
@@ -164,7 +182,7 @@ internal sealed class OperatorQueries(
             return member;
         // The last attempt to connect may be older than the start or the end of that server. But only a link checks the secret.
         var probe = links.Probe(id, address);
-        var isProbed = await Task.WhenAny(probe, Task.Delay(ProbeTimeout)) == probe;
+        var isProbed = await EndsIn(ProbeTimeout, probe);
         var found = isProbed ? await probe : null;
         return (found ?? links.FailureOf(id)) switch
         {
@@ -197,7 +215,6 @@ internal sealed class OperatorQueries(
             FailuresSurvived = report.FailuresSurvived - stuck is { } survived ? Math.Max(0, survived) : null,
             DataDir = folder.Path,
             DataLogDir = folder.LogPath == folder.Path ? null : folder.LogPath,
-            UsedBytes = DiskSpace.OfFolders(folder.Path, folder.LogPath),
             FreeBytes = own.FreeBytes,
             Upgrade = report.Members.Count == 0 ? null : UpgradeOf(report),
             Members = [.. report.Members.Select(member => new MemberStatus

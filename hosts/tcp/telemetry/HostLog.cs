@@ -122,7 +122,7 @@ internal static partial class HostLog
     public static partial void SaslBroke(ILogger log, EndPoint client, string reason);
 
     [LoggerMessage(33, LogLevel.Warning, "{Warning}")]
-    public static partial void CertificateExpires(ILogger log, string warning);
+    public static partial void FileWarning(ILogger log, string warning);
 
     [LoggerMessage(70, LogLevel.Information, "Recording the inputs of the kernel to {Folder}.")]
     public static partial void RecordingBegins(ILogger log, string folder);

@@ -6,10 +6,9 @@ namespace Quorate.Hosts.Tcp;
 /// </summary>
 internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log) : IDisposable
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan WarningInterval = TimeSpan.FromDays(1);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5), WarningInterval = TimeSpan.FromDays(1);
 
-    private readonly Lock _gate = new();
+    private readonly ConcurrentDictionary<Reloadable, Task> _late = [];   // the last read of a value that did not end in time
     private readonly BlockingCollection<bool> _requests = new(boundedCapacity: 1);
     private volatile bool _isDisposed;
 
@@ -53,7 +52,7 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
                 continue;
             nextWarning = DateTimeOffset.UtcNow + WarningInterval;
             foreach (var warning in Warnings())
-                HostLog.CertificateExpires(log, warning);
+                HostLog.FileWarning(log, warning);
         }
     }
 
@@ -66,31 +65,42 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
     }
 
     /// <summary>Reads the files that have changed, without checking existing connections. Only a request reads unwatched ones.</summary>
+    /// <remarks>Each value is read on a thread of its own, so that a file system that hangs does not hold up the others.</remarks>
     public void ReadChanged(bool isRequested)
     {
-        lock (_gate)
+        var reads = values.Where(value => (value.IsWatched || isRequested) && !Hangs(value))
+            .ToDictionary(static value => value, value => HostConnector.OnOwnThread(() => Read(value)));
+        Task.WaitAll([.. reads.Values], Interval);
+        foreach (var (value, read) in reads.Where(static it => !it.Value.IsCompleted))
         {
-            foreach (var value in values)
-            {
-                if (!value.IsWatched && !isRequested)
-                    continue;
-                try
-                {
-                    if (!value.Reload())
-                        continue;
-                    HostLog.FilesRead(log, value.Source);
-                    if (WarningOf(value) is { } warning)
-                        HostLog.CertificateExpires(log, warning);
-                }
-                catch (StartRefusedException e)
-                {
-                    HostLog.FilesNotRead(log, value.Source, e.Message);
-                }
-            }
+            _late[value] = read;
+            HostLog.FileWarning(log, WarningOf(value) ?? $"{value.Source}: a read of the files was slow.");
         }
     }
 
-    private static string? WarningOf(Reloadable value) =>
-        (value as Reloadable<TlsCertificates>)?.Current.DescribeExpiry(DateTimeOffset.UtcNow) is { } expiry
+    private bool Hangs(Reloadable value) => _late.GetValueOrDefault(value)?.IsCompleted == false;
+
+    private bool Read(Reloadable value)
+    {
+        try
+        {
+            lock (value)
+                if (!value.Reload())
+                    return false;
+            HostLog.FilesRead(log, value.Source);
+            if (WarningOf(value) is { } warning)
+                HostLog.FileWarning(log, warning);
+            return true;
+        }
+        catch (StartRefusedException e)
+        {
+            HostLog.FilesNotRead(log, value.Source, e.Message);
+            return false;
+        }
+    }
+
+    private string? WarningOf(Reloadable value) =>
+        Hangs(value) ? $"{value.Source}: a read of the files hangs, so changes do not count. Repair their file system before a restart."
+        : (value as Reloadable<TlsCertificates>)?.Current.DescribeExpiry(DateTimeOffset.UtcNow) is { } expiry
             ? $"{value.Source}: {expiry}" : null;
 }

@@ -393,6 +393,27 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Fact]
+    public async Task A_file_that_hangs_is_reported_and_read_only_once_and_does_not_hold_up_others()
+    {
+        var (first, second, reads) = (_folder.Write("first", "old"), _folder.Write("second", "old"), 0);
+        using var answers = new ManualResetEventSlim();
+        Reloadable<string> stuck = new("stuck", [first], true, () => $"{++reads > 1 && answers.Wait(Timeout.Infinite, Cancel)}"),
+            sound = new("sound", [second], true, () => File.ReadAllText(second));
+        using var files = new FileReloader([stuck, sound], _log);
+        foreach (var text in (string[])["new", "newer"])
+        {
+            _folder.Write("first", text);
+            _folder.Write("second", text);
+            await Task.Run(() => files.Reload(), Cancel);
+            Assert.Equal((text, 2), (sound.Current, reads));
+            Assert.StartsWith("stuck: a read of the files hangs", Assert.Single(files.Warnings()), StringComparison.Ordinal);
+        }
+        answers.Set();
+        while (files.Warnings().Any())
+            await Task.Delay(10, Cancel);
+    }
+
+    [Fact]
     public void A_secret_file_is_read_again_and_a_short_secret_is_refused()
     {
         var file = _folder.Write("secret", Old + "\n");
