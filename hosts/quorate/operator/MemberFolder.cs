@@ -37,7 +37,8 @@ internal static class MemberFolder
         if (ReadOnlyFiles.FolderExists(folder) && DataFolder.HolderOf(folder) is { } holder)
             return !new TakeoverFiles(folder, folder).IsFollowing ? folder : throw new StartRefusedException(
                 $"On {folder}, {holder} follows ZooKeeper, and has not taken over. Its output says what it waits for.");
-        throw new StartRefusedException($"No server runs on {folder}. If that should be on a volume, check first that it is mounted. "
+        throw new StartRefusedException($"No server runs on {folder}{(Path.Exists(folder) ? "" : ", which does not exist")}. "
+            + "If that should be on a volume, check first that it is mounted. "
             + (place is null || named == place || Path.IsPathRooted(named) ? ""
                 : $"dataDir={named} is relative, so run this command in the working folder of the server. ")
             + "Start the server, or name the data folder or the zoo.cfg of a running one: --dir PATH.");

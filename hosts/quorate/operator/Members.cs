@@ -126,8 +126,8 @@ internal static class Members
         var status = await member.Status(cancel);
         foreach (var (server, role) in joining.Select(static it => (it.Member, it.IsObserver ? "an observer" : "a voter")))
             if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
-                return new($"The member list was changed: member {server.Id} is {role} with the client address {server.ClientAddress}, "
-                    + $"and has the address {server.PeerAddress} now, but cannot be reached there: {why}. "
+                return new($"The member list has the line now: member {server.Id} is {role} with the client address {server.ClientAddress} "
+                    + $"and the address {server.PeerAddress}, but cannot be reached there: {why}. "
                     + (status.Members.FirstOrDefault(it => it.Id == server.Id.Value)?.Host?.Problems is [_, ..] known
                         ? string.Join(' ', known) : "If it is down, start it.") + " Check its line before you restart a member.");
         foreach (var listed in status.Members.Where(it => Array.Exists(joining, server => server.Member.Id.Value == it.Id)))
@@ -238,8 +238,8 @@ internal static class Members
         { Self.PeerAddress: "" } => throw new ArgumentException(
             "This is a single server without server lines. See hosts/docs/operating/ensembles.md, From one server to three."),
         { Members: [] } => throw new ArgumentException(
-            $"This server belongs to no ensemble yet. If one runs, use the machine of a member. {Diagnosis.HowToBegin} "
-            + "To begin without one, delete its server line on all others, and restart them."),
+            "This server belongs to no ensemble yet. If another server has data, use its machine, and run quorate status there. "
+            + $"{Diagnosis.HowToBegin} If no server has data, you can begin without one: delete its line on all others, and restart them."),
         { Self: null or { HasOtherDisk: true } } => throw new ArgumentException(
             "This server is not a member of an ensemble. Run the command on the machine of another member."),
         { Missing: { } missing } => throw new ArgumentException(

@@ -40,13 +40,15 @@ internal static partial class FolderAccess
             return;
         if (path != folder)
             DataFolder.RefuseLinks(folder);   // chown would not change the target of a link
-        else if (Directory.EnumerateDirectories(folder, "*", new EnumerationOptions()).Select(Path.GetFileName)
-                .Any(static name => name is not ("lost+found" or "version-2" or "recording" or "set-aside"))
-            && !File.Exists(Path.Combine(folder, JournalLocation.IdFile)) && Path.Combine(folder, "quorate") is var below)
-            throw new StartRefusedException($"{key}={folder} is not writable for this user, and holds folders of other programs. "
-                + $"Set {key}={below}, and run as root: {CommandToOwn(below)}");
-        throw new StartRefusedException(
-            $"{key}={folder} is not writable for this user: {UserName} may not change {path}. " + (ZooKeeperFiles.AreIn(folder)
+        // Without the permission x, only the names can be read.
+        string?[] names = Access(folder, Read) != 0 ? [] : [.. Directory.EnumerateDirectories(folder).Select(Path.GetFileName)];
+        var other = Array.Find(names, static name => name is not ("lost+found" or "version-2" or "recording" or "set-aside" or ['.', ..]));
+        if (other is not null && !names.Contains("version-2") && !FilesOfServer(folder).Any() && Path.Combine(folder, "quorate") is var own)
+            throw new StartRefusedException($"{key}={folder} is not writable for this user, and holds folders of other programs. If this "
+                + $"server has had data, name their folder. Otherwise set {key}={own}, and run as root: {CommandToOwn(own)}");
+        throw new StartRefusedException($"{key}={folder} is not writable for this user: {UserName} may not change {path}. "
+            + (other is null ? "" : $"If a folder in it, such as {other}, is another program's, first move it elsewhere. ")
+            + (names.Contains("version-2") || ZooKeeperFiles.AreIn(folder)
                 ? "If ZooKeeper may need it again, run this command as the user of ZooKeeper. Otherwise" : "If the folder is right")
             + $", run as root: {CommandToOwn(folder)}");
 

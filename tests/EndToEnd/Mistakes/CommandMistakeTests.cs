@@ -261,7 +261,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator[3].Stop();
         var line = $"server.3={_operator[3].Address}:observer;127.0.0.1:1";
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", line, "--wait", "0"))
-            .Contains("was changed: member 3 is an observer with the client address 127.0.0.1:1,", StringComparison.Ordinal));
+            .Contains("now: member 3 is an observer with the client address 127.0.0.1:1 ", StringComparison.Ordinal));
         var listed = await QuorateProcess.Run(TestContext.Current.CancellationToken, "members", "list", _operator[1].Config);
         Assert.Contains("not connected (observer)", listed.Output, StringComparison.Ordinal);
     }
