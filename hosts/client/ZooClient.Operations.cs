@@ -119,9 +119,7 @@ public sealed partial class ZooClient
             return new(rules, reply.Stat);
         }), cancellationToken);
 
-    /// <summary>
-    /// Sets the access control list of a znode, and returns the new Stat. <paramref name="aclVersion"/> is compared with Stat.Aversion.
-    /// </summary>
+    /// <summary>Sets the ACL of a znode, and returns the new Stat. <paramref name="aclVersion"/> is compared with Stat.Aversion.</summary>
     /// <exception cref="InvalidAclException">The list is empty, or an entry's id does not match its scheme.</exception>
     public ValueTask<Stat> SetAclAsync(
         string path, IReadOnlyList<AclRule> acl, int aclVersion = AnyVersion, CancellationToken cancellationToken = default)
@@ -249,9 +247,7 @@ public sealed partial class ZooClient
         return operation;
     }
 
-    /// <summary>
-    /// Creates a container and its ancestors, unless they exist. The service may delete them again soon, so call this before each use.
-    /// </summary>
+    /// <summary>Creates a container and its ancestors, unless they exist. They may be deleted soon, so call this before each use.</summary>
     internal Task EnsureContainers(string path, CancellationToken cancellationToken) => RecipeRetries.Retry(async () =>
     {
         Check(path);

@@ -26,9 +26,7 @@ public sealed record ZooClientOptions
     /// <summary>The limit of outstanding requests. Further ones fail at once with <see cref="TooManyRequestsException"/>.</summary>
     public int MaxOutstandingRequests { get; init; } = 10_000;
 
-    /// <summary>
-    /// The largest request in bytes; the servers' jute.maxbuffer. A longer request fails without being sent, and the connection is kept.
-    /// </summary>
+    /// <summary>The largest request in bytes; the servers' jute.maxbuffer. A longer one fails unsent, and the connection is kept.</summary>
     public int MaxRequestBytes { get; init; } = 1_048_575;
 
     /// <summary>The largest reply in bytes. If a server sends a longer one, the client disconnects from it.</summary>

@@ -134,9 +134,7 @@ public sealed class ConnectionLossException(OpCode operation, string? path, stri
 /// A write was sent, but there was no valid reply. It may have been carried out; until the session is connected again, it may still be.
 /// Read the data before you repeat the write, or it may be carried out twice.
 /// </summary>
-/// <remarks>
-/// Not derived from <see cref="ConnectionLossException"/>, so that a retry policy for lost connections does not repeat the write.
-/// </remarks>
+/// <remarks>Not derived from <see cref="ConnectionLossException"/>, so that a retry policy for that does not repeat the write.</remarks>
 public sealed class UnknownOutcomeException : ZooException
 {
     /// <summary>Creates the exception for a connection that was lost before the reply.</summary>

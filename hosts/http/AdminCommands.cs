@@ -43,7 +43,7 @@ internal sealed class AdminCommands
         _options = options;
         _all =
         [
-            new(["configuration", "conf", "config"], (_, json) => Configuration(json)),
+            new(["configuration", "conf", "config"], Configuration),
             new(["connections", "cons"], (from, json) => Connections(from, json, "cons")),
             new(["dirs"], static (from, json) => Directories(from.Server.Admin.DiskBytes, json)),
             new(["dump"], (from, json) => Dump(from.Server, json)),
@@ -115,9 +115,9 @@ internal sealed class AdminCommands
             json.WriteString("error", error);
         }, isIndented: true, status);
 
-    private void Configuration(Utf8JsonWriter json)
+    private void Configuration(Source from, Utf8JsonWriter json)
     {
-        foreach (var line in _options.Settings.ConfLines)
+        foreach (var line in _options.Settings.ConfLinesIn(from.Server.Admin.Mode))
             if (line.Split('=', 2) is [var key, var value])
                 Value(json, SnakeCase(key), value);
     }

@@ -162,6 +162,10 @@ public sealed record Settings
     /// <summary>The output lines of the four-letter word conf, as key=value.</summary>
     internal IReadOnlyList<string> ConfLines { get; init; } = [];
 
+    /// <summary>Returns these lines for a mode as in srvr. A reconfig may have changed the role of the server line.</summary>
+    internal IReadOnlyList<string> ConfLinesIn(string mode) => new List<string>(ConfLines).ConvertAll(line =>
+        line is "peerType=0" or "peerType=1" && mode is not "read-only" ? mode is "observer" ? "peerType=1" : "peerType=0" : line);
+
     /// <summary>The output lines of the four-letter word envi after zookeeper.version, as key=value.</summary>
     internal IReadOnlyList<string> EnviLines { get; init; } = [];
 

@@ -3,10 +3,7 @@ using Request = Quorate.Simulation.Histories.Request;
 
 namespace Quorate.Simulation.Actors;
 
-/// <summary>
-/// Deletes znodes of other clients without notice: sometimes the first in a queue, which mostly holds the lock, or an instance of a
-/// service.
-/// </summary>
+/// <summary>Deletes znodes of other clients without notice: sometimes the first in a lock's queue, or a service instance.</summary>
 internal sealed class Evictor(ClientPlan plan, IActorPorts ports, LockHistory locks, ClientSettings settings)
     : PeriodicClient(plan, ports, settings)
 {

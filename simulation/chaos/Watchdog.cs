@@ -8,10 +8,7 @@ internal static class Watchdog
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>
-    /// How long a world may make no progress before its code is reported as blocking. No event takes nearly as long, even on a busy
-    /// machine.
-    /// </summary>
+    /// <summary>How long a world may make no progress before its code is reported as blocking. No event takes nearly as long.</summary>
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Runs a world.</summary>

@@ -1,9 +1,6 @@
 namespace Quorate.Simulation.Checking;
 
-/// <summary>
-/// The checker of write order: the writes of a session take effect in the order in which they were sent, each at most once and without
-/// gaps.
-/// </summary>
+/// <summary>Checks that the writes of a session take effect in the order of sending, each at most once and without gaps.</summary>
 /// <remarks>
 /// In the log a write is identified by attachment and number, while a client knows its connections and the order of its requests. Each
 /// attachment belongs to a connection of the session, in the same order. The first acknowledgement shows which one, and each

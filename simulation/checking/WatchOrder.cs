@@ -191,9 +191,7 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
         return unsent;
     }
 
-    /// <summary>
-    /// Adds the event that a change triggers. A client without permission to read gets no event, but its one-shot watches are removed.
-    /// </summary>
+    /// <summary>Adds the event that a change triggers. A client that may not read gets none, but loses its one-shot watches.</summary>
     private void AddDueEvents(int client, WatchingConnection connection, in DueEvent due, WatchModel.Kinds kinds, Acl acl)
     {
         if (!connection.Table.TryFire(due.Path, kinds, out var used))

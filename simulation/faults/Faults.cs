@@ -19,9 +19,7 @@ public enum Faults
     /// </summary>
     Crashes = 2,
 
-    /// <summary>
-    /// Network partitions among members and your computers: halves, isolated members, bridges and links that work in one direction.
-    /// </summary>
+    /// <summary>Network partitions among members and your computers: halves, isolated members, bridges and one-way links.</summary>
     Partitions = 4,
 
     /// <summary>Network delays: traffic that arrives late and in bursts.</summary>

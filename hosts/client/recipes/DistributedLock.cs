@@ -82,9 +82,7 @@ public sealed class DistributedReadWriteLock
 /// A semaphore with a fixed number of permits, granted in request order. Create it with <see cref="ZooClient.Semaphore"/> or
 /// <see cref="QuorateConnection.Semaphore"/>.
 /// </summary>
-/// <remarks>
-/// Its fencing tokens are unique and grow, but a higher token does not mean that the holder of a lower one has released its permit.
-/// </remarks>
+/// <remarks>Its fencing tokens are unique and grow, but the holder of a lower one may still have its permit.</remarks>
 public sealed class DistributedSemaphore
 {
     private readonly ContenderQueue _queue;

@@ -50,10 +50,7 @@ public sealed class GroupMembership : IAsyncDisposable
     /// <summary>The last known members of the group with their data, sorted by name.</summary>
     public IReadOnlyList<GroupMember> Members => Read(_cache.Snapshot);
 
-    /// <summary>
-    /// Returns the current members, then the new list after each change. A slow reader may miss intermediate lists, but always gets the
-    /// latest.
-    /// </summary>
+    /// <summary>Returns the current members, then the new list after each change. A slow reader may miss lists, except the last.</summary>
     public async IAsyncEnumerable<IReadOnlyList<GroupMember>> ReadChangesAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {

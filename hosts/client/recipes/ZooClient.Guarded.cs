@@ -9,9 +9,7 @@ public sealed partial class ZooClient
     /// <summary>When the outstanding guarded operations must end.</summary>
     private Instant GuardedDue => _guarded > 0 && !_isClosing ? _client.FenceAt : Instant.Never;
 
-    /// <summary>
-    /// Ends the outstanding transactions of a lock or leadership that was released, once the release is confirmed or has timed out.
-    /// </summary>
+    /// <summary>Ends the outstanding transactions of a lock or leadership once its release is confirmed or has timed out.</summary>
     internal void Withdraw(ContenderHandle handle) => Process(() => WithdrawGuarded(Now, handle));
 
     /// <summary>Whether the lock or leadership of an operation has ended, so that it must not be sent.</summary>

@@ -47,9 +47,7 @@ public sealed class QuorateClientOptions
     /// <summary>The zone of this application. It is registered with it, and prefers the instances in it. Null for none.</summary>
     public string? Zone { get; set; }
 
-    /// <summary>
-    /// Services that this application calls. They are followed from its start. A name with a dot is looked up only if it is listed.
-    /// </summary>
+    /// <summary>Services to follow from the application's start. A name with a dot is looked up only if it is listed.</summary>
     public IList<string> Services { get; } = [];
 
     /// <summary>A folder for the last known instances, from which the application can start during an outage. Null for none.</summary>

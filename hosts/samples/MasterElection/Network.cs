@@ -3,9 +3,7 @@ using System.Net.Sockets;
 
 namespace MasterElection;
 
-/// <summary>
-/// The way from a copy to the servers. It can be cut like a cable: connections stay open, nothing passes, and neither side is told.
-/// </summary>
+/// <summary>The way from a copy to the servers. If it is cut, connections stay open, nothing passes, and neither side is told.</summary>
 internal sealed class Network : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);

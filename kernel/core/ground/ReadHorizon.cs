@@ -58,8 +58,6 @@ internal struct ReadHorizon(Instant began)
         return _horizon;
     }
 
-    /// <summary>
-    /// Returns when a silence that exceeds its timeout at <paramref name="due"/> can be acted on, as far as is known now.
-    /// </summary>
+    /// <summary>Returns when a silence that exceeds its timeout at <paramref name="due"/> can be acted on, as far as is known.</summary>
     public readonly Instant EffectiveDeadline(Instant due) => due <= _horizon ? due : Instant.Later(due, _readAt);
 }

@@ -66,9 +66,7 @@ internal sealed class Predecessors(LockMode mode)
         return isThere;
     }
 
-    /// <summary>
-    /// Notes that a znode was created after the contender's. Returns whether that changes the predecessors of the next list.
-    /// </summary>
+    /// <summary>Notes that a znode was created after the contender's. Returns whether that changes the next list's predecessors.</summary>
     public bool RuleOut(ReadOnlySpan<byte> name)
     {
         if (_maybeEarlier?.Remove(Key(name)) != true)

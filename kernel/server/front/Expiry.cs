@@ -20,9 +20,7 @@ internal sealed class Expiry
         public Instant Touched;
         /// <summary>The longest timeout that the client may assume.</summary>
         public int TimeoutMilliseconds;
-        /// <summary>
-        /// The timeout granted to the newest attachment. It applies alone as soon as the client is known to have received it.
-        /// </summary>
+        /// <summary>The timeout granted to the newest attachment. It applies alone once the client is known to have received it.</summary>
         public int GrantedMilliseconds;
         public bool Closing;
         /// <summary>The log says that the session is silent. When it no longer is, the log must say so too.</summary>
@@ -126,9 +124,7 @@ internal sealed class Expiry
         timer.TimeoutMilliseconds = Math.Max(timer.TimeoutMilliseconds, newTimeoutMilliseconds);
     }
 
-    /// <summary>
-    /// Handles the first request of a session's newest attachment: the client knows its timeout now. Also touches the session.
-    /// </summary>
+    /// <summary>Handles the first request of a session's newest attachment: the client knows its timeout. Touches the session.</summary>
     public bool FirstRequest(int row, SessionId id, ClockReading now)
     {
         if (!Touch(row, id, now))

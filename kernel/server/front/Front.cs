@@ -294,9 +294,7 @@ internal sealed class Front
         _ => false,
     };
 
-    /// <summary>
-    /// Touches the session of a forwarded attach that waits for space in the log, so that the session does not expire before.
-    /// </summary>
+    /// <summary>Touches the session of a forwarded attach that waits for space in the log, so that it does not expire before.</summary>
     public void Postponed(in Command command, ClockReading now)
     {
         if (command.Kind == CommandKind.Attach)

@@ -3,9 +3,7 @@ using Quorate.Kernel.Machines;
 
 namespace Quorate.Kernel.Fronts;
 
-/// <summary>
-/// The handling of ConnectRequests: a log entry creates a session or attaches an existing one (docs/protocol.md#handshake).
-/// </summary>
+/// <summary>Handles ConnectRequests: a log entry creates a session or attaches an existing one (docs/protocol.md#handshake).</summary>
 /// <remarks>
 /// These proposals are numbered per incarnation of the member, so that a proposal that reaches the log twice is applied once
 /// (docs/design.md#member-proposals). This class decides nothing about a session: a member that lags may not know the session yet, so even

@@ -51,9 +51,7 @@ internal sealed partial class Machine
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
     }
 
-    /// <summary>
-    /// Applies a reconfig. The servers delay the reply until the change is complete, but its content is the current state.
-    /// </summary>
+    /// <summary>Applies a reconfig. The servers delay the reply until the change is complete, but it has the current state.</summary>
     private ErrorCode Reconfigure(in RequestContext requester, ReadOnlySpan<byte> decision, Changes changes, JuteWriter reply)
     {
         if (decision.IsEmpty)

@@ -51,9 +51,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
                 SendHello(new((byte)id), effects);
     }
 
-    /// <summary>
-    /// Sends a hello message with this member's identity. Before it belongs to an ensemble, its birth id must be durable first.
-    /// </summary>
+    /// <summary>Sends a hello with this member's identity. Before it belongs to an ensemble, its birth id must be durable first.</summary>
     private void SendHello(ServerId to, Effects effects)
     {
         addresses.Ask(to, effects);

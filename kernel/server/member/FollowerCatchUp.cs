@@ -204,9 +204,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
             _raft.CatchUpFailed(to);
     }
 
-    /// <summary>
-    /// Ends the wait for an abandoned snapshot of this member. The members that need one ask again after a heartbeat interval.
-    /// </summary>
+    /// <summary>Ends the wait for an abandoned snapshot of this member. Members that need one ask again after a heartbeat.</summary>
     public void SnapshotFailed()
     {
         for (var id = 1; id < _end; id++)

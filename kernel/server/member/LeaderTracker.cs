@@ -69,9 +69,7 @@ internal sealed class LeaderTracker(
         context.Front.TouchReports.GiveUp();
     }
 
-    /// <summary>
-    /// Whether this member follows an established leader, and has applied everything that was acknowledged before the election.
-    /// </summary>
+    /// <summary>Whether this member follows an established leader, and has applied all that was acknowledged before the election.</summary>
     private bool FollowsEstablishedLeader =>
         _raft.Role == Role.Follower && _raft.Leader != default && context.Machine.AppliedTerm == _raft.Term;
 }

@@ -47,7 +47,7 @@ internal sealed class OperatorNotes(ServerContext context)
         context.Trace.Note(NoteLevel.Warning, 0,
             $"A majority is missing: {MissingMembers()} Writes and elections are impossible until enough of them are back. "
             + "If their disks are lost for good, stop this member and run quorate snapshot DATADIR --to FILE, then "
-            + "quorate restore FILE --to NEWDIR (hosts/docs/operating/recovery.md, Lost majority).");
+            + "quorate restore FILE --to NEWDIR --unconfirmed (hosts/docs/operating/recovery.md, Lost majority).");
     }
 
     private string MissingMembers()

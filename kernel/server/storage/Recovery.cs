@@ -30,9 +30,7 @@ internal sealed record RecoveredFolder(
     SuperblockImage Superblock, LogPosition Last, LogIndex Commit, JournalStart Journal,
     IReadOnlyList<SnapshotSpan> Snapshots, ulong NextSnapshot, IReadOnlyList<string> Notes);
 
-/// <summary>
-/// Reads a data folder after a start, in this order: superblock, tail mark, snapshot, journal. Then it makes the result durable.
-/// </summary>
+/// <summary>Reads a data folder at a start: superblock, tail mark, snapshot, journal. Then it makes the result durable.</summary>
 /// <remarks>
 /// Files may be only in the memory of the operating system: a killed process loses nothing, but a later power failure would. Each journal
 /// segment is therefore flushed before it is read, since an ensemble of one applies its entries at once. A segment needs no flush if a

@@ -25,9 +25,7 @@ internal sealed class UserCode(Assembly home, IReadOnlyCollection<Type> trusted)
         return type.IsGenericType ? type.GetGenericTypeDefinition() : type;
     }
 
-    /// <summary>
-    /// Returns the assemblies that the build created from projects, according to its dependency file, or none if there is no such file.
-    /// </summary>
+    /// <summary>Returns the assemblies that the build created from projects, by its dependency file; none without that file.</summary>
     private static HashSet<string> Projects()
     {
         var found = new HashSet<string>(StringComparer.Ordinal);

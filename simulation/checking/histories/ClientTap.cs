@@ -1,9 +1,6 @@
 namespace Quorate.Simulation.Histories;
 
-/// <summary>
-/// Records the history of a client from the bytes on its connections. The history therefore does not depend on what the client's program
-/// believes.
-/// </summary>
+/// <summary>Records the history of a client from the bytes on its connections. So it does not depend on the program's beliefs.</summary>
 /// <remarks>An operation counts as called when its frame is sent. Pings and setWatches are recorded like all other requests.</remarks>
 internal sealed class ClientTap(History history, int client, Func<TrueTime> now, int connectionsBefore = 0)
 {

@@ -1,9 +1,6 @@
 namespace Quorate.Simulation.Shrinking;
 
-/// <summary>
-/// Creates scenarios that are slightly smaller or simpler than a given one. In each list, the candidates with the largest reduction come
-/// first.
-/// </summary>
+/// <summary>Creates scenarios that are slightly smaller or simpler than a given one. The largest reductions come first.</summary>
 internal static class Reductions
 {
     private static readonly int[] OperationCounts = [0, 1, 2, 3, 5, 8, 12, 20, 40, 80, 160, 320, 640, 1280, 2560, 5120, 10_240, 100_000];

@@ -84,9 +84,7 @@ internal sealed class SimDisk(
     /// <summary>The number of snapshots that became durable, written by the member or received.</summary>
     public int Snapshots { get; private set; }
 
-    /// <summary>
-    /// Calls a function once, before or after a flush of a kind of file takes effect. If it returns true, the power fails at this moment.
-    /// </summary>
+    /// <summary>Calls a function once, before or after a flush of a kind of file. If it returns true, the power fails then.</summary>
     public void AwaitFlush(FaultCue cue, DiskFileKind kind, Func<bool> then) => _awaited.Add((cue, kind, then));
 
     /// <summary>Starts a request, at once or after a delay.</summary>
