@@ -13,7 +13,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     /// <summary>The bytes of lines that are collected for one write. With the last line they fit into one page of a pipe.</summary>
     private const int WriteBytes = 3072;
 
-    private const int StandardError = 2, Writable = 4, NoReader = 8;
+    private const int StandardError = 2, Writable = 4, Interrupted = 4, WouldBlock = 11;
 
     /// <summary>How long the exit waits for the last lines. They say why the server ended, so a busy machine must not lose them.</summary>
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(5);
@@ -99,18 +99,14 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     {
         _audit?.Tries(hasSucceeded: false);
         // The lines count from the write on. If that had to wait for room, a kill would lose them.
-        Span<int> polled = [StandardError, Writable];
-        while (OperatingSystem.IsLinux() && Poll(polled, 1, timeout: -1) < 0)
-            Thread.Yield();   // a signal has ended the wait
+        WaitForRoom();
         try
         {
-            if (((polled[1] >> 16) & NoReader) != 0)   // the upper half has the events that occurred
-                throw new IOException("The pipe has no reader.");   // the stream of the console would hide that
             if (_isTorn)
-                _output.Write("\n"u8);
+                Send("\n"u8);
             if (audited is not null)
                 _audit!.Writing(audited.Value);
-            _output.Write(lines);
+            Send(lines);
             _isTorn = false;
             _audit?.Tries(hasSucceeded: true);
         }
@@ -120,6 +116,26 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
             Interlocked.Add(ref _dropped, count);
         }
         return !_isTorn;
+    }
+
+    private static void WaitForRoom()
+    {
+        while (OperatingSystem.IsLinux() && Poll([StandardError, Writable], 1, timeout: -1) < 0)
+            Thread.Yield();   // a signal has ended the wait
+    }
+
+    /// <summary>The stream of the console hides that a pipe has no reader, and waits while the standard output is blocked.</summary>
+    private void Send(ReadOnlySpan<byte> bytes)
+    {
+        if (!OperatingSystem.IsLinux())
+            _output.Write(bytes);
+        while (OperatingSystem.IsLinux() && !bytes.IsEmpty)
+            if (WriteTo(StandardError, bytes, bytes.Length) is >= 0 and var sent)
+                bytes = bytes[(int)sent..];
+            else if (Marshal.GetLastPInvokeError() is Interrupted or WouldBlock)
+                WaitForRoom();
+            else
+                throw new IOException(Marshal.GetLastPInvokeErrorMessage());
     }
 
     /// <summary>Whether the stream is a file that ends within a line, as after an earlier process on a full disk.</summary>
@@ -144,4 +160,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
 
     [LibraryImport("libc", EntryPoint = "poll")]
     private static partial int Poll(Span<int> descriptorAndEvents, nuint count, int timeout);
+
+    [LibraryImport("libc", EntryPoint = "write", SetLastError = true)]
+    private static partial nint WriteTo(int descriptor, ReadOnlySpan<byte> bytes, nint count);
 }

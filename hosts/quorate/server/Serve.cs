@@ -93,10 +93,10 @@ internal static class Serve
         {
             return 0;   // asked to stop
         }
-        if (server.LacksClientPort)
-            Console.WriteLine("Quorate has started, but a port for clients is not open yet. The log says why.");
-        else
-            StartupMessage.Write(options, server.Endpoints, server.PeerEndpoint);
+        Action greet = server.LacksClientPort
+            ? static () => Console.WriteLine("Quorate has started, but a port for clients is not open yet. The log says why.")
+            : () => StartupMessage.Write(options, server.Endpoints, server.PeerEndpoint);
+        new Thread(greet.Invoke) { IsBackground = true }.Start();   // a blocked standard output must not prevent the stop
         await host.WaitForShutdownAsync(cancellation);
         return server.Failure is null ? 0 : Failed;
     }

@@ -190,6 +190,18 @@ public sealed class AuditOutputTests : IDisposable
         });
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task A_blocked_standard_output_holds_up_neither_the_log_nor_the_stop()
+    {
+        var (cancel, port) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
+        using var server = Shell($"cd {_folder.Path}; mkfifo full; exec 3<> full; dd if=/dev/zero of=full oflag=nonblock 2> /dev/null; "
+            + $"\"$@\" serve --clientPort {port} --audit.enable true >&3 2> log & \"$@\" create /n -s 127.0.0.1:{port} --wait 120; "
+            + "timeout 120 sh -c 'until grep -q znode=/n log; do sleep 0.1; done' && kill $! && timeout 120 flock data true; "
+            + "code=$?; kill -9 $!; exit $code");
+        await server.WaitForExitAsync(cancel);
+        Assert.Equal(0, server.ExitCode);
+    }
+
     /// <summary>Starts a server with an audit log, creates /n, and gives the test a client and the standard error of the server.</summary>
     /// <param name="prefix">What the shell reads before the command.</param>
     /// <param name="test">The test.</param>
