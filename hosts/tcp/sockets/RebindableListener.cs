@@ -19,7 +19,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     private ListenAddress? _wanted;
     private volatile ListenAddress? _misnamed;   // the current address, if its name no longer leads here
     private Task _lookUp = Task.CompletedTask;
-    private bool _mayBeSwapped, _isRunning, _isMoving, _isDisposed;
+    private bool _mayBeSwapped, _isRunning, _isMoving, _isDisposed, _isStale;
 
     /// <summary>The endpoint on which the port listens, or will listen once it is bound.</summary>
     public IPEndPoint Local
@@ -67,19 +67,23 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
 
     /// <summary>Says so if the host is a name with a loopback address, as that of the machine is on Debian; otherwise null.</summary>
     public string? FindLoopbackName() => Address is { } address && IPAddress.IsLoopback(address) && !HostName.IsLoopback(HostName.Of(Bound))
-        ? $"Other machines cannot connect to {Bound}, because that name was {address} on this one when the port opened. If it still is, "
+        ? $"Other machines cannot connect to {Bound}, because that name was {address} on this one at the last lookup. If that lasts, "
             + $"correct /etc/hosts, or {(_address?.Key is "peer port" ? "set quorumListenOnAllIPs=true" : "make 0.0.0.0 its host")} "
-            + "in the configuration of this server. In any case, restart the server." : null;
+            + "in the configuration of this server and restart it." : null;
 
-    /// <summary>Looks the host up again, as a restart would. The result is for <see cref="FindLostAddress"/>.</summary>
+    /// <summary>Looks the host up again. The port follows it to another address of this machine, but not to loopback.</summary>
     public Task CheckName() => _lookUp = !_lookUp.IsCompleted || _address is not { Host: { } host } named || IPAddress.TryParse(host, out _)
         ? _lookUp : HostConnector.OnOwnThread(() =>
         {
             try
             {
-                using var probe = (named with { Port = 0, Found = null }).Bind(backlog: 1);
-                return _misnamed = IPAddress.IsLoopback(((IPEndPoint)probe.LocalEndPoint!).Address) && !IPAddress.IsLoopback(Local.Address)
-                    ? named : null;
+                var found = named.LookUp();
+                using var probe = (named with { Port = 0, Found = found }).Bind(backlog: 1);
+                var isLoopback = IPAddress.IsLoopback(((IPEndPoint)probe.LocalEndPoint!).Address);
+                lock (_gate)
+                    if (_isStale |= !isLoopback && !_isMoving && !found.Contains(Local.Address) && !HostName.IsLoopback(host))
+                        Move(_wanted!, mayBeSwapped: false);
+                return _misnamed = isLoopback && !IPAddress.IsLoopback(Local.Address) ? named : null;
             }
             catch (Exception e) when (e is StartRefusedException or SocketException)
             {
@@ -103,7 +107,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         catch (SocketException e)
         {
             return e.SocketErrorCode != SocketError.AddressNotAvailable ? null
-                : $"Nobody can connect to {Bound}: this machine no longer has the address {address}. Restore it, or restart the server.";
+                : $"Nobody can connect to {Bound}: this machine no longer has the address {address}. Restore it. If the host is a name, "
+                    + "let it lead to a present address. Otherwise configure another host, and restart the server.";
         }
     }
 
@@ -124,7 +129,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     {
         lock (_gate)
         {
-            if (_isDisposed || address.IsSameAs(_wanted))
+            if (_isDisposed || (address.IsSameAs(_wanted) && !_isStale))
                 return;
             (_wanted, _mayBeSwapped) = (address, mayBeSwapped);
             if (_isMoving)
@@ -152,7 +157,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
             {
                 var former = _address;
                 await Replace(address);
-                if (former is not null)
+                if (former?.IsSameAs(address) == false)
                     HostLog.PortMoved(log, former.ToString(), address.ToString());
             }
             catch (StartRefusedException e)
@@ -176,7 +181,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     {
         lock (_gate)
         {
-            _isMoving = !_isDisposed && !_wanted!.IsSameAs(_address);
+            (_isMoving, _isStale) = (!_isDisposed && (_isStale || !_wanted!.IsSameAs(_address)), false);
             return _isMoving ? _wanted : null;
         }
     }

@@ -69,10 +69,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
         return frames.IsEmpty || Append([], frames);
     }
 
-    /// <summary>
-    /// Appends a header and its body without anything in between. Returns false if the peer reads so slowly that the connection must be
-    /// closed.
-    /// </summary>
+    /// <summary>Appends a header and its body without anything in between. Returns false if the peer is too slow to be kept.</summary>
     public bool Append(ReadOnlySpan<byte> head, ReadOnlySpan<byte> body)
     {
         var length = head.Length + body.Length;

@@ -188,6 +188,14 @@ try:
         while ("self.test:2189 no longer leads" in (status := subprocess.run(command, capture_output=True, text=True)).stdout) == (
                 addresses == [LOCAL]):
             assert time.monotonic() < deadline, status
+    # As with a pod whose name leads to loopback at first.
+    names[b"early"] = ["127.0.0.1"]
+    with open("early.log", "w") as log:
+        early = ["--dataDir", "early", "--clientPortAddress", "early.test", "--clientPort", "2188"]
+        servers.append(subprocess.Popen([*QUORATE, "serve", *early], stdout=log, stderr=log))
+    wait_for("early", "for clients on 127.0.0.1:2188")
+    names[b"early"] = [LOCAL]
+    subprocess.run([*QUORATE, "ls", "/", "--server", f"{LOCAL}:2188", "--wait", "120"], check=True)
     # As with pods that have got each other's former addresses.
     names[b"four"], names[b"five"] = [DEAD], [LOCAL]
     os.mkdir("4")
