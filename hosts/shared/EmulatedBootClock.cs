@@ -15,9 +15,7 @@ namespace Quorate.Hosts;
 /// <param name="wall">Returns nanoseconds; continues during a suspension, and may be set.</param>
 internal sealed class EmulatedBootClock(Func<long> monotonic, Func<long> wall)
 {
-    /// <summary>
-    /// The shortest difference that counts as a jump. Clock slewing and uneven readings cause smaller ones, and suspensions are longer.
-    /// </summary>
+    /// <summary>The shortest difference that counts as a jump. Slewing and uneven readings are smaller, and suspensions longer.</summary>
     public const long LeastNanoseconds = 100_000_000;
 
     private const long NanosecondsPerTick = 100;

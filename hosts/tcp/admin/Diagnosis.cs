@@ -29,7 +29,7 @@ internal static class Diagnosis
             problems.Add("No leader has answered. An election may be under way: run quorate status again.");
         foreach (var member in status.Members.Where(member => member.Id != status.Id && member.Host is not null))
         {
-            problems.Add(DiskProblem(member.Host!.FreeBytes, member, $"the data of member {member.Id}"));
+            problems.Add(DiskProblem(member.Host!.FreeBytes, member, $"the data or the journal of member {member.Id}"));
             // A problem that names another member is the same, whoever has found it.
             foreach (var problem in member.Host.Problems?.OfType<string>() ?? [])
                 problems.Add(problem.StartsWith("Member ", StringComparison.Ordinal) ? problem : $"Member {member.Id}: {problem}");
@@ -79,6 +79,15 @@ internal static class Diagnosis
         : Confines(now.SecureClients, next.SecureClients) ? "secureClientPortAddress" : null) is { } key
             ? "After a restart, a port for clients would listen only on loopback, and clients on other machines could not connect. "
                 + $"Undo the change of its host. If you make it on all members: quorate status --changing {key}" : null;
+
+    /// <summary>Describes a changed configuration that closes a port for clients, or gives it another number; otherwise null.</summary>
+    public static string? FindClosed(ServerOptions now, ServerOptions next, MemberList? list) =>
+        Closed(MemberListPorts.Clients(now, list), MemberListPorts.Clients(next, list), "clientPort")
+        ?? Closed(now.SecureClients, next.SecureClients, "secureClientPort");
+
+    private static string? Closed(ListenAddress? now, ListenAddress? next, string key) => now is null || now.Port == next?.Port ? null
+        : $"After a restart, clients could no longer use port {now.Port} of this member. Undo the change. If the clients are prepared "
+            + $"for it: quorate status --changing {next?.Line ?? key}";
 
     private static bool Confines(ListenAddress? now, ListenAddress? next) =>
         now is not null && !HostName.IsLoopback(now.Host ?? "") && HostName.IsLoopback(next?.Host ?? "");
@@ -218,11 +227,13 @@ internal static class Diagnosis
     }
 
     /// <summary>Describes the limits that are reached. Those of another voter count, because they apply as soon as it leads.</summary>
-    public static IEnumerable<string> LimitProblems(EnsembleReport report, IEnumerable<MemberStatus> members) =>
+    public static IEnumerable<string> LimitProblems(EnsembleReport report, IEnumerable<MemberStatus> members, StateSize next) =>
         report.Used.Reached(report.Limits).Select(static it => (it, Whose: "", When: "")).Concat(
-            from voter in members.Where(static it => !it.IsObserver)
-            from it in report.Used.Reached(voter.Host?.Limits ?? default).Except(report.Used.Reached(report.Limits))
-            select (it, Whose: $" at member {voter.Id}", When: " when it leads"))
+            from other in members.Where(static it => !it.IsObserver)
+                .Select(static it => (Limits: it.Host?.Limits ?? default, Whose: $" at member {it.Id}", When: " when it leads"))
+                .Append((Limits: next, Whose: " in the changed configuration", When: " after a restart"))
+            from it in report.Used.Reached(other.Limits).Except(report.Used.Reached(report.Limits))
+            select (it, other.Whose, other.When))
         .Select(static found => $"{found.it.Key} is {found.it.Limit}{found.Whose}, and {found.it.Used} are in use. Requests that need more "
             + $"fail{found.When}. Remove what is not needed, or raise the limit, whose default grows with the memory. Between the restarts "
             + $"for that: quorate status --changing {found.it.Key}");
@@ -312,8 +323,7 @@ internal static class Diagnosis
             + "off. If its server line differs between the members, even by a name for an address, correct the wrong ones and restart "
             + "them. Otherwise the log there says why. Check the firewall and the name servers"
             + (member.Id == self ? "" : ", and run quorate status on its machine")
-            + ". If its name leads to another address of its machine than at its start, restart it. If a copy of the member has "
-            + "connected, stop it, and treat the disk of the member as lost. If the address is wrong: "
+            + ". If a copy of the member has connected, stop it, and treat the disk of the member as lost. If the address is wrong: "
             + CommandToAdd(member.Id, member.IsObserver),
         _ => null,
     };

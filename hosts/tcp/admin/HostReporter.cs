@@ -34,6 +34,9 @@ internal sealed class HostReporter(
         }
     }
 
+    public static StateSize LimitsOf(ServerOptions of) =>
+        new(of.Limits.Znodes, of.Limits.Sessions, of.Limits.DataBytes, of.Limits.AclBytes);
+
     /// <summary>Looks up the hosts of the ports for the next <see cref="Examine"/>. It lasts as long as the name servers take.</summary>
     public Task CheckNames() => Task.WhenAll(ports.Select(static port => port.CheckName()));
 
@@ -59,8 +62,7 @@ internal sealed class HostReporter(
             return new(_free, files.FirstExpiry, [.. unusable.OfType<string>(), .. setAside, .. files.Warnings()],
                 options.Settings.Priority, SharedSettings.Of(options, files.Values, links?.HasRemote == true ? listeners.Clients : []),
                 listeners.BoundClients, _cannotWrite, listeners.BoundSecureClients,
-                obstacle is not null || _free < options.Settings.SegmentBytes,
-                Limits: new(options.Limits.Znodes, options.Limits.Sessions, options.Limits.DataBytes, options.Limits.AclBytes));
+                obstacle is not null || _free < options.Settings.SegmentBytes, Limits: LimitsOf(options));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -149,7 +149,8 @@ internal sealed class OperatorQueries(
                     // A server that listens on all addresses does not notice a wrong host. As a leader, it would put it into the list.
                     : line.PeerAddress != status.Self?.PeerAddress && (isChanged || next.Peers?.Listen.Host is null)))
             .Select(async line => await Probe(line.Id, line.PeerAddress) is { } why ? Diagnosis.Misleading(line, why) : null));
-        var confined = links?.HasRemote == true ? Diagnosis.FindConfined(options, next, list) : null;
+        var confined = (links is null ? null : Diagnosis.FindClosed(options, next, list))
+            ?? (links?.HasRemote == true ? Diagnosis.FindConfined(options, next, list) : null);
         string[] problems =
         [
             .. Diagnosis.SetupProblems(status, options, list, linked?.HasRemote == false ? null : listeners.Peers, report.OfOtherEnsemble),
@@ -158,7 +159,7 @@ internal sealed class OperatorQueries(
             .. misleading.Append(forClients).Append(confined).OfType<string>(),
             .. SharedSettings.RefusedSecrets(status.Members),
             .. SharedSettings.Differences(status.Members),
-            .. Diagnosis.LimitProblems(report, status.Members),
+            .. Diagnosis.LimitProblems(report, status.Members, HostReporter.LimitsOf(next) is var it && it != own.Limits ? it : default),
             .. isStopped ? [WritesStopped] : Array.Empty<string>(),
         ];
         return status with

@@ -311,9 +311,7 @@ internal sealed class ClientSocket : ScheduledConnection
         Output.Evict();
     }
 
-    /// <summary>
-    /// Chooses the size of the next buffer: larger after a full one, so that a burst needs fewer receives, and smaller for a quiet client.
-    /// </summary>
+    /// <summary>Chooses the size of the next buffer: larger after a full one, to save receives, and smaller for a quiet client.</summary>
     private void Adapt(int filled, int room)
     {
         if (filled == room)

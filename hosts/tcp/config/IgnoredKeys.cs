@@ -50,7 +50,7 @@ internal static class IgnoredKeys
         ("admin.snapshot.enabled", "quorate snapshot makes backups"),
         ("admin.restore.enabled", "quorate restore restores backups"),
         ("admin.rateLimiterIntervalInMS", "it limits the commands snapshot and restore, which the HTTP port does not have"),
-        ("admin.*", "the HTTP port for operators has no TLS"),
+        ("admin.*", "the HTTP port has no TLS, and only admin.enableServer=false closes it"),
         ("metricsProvider.exportJvmInfo", "there is no Java; the metrics process_* describe the process"),
         ("metricsProvider.httpsPort", "the HTTP ports for operators have no TLS"),
         ("metricsProvider.ssl.*", "the HTTP ports for operators have no TLS"),

@@ -170,13 +170,12 @@ internal sealed class DataFolder : IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new StartRefusedException($"{key}={path} cannot be created: {e.Message} "
-                + (DiskErrors.IsFull(e) ? MakeRoom : "Choose a folder this user may write to."), e);
+                + (DiskErrors.IsFull(e) ? MakeRoom : File.Exists(path) ? "It is a file. Name a folder."
+                    : "Choose a folder this user may write to."), e);
         }
     }
 
-    /// <summary>
-    /// Refuses a folder with ZooKeeper's data, which must not be served as an empty tree. A folder with a superblock belongs to Quorate.
-    /// </summary>
+    /// <summary>Refuses a folder with ZooKeeper's data, which must not be served as an empty tree, unless it has a superblock.</summary>
     private void RefuseZooKeeper(string folder, string? config, bool isMember)
     {
         var other = System.IO.Path.Combine(folder, ZooKeeperName);

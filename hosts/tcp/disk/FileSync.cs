@@ -39,9 +39,7 @@ internal static partial class FileSync
             throw new FlushFailedException(Failure(path));
     }
 
-    /// <summary>
-    /// Waits until the device has stored the names in a folder. On Windows, where folders cannot be flushed, the file system journals them.
-    /// </summary>
+    /// <summary>Waits until the device has stored the names in a folder. Windows cannot flush folders, but journals them.</summary>
     /// <exception cref="IOException">The device may not have stored the names.</exception>
     public static void FlushFolder(string path)
     {

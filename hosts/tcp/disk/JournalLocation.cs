@@ -53,10 +53,7 @@ internal static class JournalLocation
             ? throw new StartRefusedException($"{folder} holds only a journal, so it is the dataLogDir of a server. Name its dataDir.")
             : folder;
 
-    /// <summary>
-    /// Returns a description of where the journal is, if it is not in a folder. Null if it is there, or if nothing is recorded. Changes
-    /// nothing.
-    /// </summary>
+    /// <summary>Says where the journal is, if not in a folder; null if it is there, or nothing is recorded. Changes nothing.</summary>
     /// <param name="dataDir">The full path of the data folder.</param>
     /// <param name="dataLogDir">The full path of the folder to check.</param>
     public static string? FindMismatch(string dataDir, string dataLogDir)

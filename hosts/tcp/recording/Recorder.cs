@@ -1,9 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>
-/// Records everything that the kernel receives, so that an incident can be run again on another computer
-/// (hosts/docs/operating/recordings.md).
-/// </summary>
+/// <summary>Records all inputs of the kernel, so that an incident can be run again (hosts/docs/operating/recordings.md).</summary>
 /// <remarks>
 /// The kernel is a function of its state and its inputs. So a recording needs no more than an image of the state, the inputs after it, and
 /// the ends of batches. Each file begins with an image. The kernel thread never waits for the disk, and gives up an image that takes too

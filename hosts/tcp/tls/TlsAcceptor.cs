@@ -72,10 +72,7 @@ internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, int hand
 
     private TimeSpan Silence => timeout < SilenceMax ? timeout : SilenceMax;
 
-    /// <summary>
-    /// Returns the log message for a failed handshake; null if the client disconnected before it began one, as port scans and health checks
-    /// do.
-    /// </summary>
+    /// <summary>Returns the log message for a failed handshake; null if none began, as with port scans and health checks.</summary>
     private string? Explain(TlsHandshake handshake, Exception problem)
     {
         if (handshake.Refusal is { } refusal)

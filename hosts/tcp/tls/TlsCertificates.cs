@@ -222,7 +222,7 @@ internal sealed class TlsCertificates
             : _trustEndsFirst ? $"the last authority in {TrustKey}, {_firstToExpire.Subject}, {when}. After that date, no certificate "
                 + "is accepted. Add a new authority to that file, and issue new certificates with it."
             : _firstToExpire == _chain[0] ? $"the certificate {when}. Replace the file; the server reads it again."
-            : $"its authority {_firstToExpire.Subject} {when}. Change the authority: {Guide}.";
+            : $"its authority {_firstToExpire.Subject} {when}. Get a chain with a renewed one, or change the authority: {Guide}.";
     }
 
     /// <summary>Returns why a handshake with this server itself fails, or null. Only the system knows which keys it refuses.</summary>

@@ -161,7 +161,7 @@ internal static partial class TlsFiles
         catch (Exception e) when (e is IOException or OutOfMemoryException or ArgumentException)   // the reader believes any length
         {
             throw new FormatException($"{key}.password is wrong for this JKS file or its key, or the file is damaged or has bytes "
-                + $"after its end ({e.Message})", e);
+                + $"after its end ({e.GetBaseException().Message})", e);
         }
     }
 

@@ -95,6 +95,27 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", "server.1")).Code == 0);
     }
 
+    [Theory]
+    [InlineData("secureClientPort", "0", "clients could no longer use port"), InlineData("clientPort", "0", "could no longer use port")]
+    [InlineData("quorate.maxZnodes", "16", "is 16 in the changed configuration")]
+    public async Task A_restart_that_would_turn_clients_away_passes_the_gate_only_as_a_planned_change(string key, string to, string words)
+    {
+        foreach (var machine in Three)
+        {
+            (machine.Settings["secureClientPort"], machine.Settings["ssl.clientAuth"]) = ($"{ServerProcess.FreePort()}", "none");
+            machine.Settings["ssl.keyStore.location"] = machine.Files.Write("key", Certificates.SelfSignedPem(days: 365));
+        }
+        _operator[1].ChecksRestart = true;
+        await _operator.SetUp();
+        using var client = await RawClient.Connect(_operator[1].ClientPort, 40_000, TestContext.Current.CancellationToken);
+        for (var i = 0; i < 16; i++)
+            await client.Create($"/{i}", [], 0, TestContext.Current.CancellationToken);
+        var lines = await File.ReadAllTextAsync(_operator[1].Config, TestContext.Current.CancellationToken);
+        _operator[1].Files.Write("zoo.cfg", $"{(key is "clientPort" ? Regex.Replace(lines, ";.*", "") : lines)}\n{key}={to}\n");
+        await _operator.Reads(at: 1, words);
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", key)).Code == 0);
+    }
+
     [Fact]
     public async Task A_folder_in_the_place_of_a_file_is_reported_before_and_at_the_restart()
     {

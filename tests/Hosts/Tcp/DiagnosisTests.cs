@@ -111,7 +111,7 @@ public sealed class DiagnosisTests : IDisposable
         var other = new MemberStatus { Id = 2, PeerAddress = "a:1:2", ClientAddress = "", Host = new(FreeBytes: 1 << 20, null, null) };
         Assert.Contains(
             Diagnosis.Problems(new() { Id = 1, DataDir = "/data", Members = [other] }, joinObstacle: null, awaited: []),
-            static problem => problem.StartsWith("Only 1 MiB are free for the data of member 2.", StringComparison.Ordinal));
+            static problem => problem.StartsWith("Only 1 MiB are free for the data or the journal of member 2.", StringComparison.Ordinal));
     }
 
     [Fact]
