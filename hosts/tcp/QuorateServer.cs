@@ -127,8 +127,11 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _disk = new(files, _mailbox);
         _backups = new(_mailbox);
         if (options.AuditsRequests)
+        {
             Audit.Open(_folder.Path);
-        if (Audit is { IsQueued: false, Notice: { } notice })
+            Audit.Queue?.Hold = tenths => _mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.HoldWrites, [tenths]));
+        }
+        if (Audit is { Queue: null, Notice: { } notice })
         {
             HostLog.Note(log, LogLevel.Error, notice);
             Audit.Reported();

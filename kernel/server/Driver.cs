@@ -26,9 +26,7 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     internal int EffectBytes => _effects.Arena.Length;
 
     /// <summary>Passes one input of the batch to the server.</summary>
-    /// <remarks>
-    /// Effects that take megabytes are performed at once: a batch has hundreds of inputs, and four letters can ask for a long listing.
-    /// </remarks>
+    /// <remarks>Large effects are performed at once: a batch has hundreds of inputs, and four letters can ask for a long listing.</remarks>
     public void Deliver(in Input input)
     {
         server.Step(input, _effects);

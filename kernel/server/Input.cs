@@ -63,7 +63,7 @@ public enum OperatorRequest : ulong
     /// advanced member.
     /// </summary>
     MoveLeadership = 7,
-    /// <summary>Ask the other members for their state. <see cref="Server.ReportEnsemble"/> has the answers.</summary>
+    /// <summary>Ask the members for their state, or only the server whose id is the byte. <see cref="Server"/> has the answers.</summary>
     AskMembers = 8,
     /// <summary>
     /// Change the ensemble to <see cref="EnsembleReport.NewestFormat"/> permanently. Send <see cref="AskMembers"/> first: the request has
@@ -84,6 +84,8 @@ public enum OperatorRequest : ulong
     Import = 12,
     /// <summary>End the import, because ZooKeeper has ended. The bytes are its accepted epoch: 4 bytes, little-endian.</summary>
     TakeOver = 13,
+    /// <summary>Propose nothing for the clients of this member for some time, or end that. The byte is the time in 100 ms.</summary>
+    HoldWrites = 14,
 }
 
 /// <summary>An input to a server, with its time. Valid only during the step that receives it.</summary>

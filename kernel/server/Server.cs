@@ -131,6 +131,9 @@ public sealed class Server : IReplica
     /// <summary>Returns what this server knows about its ensemble. There are no members until recovery has ended.</summary>
     internal EnsembleReport ReportEnsemble() => _context.IsRecovered ? _reporter.Report() : new() { Id = _context.Settings.Id };
 
+    /// <summary>Returns what a server has said about its machine since it was asked; null without an answer.</summary>
+    internal byte[]? HostReportOf(ServerId id) => _context.IsRecovered ? _reporter.StateOf(id)?.HostReport : null;
+
     /// <summary>The number of open client connections.</summary>
     internal int ConnectionCount => _context.Front?.ConnectionCount ?? 0;
 
@@ -389,7 +392,7 @@ public sealed class Server : IReplica
         _applier.BeginBatch();
         foreach (var deadline in (ReadOnlySpan<Instant>)[
             _upkeep.Deadline, _raft.NextDeadline, _bootstrap.HelloAt, _catchUp.Deadline, _leaderless.Deadline, _readIndex.Deadline,
-            _forwarder.Deadline, _pendingReconfig.Deadline(now), _checkpointer.Deadline, _logWriter.Deadline])
+            _forwarder.Deadline, _pendingReconfig.Deadline(now), _checkpointer.Deadline, _logWriter.Deadline, _proposer.Deadline])
             next = Instant.Earlier(next, deadline);
         if (Leads && State is ServerState.Serving && !WritesAreStopped)
             next = Instant.Earlier(next, _deadline.PauseCheckBefore(_context.Front.Expiry.NextDeadline));

@@ -63,9 +63,7 @@ internal sealed class ChaosRun : IEventTarget
 
     public WorldThread WorldThread { get; }
 
-    /// <summary>
-    /// Whether to scan the code, before it runs, for calls that leave the simulation unnoticed. Once is enough for all runs of a world.
-    /// </summary>
+    /// <summary>Whether to scan the code for calls that leave the simulation unnoticed. Once is enough for all runs of a world.</summary>
     public bool ReadsCode { get; init; }
 
     /// <summary>The true time in the world.</summary>

@@ -172,9 +172,7 @@ internal sealed class WatchOrder(CommittedHistory history, ServiceRules rules) :
         connection.IdentitiesSeen = _identities.Of(client, connection.Ordinal).Length;
     }
 
-    /// <summary>
-    /// Drops the optional events among the first ones, which were not sent. Their watches then count as triggered without permission.
-    /// </summary>
+    /// <summary>Drops the unsent optional events among the first. Their watches then count as triggered without permission.</summary>
     /// <returns>The number of dropped events.</returns>
     private static int DropOptional(WatchingConnection connection, int first)
     {

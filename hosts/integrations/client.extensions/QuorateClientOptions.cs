@@ -56,9 +56,7 @@ public sealed class QuorateClientOptions
     /// <summary>The age from which a list in <see cref="ServicesCacheDirectory"/> is ignored.</summary>
     public TimeSpan ServicesCacheMaxAge { get; set; } = TimeSpan.FromDays(1);
 
-    /// <summary>
-    /// Whether to open connections to suspects although TLS does not check the service's name. Another program may have their address.
-    /// </summary>
+    /// <summary>Whether to connect to suspects if TLS does not check the service's name. Another program may have their address.</summary>
     public bool ConnectToSuspects { get; set; }
 
     /// <summary>Whether the certificates of instances have their registered host or IP address, instead of the service's name.</summary>

@@ -21,11 +21,11 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     private readonly BlockingCollection<(byte[] Bytes, AuditPosition? Audited)> _lines = [];
-    private readonly long _waitingBytesMax = Math.Min(64 << 20, MemoryBasedLimits.Available / 32);
+    private readonly LogPacer _pacer = new(Math.Min(64 << 20, MemoryBasedLimits.Available / 32));
     private readonly LogFormat _format;
     private readonly Stream _output = Console.OpenStandardError();
     private readonly Thread _writer;
-    private long _waitingBytes, _dropped;
+    private long _dropped;
     private bool _isTorn = EndsWithinLine();
     private AuditCursor? _audit;
 
@@ -47,17 +47,14 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     {
         var values = state as IEnumerable<KeyValuePair<string, object?>>;
         var line = Line(new(logLevel, eventId, formatter(state, exception), values, exception));
-        if (Volatile.Read(ref _waitingBytes) > _waitingBytesMax)
-        {
+        if (_pacer.TryAdd(line.Length))
+            _lines.Add((line, eventId.Id == HostLog.AuditEvent ? _audit?.Last : null));
+        else
             Interlocked.Increment(ref _dropped);
-            return;
-        }
-        Interlocked.Add(ref _waitingBytes, line.Length);
-        _lines.Add((line, eventId.Id == HostLog.AuditEvent ? _audit?.Last : null));
     }
 
     /// <summary>Tells a server from now on which lines of its audit log have left the queue.</summary>
-    public void ReportTo(AuditCursor audit) => (_audit = audit).IsQueued = true;
+    public void ReportTo(AuditCursor audit) => (_audit = audit).Queue = _pacer;
 
     public void Dispose()
     {
@@ -79,7 +76,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
                 isOver = line.Bytes.Length == 0;
                 count += isOver ? 0 : 1;
             }
-            Interlocked.Add(ref _waitingBytes, -batch.WrittenCount);
+            _pacer.Remove(batch.WrittenCount);
             if (_audit?.Notice is { } notice && Write(Line(new(LogLevel.Error, default, notice)), count: 0))
                 _audit.Reported();
             if (count > 0)

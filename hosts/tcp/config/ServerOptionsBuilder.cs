@@ -179,6 +179,7 @@ internal sealed class ServerOptionsBuilder
     {
         var frame = FrameBytes ?? new Limits().FrameBytes;
         var limits = MemoryBasedLimits.Apply(new() { FrameBytes = frame }, MemoryBasedLimits.Available);
+        limits = Audit ? limits with { UncommittedBytes = LogPacer.UncommittedBytes } : limits;
         foreach (var change in LimitChanges)
             limits = change(limits);
         CheckHoldsFrame(limits.WatchBytes, "quorate.maxWatchBytes", "path", frame);

@@ -20,9 +20,7 @@ internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mai
     /// <summary>The users and the Kerberos key. An exchange uses those with which it began.</summary>
     public Reloadable<SaslAccounts> Accounts { get; } = SaslAccounts.Read(options);
 
-    /// <summary>
-    /// Begins to evaluate a frame if it is a sasl packet. Its result follows as <see cref="InputKind.ClientSasl"/>. Kernel thread only.
-    /// </summary>
+    /// <summary>Begins to evaluate a sasl packet. Its result follows as <see cref="InputKind.ClientSasl"/>. Kernel thread only.</summary>
     /// <returns>False if the frame is something else, or cannot be read; then the kernel handles it.</returns>
     public bool TryBegin(ClientSocket client, ReadOnlySpan<byte> frame)
     {

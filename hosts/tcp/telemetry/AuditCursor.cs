@@ -27,8 +27,8 @@ internal sealed class AuditCursor : IDisposable
     private (long Zxid, long Index) _applied;
     private long _triedAt;   // when the log began its first write since the last successful one; 0 if there is none
 
-    /// <summary>Whether the log calls <see cref="Writing"/> and <see cref="Written"/> itself, because it has a queue.</summary>
-    public bool IsQueued { get; set; }
+    /// <summary>Counts the lines of a log with a queue, which calls <see cref="Writing"/> and <see cref="Written"/> itself.</summary>
+    public LogPacer? Queue { get; set; }
 
     /// <summary>The last line that was made.</summary>
     public AuditPosition Last { get; private set; }
@@ -102,7 +102,7 @@ internal sealed class AuditCursor : IDisposable
     {
         _made.Writer.TryComplete();
         _storing?.Wait();
-        (IsQueued ? null : _file)?.Dispose();
+        (Queue is null ? _file : null)?.Dispose();
     }
 
     private void StoreMade()
@@ -110,7 +110,7 @@ internal sealed class AuditCursor : IDisposable
         foreach (var line in _made.Reader.ReadAllAsync().ToBlockingEnumerable())
         {
             Store(MadeAt, line.Number);
-            if (IsQueued)
+            if (Queue is not null)
                 continue;
             Writing(line);
             Written(line);

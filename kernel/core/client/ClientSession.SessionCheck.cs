@@ -37,9 +37,7 @@ internal sealed partial class ClientSession
             _sessionCheck = SessionCheck.None;
     }
 
-    /// <summary>
-    /// Handles the answer to the request for a new session. That session has the shortest possible timeout and is left to expire.
-    /// </summary>
+    /// <summary>Handles the answer to the request for a new session. That session has the shortest timeout and just expires.</summary>
     private LinkFault HandleNewSession(bool isRefused, ClientEffects effects)
     {
         if (isRefused)

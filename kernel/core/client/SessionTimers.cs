@@ -1,8 +1,6 @@
 namespace Quorate.Kernel.Clients;
 
-/// <summary>
-/// The instants at which to ping, to leave a server, and to stop relying on the session: the fence (docs/design.md#the-fence).
-/// </summary>
+/// <summary>When to ping, to leave a server, and to stop relying on the session: the fence (docs/design.md#the-fence).</summary>
 /// <remarks>
 /// All timers follow from the newest <em>confirmed</em> request: an answered attach, write, sync or ping, because these answers prove
 /// contact with a leader. A read proves nothing, because any server answers it from its own memory. So a client that only reads still sends

@@ -191,9 +191,7 @@ internal sealed partial class Contender
             Finish(input.Error, effects);
     }
 
-    /// <summary>
-    /// Ends the contender when it cannot find out whether its znode exists. If it does, it is deleted with the session at the latest.
-    /// </summary>
+    /// <summary>Ends the contender when it cannot find out whether its znode exists. The end of the session deletes it.</summary>
     private void SearchRefused(in RecipeInput input, RecipeEffects effects)
     {
         if (_phase == Phase.Joining)

@@ -10,9 +10,7 @@ internal enum RecipeEffectKind : byte
     Request,
     /// <summary>The lock or leadership is acquired, with the token <see cref="RecipeEffect.Token"/>.</summary>
     Acquired,
-    /// <summary>
-    /// The lock or leadership has ended, or will not be acquired; <see cref="RecipeEffect.Reason"/> says why. Reported once.
-    /// </summary>
+    /// <summary>The lock or leadership has ended, or will not begin; <see cref="RecipeEffect.Reason"/> says why. Reported once.</summary>
     Ended,
     /// <summary>The recipe has ended. Its znodes are deleted, or will be with the session.</summary>
     Finished,

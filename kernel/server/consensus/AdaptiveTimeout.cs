@@ -23,9 +23,7 @@ internal sealed class AdaptiveTimeout(Settings settings)
     public void ObserveSilence(TimeSpan silence, Instant now) =>
         Extend(settings.HeartbeatInterval + 4 * (silence - settings.HeartbeatInterval), now);
 
-    /// <summary>
-    /// Records the time until a term and a vote were durable. An election waits for two disks, and for messages before and after.
-    /// </summary>
+    /// <summary>Records the time until a term and a vote were durable. An election waits for two disks, and for messages.</summary>
     public void ObserveFlush(TimeSpan duration, Instant now) => Extend(4 * duration, now);
 
     /// <summary>Records how long entries waited for the next commit. A leader steps down if that takes two timeouts.</summary>

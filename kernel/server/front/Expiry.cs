@@ -90,9 +90,7 @@ internal sealed class Expiry
         _deadlines.Set(row, _timers[row].Next);
     }
 
-    /// <summary>
-    /// Whether the log says that a session is silent. Then a touch counts only together with an entry that ends the silence.
-    /// </summary>
+    /// <summary>Whether the log says that a session is silent. Then a touch counts only with an entry that ends the silence.</summary>
     public bool IsLogged(int row) => (uint)row < (uint)_timers.Length && _timers[row].IsLogged;
 
     /// <summary>Records that an entry that ends a session's silence was appended.</summary>

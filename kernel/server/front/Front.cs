@@ -48,9 +48,7 @@ internal sealed class Front
         _readOnly = new(incarnation, _connections, machine);
     }
 
-    /// <summary>
-    /// The session timers, used while this member leads: this class records touches, and the server asks for expired sessions.
-    /// </summary>
+    /// <summary>The session timers of a leader: this class records touches, and the server asks for expired sessions.</summary>
     public Expiry Expiry { get; } = new();
 
     /// <summary>The touches to report to the leader, if it is another member.</summary>
@@ -256,9 +254,7 @@ internal sealed class Front
         return true;
     }
 
-    /// <summary>
-    /// Handles an applied entry: sends the watch events first, then the reply, then continues with the requests that waited for it.
-    /// </summary>
+    /// <summary>Handles an applied entry: sends the watch events, then the reply, then handles the requests that waited for it.</summary>
     public void Applied(in Command command, in Outcome outcome, Changes changes, ReadOnlySpan<byte> body, ClockReading now, Effects effects)
     {
         _connections.Now = now;

@@ -29,9 +29,7 @@ internal static class BootstrapTerm
     /// <summary>The maximum time between the choice of the term and its first entry, in milliseconds.</summary>
     private const long LongestElection = 600_000;
 
-    /// <summary>
-    /// The number of terms by which an ensemble may have been ahead of the clock, because it had more than one election in two seconds.
-    /// </summary>
+    /// <summary>The number of terms by which an ensemble may have been ahead of the clock, with over one election in two seconds.</summary>
     private const uint AheadMax = 1 << 12;
 
     /// <summary>Chooses the initial term. The first election begins the next one.</summary>

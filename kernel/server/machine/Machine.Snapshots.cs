@@ -66,9 +66,7 @@ internal sealed partial class Machine
         (AppliedIndex, AppliedTerm, AppliedTime, Zxid) = (at.Index, at.Term, at.Time, zxid);
     }
 
-    /// <summary>
-    /// Makes the state the initial state of a new ensemble. The former members and the sequence numbers of their proposals are removed.
-    /// </summary>
+    /// <summary>Makes the state the initial state of a new ensemble. Removes the former members and their sequence numbers.</summary>
     /// <param name="term">The term of the state in the new log.</param>
     /// <param name="continues">
     /// Whether a session continues, with its whole timeout. Otherwise it ends, and its ephemeral znodes are deleted.

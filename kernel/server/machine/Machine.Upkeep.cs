@@ -5,9 +5,7 @@ namespace Quorate.Kernel.Machines;
 /// <summary>The deletion of empty containers and expired TTL znodes.</summary>
 internal sealed partial class Machine
 {
-    /// <summary>
-    /// Deletes a znode that the leader's container cleaner found, if the entry's time still permits it. The body is the path.
-    /// </summary>
+    /// <summary>Deletes a znode that the container cleaner found, if the entry's time still permits it. The body is the path.</summary>
     private Outcome DeleteContainer(WallTime time, ReadOnlySpan<byte> path, Changes changes)
     {
         var slot = Tree.Find(path);

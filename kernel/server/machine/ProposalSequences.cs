@@ -42,9 +42,7 @@ internal sealed class ProposalSequences
         }
     }
 
-    /// <summary>
-    /// Writes the record of the first member at or after <paramref name="member"/> that has one. Returns the member to continue with.
-    /// </summary>
+    /// <summary>Writes the record of the first member at or after <paramref name="member"/> that has one. Returns the next.</summary>
     public int WriteNext(int member, Span<byte> record)
     {
         Invariant.Holds(record.Length >= RecordLength);

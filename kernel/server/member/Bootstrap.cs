@@ -207,9 +207,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
                 effects);
     }
 
-    /// <summary>
-    /// Records durably that this empty member waits for the initial state of another member. It announces this once it is durable.
-    /// </summary>
+    /// <summary>Records durably that this empty member waits for the initial state of another member, and then announces it.</summary>
     private void Promise(ServerId from, in LogPosition image, Effects effects)
     {
         if (context.HardState.IsWritten(HardStateChange.AwaitedState))

@@ -38,9 +38,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     private long _entriesAtLastPart;
     private long _lastSnapshotBytes;
 
-    /// <summary>
-    /// When the next part of a snapshot is due. It lets the snapshot finish even if no writes arrive (docs/design.md#moving-cursor).
-    /// </summary>
+    /// <summary>When the next part of a snapshot is due. So it ends also without writes (docs/design.md#moving-cursor).</summary>
     public Instant Deadline => context.Machine.Tree.IsInSnapshot && !_writer.IsFull ? context.Now.Instant + Pace : Instant.Never;
 
     /// <summary>Whether a snapshot was requested and has not started.</summary>

@@ -42,8 +42,15 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
     {
         Array.Clear(_answers);
         foreach (var member in _raft.Membership.Members)
-            if (context.IsLinked[member.Id.Value])
-                context.SendPeer(member.Id, PeerKind.StateQuery, [1], effects);
+            Ask(member.Id, effects);
+    }
+
+    /// <summary>Asks a server for its state, if it is connected. It need not be a member.</summary>
+    public void Ask(ServerId id, Effects effects)
+    {
+        _answers[id.Value] = null;
+        if (context.IsLinked[id.Value])
+            context.SendPeer(id, PeerKind.StateQuery, [1], effects);
     }
 
     /// <summary>Sends the state of this member to another.</summary>
@@ -180,7 +187,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         : state.MembersHash != BootstrapAgreement.IdOf(_raft.Membership) ? "has another member list. Wait until the change is complete."
         : null;
 
-    private MemberState? StateOf(ServerId id) => id == context.Settings.Id ? OwnState : _answers[id.Value];
+    public MemberState? StateOf(ServerId id) => id == context.Settings.Id ? OwnState : _answers[id.Value];
 
     private MemberReport ReportOn(Member member, MemberState? leader)
     {

@@ -45,9 +45,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         }
     }
 
-    /// <summary>
-    /// The last entry found unreadable because its record is damaged. Members that need it or an earlier entry get a snapshot.
-    /// </summary>
+    /// <summary>The last entry whose record was found damaged. Members that need it or an earlier entry get a snapshot.</summary>
     private LogIndex _unreadable;
 
     /// <summary>The number of the last snapshot found damaged. Only newer snapshots are sent.</summary>

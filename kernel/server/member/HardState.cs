@@ -51,9 +51,7 @@ internal sealed class HardState
     /// <summary>Opens the superblock that recovery has found; null for an empty disk.</summary>
     public void Open(DiskTickets tickets, SuperblockImage? found) => _superblock = new(tickets, found);
 
-    /// <summary>
-    /// Keeps a state until the next write for a term. A single member starts a term at once, and one write then holds both.
-    /// </summary>
+    /// <summary>Keeps a state until the next write for a term. A single member starts a term at once, and one write holds both.</summary>
     public void WriteWithTerm(SuperblockState state) => _unwritten = state;
 
     /// <summary>Writes a state that holds a change.</summary>

@@ -74,9 +74,7 @@ internal sealed class NonMembers(ServerContext context)
                 _raft.AddNonMember(new(new((byte)id), Birth: _births[id]), context.Now);
     }
 
-    /// <summary>
-    /// Sends an empty server a join offer. It names the server's birth id, so that a later server on that computer does not accept it.
-    /// </summary>
+    /// <summary>Sends an empty server a join offer. It names the server's birth id, so that no later server there accepts it.</summary>
     public void OfferToJoin(ServerId to, ulong birth, Effects effects)
     {
         Replicate();

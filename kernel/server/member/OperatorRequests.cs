@@ -32,6 +32,12 @@ internal sealed class OperatorRequests(
             case OperatorRequest.MoveLeadership when bytes.Length == 1 && context.FollowsAnother:
                 context.SendPeer(context.Followed.Leader, PeerKind.MoveLeadership, bytes, effects);
                 break;
+            case OperatorRequest.HoldWrites when bytes is [var tenths]:
+                proposer.HeldUntil = context.Now.Instant + TimeSpan.FromMilliseconds(100 * tenths);
+                break;
+            case OperatorRequest.AskMembers when bytes is [> 0 and var id]:
+                reporter.Ask(new(id), effects);
+                break;
             case OperatorRequest.AskMembers:
                 reporter.Ask(effects);
                 break;

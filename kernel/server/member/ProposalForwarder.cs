@@ -121,9 +121,7 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorNotes not
         Resend();
     }
 
-    /// <summary>
-    /// Processes the result of a command. A proposal of this member is removed, or sent again because an earlier one is missing.
-    /// </summary>
+    /// <summary>Processes the result of a command. An own proposal is removed, or sent again because an earlier one is missing.</summary>
     public void Applied(in Command command, in Outcome outcome)
     {
         if (IsOwn(command))

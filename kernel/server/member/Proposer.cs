@@ -17,6 +17,11 @@ internal sealed class Proposer(
     private readonly FairProposalQueue _queue = new(context.Settings.Id, context.Limits.InflightBytes);
     private Term _openedTerm, _limitsTerm, _formerTerm;
 
+    /// <summary>Until when the clients of this member wait, so that its audit log can catch up.</summary>
+    public Instant HeldUntil { get; set; } = Instant.Origin;
+
+    public Instant Deadline => IsHeld ? HeldUntil : Instant.Never;
+
     /// <summary>The largest possible entry in bytes.</summary>
     public int LargestEntry => context.Limits.FrameBytes + context.Limits.IdentityBytes + CommandCodec.HeaderLength;
 
@@ -54,12 +59,13 @@ internal sealed class Proposer(
     private bool IsOnProbation =>
         (ulong)context.Now.Wall.Milliseconds < (ulong)_settings.ProbationEnd.Milliseconds && context.Format >= FormatVersion.WayBack;
 
+    private bool IsHeld => context.Now.Instant < HeldUntil;
+
     bool IProposer.Leads => _raft.IsEstablishedLeader;
 
-    /// <summary>
-    /// Whether the largest possible entry fits into the log, this term has a zxid left for it, and no other member waits to propose.
-    /// </summary>
-    bool IProposer.MayPropose => _raft.IsEstablishedLeader ? HasTakenOver && _queue.Forwarded == 0 && MayPropose : forwarder.HasRoom;
+    /// <summary>Whether the largest entry fits into the log, this term has a zxid for it, and no other member waits to propose.</summary>
+    bool IProposer.MayPropose =>
+        !IsHeld && (_raft.IsEstablishedLeader ? HasTakenOver && _queue.Forwarded == 0 && MayPropose : forwarder.HasRoom);
 
     /// <summary>
     /// Remembers the term that a client has seen in a former ensemble at this address, whose data are lost. The client refuses smaller
@@ -238,20 +244,18 @@ internal sealed class Proposer(
                 ProposeEncoded(command);
     }
 
-    /// <summary>
-    /// Proposes waiting commands while there is room. Fair queueing alternates between this leader's own clients and the other members.
-    /// </summary>
+    /// <summary>Proposes waiting commands while there is room. This leader's own clients and the other members take turns.</summary>
     public void ProposeWaiting(Effects effects)
     {
         if (!_raft.IsEstablishedLeader)
         {
-            while (context.Front.HasWaitingConnections && forwarder.HasRoom)
+            while (context.Front.HasWaitingConnections && forwarder.HasRoom && !IsHeld)
                 context.Front.ProposeNext(effects);
             return;
         }
         while (MayPropose)
         {
-            if (context.Front.HasWaitingConnections && HasTakenOver)
+            if (context.Front.HasWaitingConnections && HasTakenOver && !IsHeld)
                 _queue.EnqueueSelf();
             if (!_queue.TryTake(out var command))
                 return;

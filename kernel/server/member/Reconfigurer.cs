@@ -30,9 +30,7 @@ internal sealed class Reconfigurer(
             ? Membership.Decode(membership) : null;
     }
 
-    /// <summary>
-    /// Applies a change of this server's own membership. A removed server closes its client connections; an added one may serve.
-    /// </summary>
+    /// <summary>Applies a change of this server's membership. A removed server disconnects its clients; an added one may serve.</summary>
     public void Review(Effects effects)
     {
         var isNonMember = context.IsInEnsemble && !_raft.IsMember;

@@ -225,9 +225,7 @@ internal sealed class Journal
         _segments.RemoveRange(0, count);
     }
 
-    /// <summary>
-    /// Returns the number of segments that begin after an entry and were ended less than half full, by a start or a truncation.
-    /// </summary>
+    /// <summary>Counts the segments that begin after an entry and were ended less than half full, by a start or a truncation.</summary>
     public int ShortSegmentsAfter(LogIndex index)
     {
         var count = 0;

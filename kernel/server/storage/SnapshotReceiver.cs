@@ -5,9 +5,7 @@ internal enum SnapshotReceiveResult : byte
 {
     /// <summary>The portion was accepted. <see cref="SnapshotReceiver.Wanted"/> has advanced.</summary>
     Taken,
-    /// <summary>
-    /// The portion was received before, or earlier ones are missing. <see cref="SnapshotReceiver.Wanted"/> says where to continue.
-    /// </summary>
+    /// <summary>A repeated portion, or earlier ones are missing. <see cref="SnapshotReceiver.Wanted"/> says where to continue.</summary>
     NotNext,
     /// <summary>The portion was corrupted on the way and dropped. It is needed again from <see cref="SnapshotReceiver.Wanted"/>.</summary>
     Corrupted,

@@ -6,9 +6,7 @@ internal sealed partial class Tree
     /// <summary>The cversion of a new container; 0 except in simulations.</summary>
     public int FirstSequenceNumber { get; set; }
 
-    /// <summary>
-    /// Creates a znode below an existing parent, and updates the parent's cversion and pzxid. Takes over the reference to the ACL.
-    /// </summary>
+    /// <summary>Creates a znode, and updates its existing parent's cversion and pzxid. Takes over the reference to the ACL.</summary>
     /// <returns>The slot of the znode.</returns>
     public int Create(
         int parent, ReadOnlySpan<byte> path, ReadOnlySpan<byte> data, bool dataIsNull, int acl, long owner, Zxid zxid, long time)

@@ -202,6 +202,28 @@ public sealed class AuditOutputTests : IDisposable
         Assert.Equal(0, server.ExitCode);
     }
 
+    /// <summary>Without a hold, the server makes these 60 MB faster than the test reads them, and has 8 MB for them.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task Writes_wait_for_a_slow_reader_so_that_no_line_is_lost()
+    {
+        var (cancel, multis) = (TestContext.Current.CancellationToken, 40);
+        await Audit("DOTNET_GCHeapHardLimit=10000000 exec", async (client, log) =>
+        {
+            var reading = Task.Factory.StartNew(() =>
+            {
+                List<string> lines = [log.ReadLine()!];
+                for (; !lines[^1].Contains("znode=/last ", StringComparison.Ordinal); lines.Add(log.ReadLine()!))
+                    if (lines.Count % 50 == 0)
+                        Thread.Sleep(1);
+                return lines;
+            }, cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            for (var i = 0; i < multis; i++)
+                await WriteOften(client);
+            await client.Create("/last", [], 0, cancel);
+            Assert.Equal((2 + multis * Operations, 0), Count(await reading.WaitAsync(cancel)));
+        });
+    }
+
     /// <summary>Starts a server with an audit log, creates /n, and gives the test a client and the standard error of the server.</summary>
     /// <param name="prefix">What the shell reads before the command.</param>
     /// <param name="test">The test.</param>

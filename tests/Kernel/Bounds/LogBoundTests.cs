@@ -106,6 +106,23 @@ public class LogBoundTests
         Assert.InRange(proposed, 500, 4096 + 2000);
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Held_writes_wait_until_the_hold_is_ended_or_over(bool isEnded)
+    {
+        var world = World.Serving();
+        var client = world.Client();
+        world.Execute(OperatorRequest.HoldWrites, 10);
+        client.Create("/held", "").SendAll();
+        world.Wait(0.9);
+        Assert.Equal(0, client.Count);
+        if (isEnded)
+            world.Execute(OperatorRequest.HoldWrites, 0);
+        else
+            world.Wait(0.1);
+        Assert.Equal(1, client.Count);
+    }
+
     [Fact]
     public void SnapshotBytesInFlight_makes_the_cursor_wait_for_the_disk()
     {

@@ -211,9 +211,9 @@ internal sealed class World : ITrace
         Settle();
     }
 
-    public void Execute(OperatorRequest request)
+    public void Execute(OperatorRequest request, params ReadOnlySpan<byte> bytes)
     {
-        Deliver(InputKind.Operator, (ulong)request, default);
+        Deliver(InputKind.Operator, (ulong)request, bytes);
         Settle();
     }
 

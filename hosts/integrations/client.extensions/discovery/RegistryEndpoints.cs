@@ -6,9 +6,7 @@ using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Quorate;
 
-/// <summary>
-/// The registry as a source for Microsoft.Extensions.ServiceDiscovery. That library disposes idle providers, so all state is kept here.
-/// </summary>
+/// <summary>The registry as a source for Microsoft.Extensions.ServiceDiscovery. That disposes idle providers, so state is here.</summary>
 internal sealed partial class RegistryEndpoints(
     ServiceRegistry registry, IOptions<QuorateClientOptions> client, IOptions<ServiceDiscoveryOptions> discovery,
     ILogger<ServiceRegistry> logger) : IServiceEndpointProviderFactory, IHostedService
