@@ -85,6 +85,9 @@ internal static class Members
             if (listed is null && await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
                 return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. Check its line, and start it first. "
                     + "It needs the server lines of all members. If it runs with them, run quorate status on its machine.");
+            if (listed is null or { IsObserver: true } && roles[false].Contains(server.Id.Value)
+                && await member.IsStuck(server.Id.Value, cancel))
+                return new($"Server {server.Id} cannot become a voter: its disk is full or fails. Run quorate status on its machine.");
             var found = listed is null ? null : await member.Probe(server.Id.Value, server.PeerAddress, cancel);
             if (found == PeerFaults.Describe(PeerFault.WrongMember) && status.Members.All(it => it.PeerAddress != server.PeerAddress))
                 return new($"Server {server.Id} is a member, and a server with another id answers at {server.PeerAddress}. "

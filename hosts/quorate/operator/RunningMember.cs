@@ -32,6 +32,9 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     public async Task<string?> Probe(int id, string address, CancellationToken cancel) =>
         await Call($"probe {id} {address}", cancel) is var reply and not Ready ? reply : null;
 
+    /// <summary>Returns whether a server that is connected with this one says that its disk is full or fails.</summary>
+    public async Task<bool> IsStuck(int id, CancellationToken cancel) => await Call($"disk {id}", cancel) != Ready;
+
     /// <summary>Reads how many requests the clients of the server send, each second.</summary>
     /// <exception cref="StartRefusedException">The server does not answer, or has stopped. The message says why.</exception>
     public async IAsyncEnumerable<TrafficSample> Watch(

@@ -145,6 +145,7 @@ internal sealed class ControlSocket : IDisposable
         ["status"] => JsonSerializer.Serialize(await _queries.Status(), ControlJson.Default.ServerStatus),
         ["move", var id] when byte.TryParse(id, out var to) => Request(OperatorRequest.MoveLeadership, to),
         ["probe", var id, var address] when byte.TryParse(id, out var of) => await _queries.Probe(new(of), address) ?? "ready",
+        ["disk", var id] when byte.TryParse(id, out var of) => await _queries.IsStuck(new(of)) ? "stuck" : "ready",
         ["stop-writes"] => await _queries.StopWrites() ? "ready" : "pending",
         ["commit-upgrade"] => Request(OperatorRequest.CommitUpgrade),
         ["log-level", var name] when LogThreshold.TrySet(name) => "ready",

@@ -9,6 +9,7 @@ internal static class Diagnosis
     public const string LostMajority = "hosts/docs/operating/recovery.md, Lost majority";
 
     public const string HowToBegin = "A new ensemble begins when all its members run and are connected.";
+    public const string CannotWrite = "cannot write to its disk: a test write has failed, or hangs. Check the device and the system log.";
 
     public const long FreeBytesMin = 256 << 20;
 
@@ -310,7 +311,7 @@ internal static class Diagnosis
 
     private static string? Weakness(MemberStatus member, int self) => member switch
     {
-        { Host.CannotWrite: true } => "cannot write to its disk: a test write has failed, or hangs. Check the device and the system log.",
+        { Host.CannotWrite: true } => CannotWrite,
         { Mode: "" or "read-only" } when member.Id == self => null,   // OwnProblem has said it
         { Mode: "" or "read-only" } => "has no leader, or has to catch up. If that lasts, run quorate status on its machine.",
         { NotConnectedTo: [_, ..] others } =>

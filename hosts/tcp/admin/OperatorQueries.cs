@@ -33,6 +33,13 @@ internal sealed class OperatorQueries(
         : links.Probe(id, it) is var probe && await EndsIn(LookupTimeout, probe) ? (await probe)?.Why
         : "it or its name server is silent";
 
+    /// <summary>Returns whether a connected server says that its disk is full or fails. It need not be a member.</summary>
+    public async Task<bool> IsStuck(ServerId id)
+    {
+        await Ask(id, server => links?.IsLinked(id) != true || server.HostReportOf(id) is not null);
+        return HostReporter.Parse(await queries.Ask(server => server.HostReportOf(id)))?.IsStuck() == true;
+    }
+
     /// <summary>Requests the end of all writes. Returns whether this member has applied it.</summary>
     public Task<bool> StopWrites()
     {
@@ -90,14 +97,16 @@ internal sealed class OperatorQueries(
         return await EndsIn(patience, result) ? await result : ifLate;
     }
 
-    /// <summary>Asks all members for their state, and waits for the answers, up to a timeout.</summary>
-    private async Task AskMembers()
+    private Task AskMembers() => Ask(default, static server => server.ReportEnsemble().IsComplete);
+
+    /// <summary>Asks a server for its state, or all members for 0. Waits for the answers, up to a timeout.</summary>
+    private async Task Ask(ServerId id, Func<Server, bool> hasAnswers)
     {
-        mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.AskMembers));
+        mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.AskMembers, [id.Value]));
         // The first query may run at the end of a batch that began before the request, and would see the former answers.
         await queries.Ask(static _ => true);
         var begun = SystemClock.Instant();
-        while (!await queries.Ask(static server => server.ReportEnsemble().IsComplete) && SystemClock.Instant() - begun < AnswerTimeout)
+        while (!await queries.Ask(hasAnswers) && SystemClock.Instant() - begun < AnswerTimeout)
             await Task.Delay(LookInterval);
     }
 
@@ -155,6 +164,7 @@ internal sealed class OperatorQueries(
         [
             .. Diagnosis.SetupProblems(status, options, list, linked?.HasRemote == false ? null : listeners.Peers, report.OfOtherEnsemble),
             .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
+            .. status.Self is null && own.CannotWrite ? [$"This server {Diagnosis.CannotWrite}"] : Array.Empty<string>(),
             .. refusal is not null ? new[] { refusal } : own.Problems!,
             .. misleading.Append(forClients).Append(confined).OfType<string>(),
             .. SharedSettings.RefusedSecrets(status.Members),

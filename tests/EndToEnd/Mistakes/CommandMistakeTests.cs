@@ -65,6 +65,19 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_new_server_cannot_create_its_next_file()
+    {
+        await _operator[4].Start();
+        await _operator.Reads(at: 4, "is not a member");
+        var pid = Path.Combine(_operator[4].Data, "quorate.pid");
+        File.Delete(pid);
+        Directory.CreateDirectory(pid);
+        await _operator.Until(() => _operator[1].Queries.IsStuck(new(4)));
+        Assert.Contains("its disk is full or fails", await _operator.Refused(at: 1, "members", "add", _operator[4].Line, "--wait", "0"));
+        Assert.Equal(3, (await _operator[1].Status()).Members.Count);
+    }
+
+    [Fact]
     public async Task A_new_server_is_added_under_the_id_of_a_member()
     {
         await _operator[4].Start();

@@ -80,7 +80,9 @@ internal sealed class Machine : IAsyncDisposable
 
     private string MyIdFile => Path.Combine(Data, "myid");
 
-    public Task<ServerStatus> Status() => _running!.Server.Operators!.Status();
+    public OperatorQueries Queries => _running!.Server.Operators!;
+
+    public Task<ServerStatus> Status() => Queries.Status();
 
     public void Reload() => _running!.Server.ReloadFiles();
 
