@@ -38,6 +38,8 @@ internal static class Snapshot
             var folder = Path.GetFullPath(dataDir);
             if (!ReadOnlyFiles.FolderExists(folder))
                 throw new StartRefusedException($"{folder} is not a folder.");
+            if (force && MemberFolder.IsConfig(to))
+                throw new StartRefusedException($"{to} is a configuration, and no backup. Name another file after --to.");
             using var pipe = BackupPipe.Open(to);
             using var file = new BackupFile(pipe?.Draft ?? to, force);
             var isRunning = DataFolder.HolderOf(folder) is not null;

@@ -24,8 +24,10 @@ internal static class MemberFolder
 
     /// <summary>Returns the place that the option or the argument names.</summary>
     /// <exception cref="StartRefusedException">They name two.</exception>
-    public static string? Either(string? option, string? argument) => option is null || argument is null || option == argument
-        ? option ?? argument : throw new StartRefusedException($"Both {argument} and --dir {option} name the server. Leave one out.");
+    public static string? Either(string? option, string? argument) =>
+        argument is ['-', '-', ..] ? throw new StartRefusedException($"There is no option {argument}. See --help.")
+        : option is null || argument is null || option == argument ? option ?? argument
+        : throw new StartRefusedException($"Both {argument} and --dir {option} name the server. Leave one out.");
 
     /// <summary>Returns the data folder of a running server.</summary>
     /// <param name="place">The folder, a zoo.cfg, or a folder with a zoo.cfg; null for the default.</param>

@@ -190,7 +190,8 @@ internal static partial class TlsFiles
         {
             var all = X509CertificateLoader.LoadPkcs12Collection(
                 bytes, password, loaderLimits: new(Pkcs12LoaderLimits.DangerousNoLimits) { IgnorePrivateKeys = true });
-            return all.Select(FaultOfKeyType).FirstOrDefault(static fault => fault is not null) ?? $"a key is damaged, or {OddCurve}";
+            return all.Select(FaultOfKeyType).FirstOrDefault(static fault => fault is not null)
+                ?? $"a key is damaged, or has another cipher than AES or 3DES (export the file again), or {OddCurve}";
         }
         catch (CryptographicException)
         {

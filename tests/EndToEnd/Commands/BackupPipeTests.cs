@@ -57,6 +57,11 @@ public sealed class BackupPipeTests
             quorate snapshot data --to /dev/fd/3 3>&1 | cat >> joined
             test "$(grep -ao 'QUORBKUP' joined | wc -l)" = 2; if grep -aq 'Wrote a backup' joined; then exit 1; fi
 
+            if [ "$(id -u)" = 0 ]; then   # only the owner of a pipe may open it again
+                { chown 1234 /dev/fd/3; setpriv --bounding-set -all --inh-caps -all "{{Tools.Dotnet}}" "{{QuorateProcess.CommandFile()}}" \
+                    snapshot data --to /dev/fd/3; } 3>&1 > /dev/null | quorate inspect -
+            fi
+
             mkfifo pipe; mkdir -p volume/lost+found
             quorate snapshot data --to pipe --force & quorate export pipe --to volume --no-wait
             wait $!; test -p pipe
