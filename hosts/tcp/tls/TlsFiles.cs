@@ -55,8 +55,11 @@ internal static partial class TlsFiles
     {
         if (text.LastIndexOf("-BEGIN ", StringComparison.OrdinalIgnoreCase) > text.LastIndexOf("-END ", StringComparison.OrdinalIgnoreCase))
             throw new FormatException("the file is incomplete: its last block has no END line. Copy it again");
-        var blocks = PemBlock().Matches(text)
+        var blocks = PemBlock().Matches(Regex.Replace(text, @"(?mi)^[ \t]*(// .*|(#|//)(?>.*?-BEGIN ).*-END .*)", "#"))
             .Select(static it => (Label: it.Groups[1].Value.ToUpperInvariant(), Body: it.Groups[2].Value)).ToArray();
+        if (!wantsKey && blocks.DistinctBy(static block => block.Body.TrimStart().AsSpan().ContainsAny(' ', '\t')).Count() > 1)
+            throw new FormatException("some blocks have spaces in their Base64, as from an indentation, so ZooKeeper would not trust them. "
+                + "Remove the spaces, or those blocks");
         X509Certificate2Collection all = [.. blocks.Where(static block => block.Label.EndsWith("CERTIFICATE", StringComparison.Ordinal))
             .Select(static block => X509CertificateLoader.LoadCertificate(FromBase64(block.Body)))];
         var (label, body) = blocks.FirstOrDefault(static block => block.Label.EndsWith("PRIVATE KEY", StringComparison.Ordinal));

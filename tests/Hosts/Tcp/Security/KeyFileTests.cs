@@ -150,6 +150,19 @@ public sealed class KeyFileTests : IDisposable
     }
 
     [Theory]
+    [InlineData("# ", " "), InlineData("#", @"\n"), InlineData("# ", "\n# "), InlineData("// ", "\n// "), InlineData("  ", "\n  ")]
+    public void An_authority_that_ZooKeeper_skips_is_not_trusted(string prefix, string lineEnd)
+    {
+        using var other = new Certificates("CN=other");
+        var skipped = prefix + other.Authority.ExportCertificatePem().ReplaceLineEndings(lineEnd);
+        var file = _folder.Write("store", $"{_authority.Authority.ExportCertificatePem()}\n{skipped}\n");
+        if (prefix is "  ")
+            Assert.Contains("Remove the spaces", Assert.Throws<StartRefusedException>(() => TlsFiles.Trusted(file, null, Key)).Message);
+        else
+            Assert.Equal("CN=Test Authority", Assert.Single(TlsFiles.Trusted(file, null, Key)).Subject);
+    }
+
+    [Theory]
     [InlineData(null, "RSA PRIVATE KEY"), InlineData(null, "EC PRIVATE KEY"), InlineData(null, "ENCRYPTED PRIVATE KEY")]
     [InlineData(Password, "PRIVATE KEY"), InlineData(Password, "EC PRIVATE KEY")]
     public void A_key_in_PKCS8_is_read_under_any_label(string? password, string label)
