@@ -227,7 +227,9 @@ internal static class Members
             var (text, isDone) = await attempt();
             if (!isDone && waited.Elapsed.TotalSeconds >= seconds)
                 return await OperatorCommand.Refuse($"Not done after {seconds} s (--wait). You can repeat or correct the command. {text}");
-            // Most changes are done within a second, and advice would only alarm.
+            // Most changes are done within seconds, and advice would only alarm.
+            if (!isDone && waited.Elapsed.TotalSeconds < ChangeSeconds && !text.StartsWith("Waiting", StringComparison.Ordinal))
+                text = $"Waiting: {text.Split(". ")[0].TrimEnd('.')}.";
             if (text != last && (isDone || waited.Elapsed >= QuietFor))
                 Array.ForEach((last = text).Split('\n'), output.Line);
             if (isDone)

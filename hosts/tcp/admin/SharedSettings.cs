@@ -34,7 +34,8 @@ internal static class SharedSettings
             ["clientPort"] = options.Clients is null ? "closed" : "open",
             ["secureClientPort"] = options.SecureClients is null ? "closed" : "open",
             ["java.security.auth.login.config"] = null,
-            ["enforce.auth.schemes, enforce.auth.enabled, sessionRequireClientSASLAuth or quorate.closed"] = List(own.RequiredSchemes),
+            ["enforce.auth.schemes, enforce.auth.enabled, sessionRequireClientSASLAuth, quorate.closed or "
+                + "java.security.auth.login.config"] = List(own.RequiredSchemes),
             ["4lw.commands.whitelist"] = List(own.FourLetterWordsAllowed.Except(["isro"])),
             ["audit.enable"] = options.AuditsRequests,
             ["skipACL"] = own.SkipAcl ? "yes" : "no",

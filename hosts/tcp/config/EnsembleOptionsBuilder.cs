@@ -169,6 +169,7 @@ internal sealed class EnsembleOptionsBuilder
         }
         catch (StartRefusedException e) when (e.InnerException is FileNotFoundException or DirectoryNotFoundException)
         {
+            JournalLocation.NoJournalFolder(dataDir);
             var line = LineOfHostName()
                 ?? throw new StartRefusedException($"{path} is missing. It tells the server which server line is its own. "
                     + $"If the folder is on a volume that is not mounted, mount that. "

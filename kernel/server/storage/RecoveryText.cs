@@ -7,8 +7,8 @@ internal static class RecoveryText
     private const string Restore = "Restore the data folder from a copy; quorate inspect shows which parts are readable.";
 
     // An older copy of the superblock would bring back an old vote.
-    private const string Rejoin = "A member of an ensemble must rejoin as a new one. A dataLogDir counts as a part of its data folder. "
-        + Replace + " For a single server, restore a backup: quorate restore.";
+    private const string Rejoin = "A member of an ensemble must rejoin as a new one, but only while a majority of the others serves. "
+        + $"A dataLogDir counts as a part of its data folder. {Replace} For a single server, restore a backup: quorate restore.";
 
     public const string ThenStart = ", then start the server again.";
 
@@ -19,8 +19,8 @@ internal static class RecoveryText
     public const string NoRoomForRepair = $"A received snapshot does not fit on the device. Free some space, or move {SetAsideFolder} "
         + "to another device. Then start the server again.";
 
-    public const string SuperblockMissing =
-        "The superblock is missing, but there is a journal or a snapshot: the votes of this member are lost. " + Rejoin;
+    public const string SuperblockMissing = "The superblock is missing in dataDir, but there is a journal or a snapshot. If dataDir names "
+        + "another folder than before, or its volume is not mounted, correct that. Otherwise the votes of this member are lost. " + Rejoin;
 
     public const string SuperblockLost = "Both slots of the superblock are damaged: the votes of this member are lost. " + Rejoin;
 
@@ -34,8 +34,8 @@ internal static class RecoveryText
     public const string TailMarkReplaced = "Both slots of the tail mark are damaged; the journal ends cleanly, so a new one is written.";
 
     public static string OtherId(ServerId owner, ServerId id) =>
-        $"This data folder belongs to member {owner}, but this server has the id {id}. If it is to be member {owner}, write {owner} into "
-        + "the file myid, and check that the configuration has the server lines of its ensemble. "
+        $"This data folder belongs to member {owner}, but this server has the id {id} (without server lines, it is always 1). If it is "
+        + $"to be member {owner}, write {owner} into the file myid, and check that the configuration has the server lines of its ensemble. "
         + "If two servers have each other's data, empty no folder: stop both, and exchange their data folders. Each myid must then "
         + "have the id of its machine's server line. Otherwise move everything but myid out of the folder. Then start the server again.";
 

@@ -39,6 +39,8 @@ internal sealed class LiteralOperator : IAsyncDisposable
         ("same lines", "Add the server lines of all members|check that the configuration has the server lines", static (at, _) =>
             at.Lines.Length < 3 ? () => SetLines(at) : null),
         ("write myid", @"If it is to be member (\d), write \1 into the file myid", (at, words) => at == Of(words) ? () => SetId(at) : null),
+        ("mount", "If dataDir names another folder than before, or its volume is not mounted, correct that", static (at, _) =>
+            !at.IsLost && at.Data != at.Files["data"] ? () => Mount(at, at.Files["data"]) : null),
         ("empty with journal", "A dataLogDir counts as a part of its data folder. Move everything but myid out", static (at, _) =>
             at.Settings.TryGetValue("dataLogDir", out var journal) ? () => StartEmpty(at, journal) : null),
         ("empty", "Otherwise move everything but myid out|Move everything but myid out", static (at, _) => () => StartEmpty(at)),

@@ -336,6 +336,21 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 3, "empty with journal", "replace");
     }
 
+    [Fact]
+    public async Task The_data_folder_is_not_mounted_but_that_of_the_journal_is()
+    {
+        await _operator[3].Stop();
+        var journal = _operator[3].Settings["dataLogDir"] = Directory.CreateDirectory(_operator[3].Files["journal"]).FullName;
+        foreach (var name in (string[])["journal-*", "tailmark", JournalLocation.IdFile])
+            foreach (var file in Directory.GetFiles(_operator[3].Data, name))
+                File.Move(file, Path.Combine(journal, Path.GetFileName(file)));
+        await _operator[3].Start();
+        _operator[3].Data = Directory.CreateDirectory(_operator[3].Files["mount point"]).FullName;
+        _operator[3].MyId = "3";
+        await _operator[3].Start();
+        await _operator.Recovers(at: 3, "mount");
+    }
+
     [Theory]
     [InlineData(1, false)]
     [InlineData(3, false)]
