@@ -159,7 +159,8 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
             return [literal];
         try
         {
-            return LocalNames.LookUp(Host) is { Length: > 0 } all ? all : throw new SocketException((int)SocketError.NoData);
+            return LocalNames.LookUp(Host) is { Length: > 0 } all ? [.. all.OrderBy(static it => it.AddressFamily)]   // IPv4, as in Java
+                : throw new SocketException((int)SocketError.NoData);
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {

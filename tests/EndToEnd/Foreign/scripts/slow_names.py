@@ -188,6 +188,14 @@ try:
         while ("self.test:2189 no longer leads" in (status := subprocess.run(command, capture_output=True, text=True)).stdout) == (
                 addresses == [LOCAL]):
             assert time.monotonic() < deadline, status
+    # A name with both kinds of addresses is served on IPv4, as by ZooKeeper.
+    with open("hosts", "w") as hosts:
+        hosts.write("::1 localhost both.test\n127.0.0.1 localhost both.test\n")
+    subprocess.run(["mount", "--bind", "hosts", "/etc/hosts"], check=True)
+    with open("both.log", "w") as log:
+        both = ["--dataDir", "both", "--clientPortAddress", "both.test", "--clientPort", "2187"]
+        servers.append(subprocess.Popen([*QUORATE, "serve", *both], stdout=log, stderr=log))
+    wait_for("both", "for clients on 127.0.0.1:2187")
     # As with a pod whose name leads to loopback at first.
     names[b"early"] = ["127.0.0.1"]
     with open("early.log", "w") as log:
