@@ -240,8 +240,7 @@ internal static class Members
     /// <summary>Returns the state of a server through which the members can be changed.</summary>
     private static async Task<ServerStatus> Changeable(RunningMember member, CancellationToken cancel) => await member.Status(cancel) switch
     {
-        { Self.PeerAddress: "" } => throw new ArgumentException(
-            "This is a single server without server lines. See hosts/docs/operating/ensembles.md, From one server to three."),
+        { Self.PeerAddress: "" } => throw new ArgumentException(Diagnosis.RunsAlone),
         { Members: [] } => throw new ArgumentException(
             "This server belongs to no ensemble yet. If another server has data, use its machine, and run quorate status there. "
             + $"{Diagnosis.HowToBegin} If no server has data, you can begin without one: delete its line on all others, and restart them."),

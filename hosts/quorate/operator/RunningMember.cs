@@ -30,7 +30,8 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     /// <summary>Returns why the server cannot reach another one with an id at a peer address; null if it can.</summary>
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
     public async Task<string?> Probe(int id, string address, CancellationToken cancel) =>
-        await Call($"probe {id} {address}", cancel) is var reply and not Ready ? reply : null;
+        await Call($"probe {id} {address}", cancel) switch
+        { Ready => null, Diagnosis.RunsAlone => throw new ArgumentException(Diagnosis.RunsAlone), var why => why };
 
     /// <summary>Returns whether a server that is connected with this one says that its disk is full or fails.</summary>
     public async Task<bool> IsStuck(int id, CancellationToken cancel) => await Call($"disk {id}", cancel) != Ready;

@@ -9,6 +9,8 @@ internal static class Diagnosis
     public const string LostMajority = "hosts/docs/operating/recovery.md, Lost majority";
 
     public const string HowToBegin = "A new ensemble begins when all its members run and are connected.";
+    public const string RunsAlone =
+        "This is a single server without a port for members. See hosts/docs/operating/ensembles.md, From one server to three.";
     public const string CannotWrite = "cannot write to its disk: a test write has failed, or hangs. Check the device and the system log.";
 
     public const long FreeBytesMin = 256 << 20;
@@ -197,6 +199,9 @@ internal static class Diagnosis
                     + "address on this one. Undo the change, or correct /etc/hosts.");
             else
                 address.TryInPlaceOf(Array.FindAll(held, it => it.Port == address.Port));
+        if (next.Settings.Id != now.Settings.Id && list?.Members.Count == 1)
+            throw new StartRefusedException($"Its data are those of member {now.Settings.Id}, and it would have the id {next.Settings.Id}. "
+                + "Keep the id in its server line and its myid. Without a server line, the id is 1.");
         if (links is null || now.Peers is not { } before || next.Peers is not { } after)
             return;
         var had = links.Files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(before.Secret);

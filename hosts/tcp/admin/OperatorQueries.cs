@@ -29,7 +29,7 @@ internal sealed class OperatorQueries(
 
     /// <summary>Returns why no server with an id can be reached at a peer address; null if one can.</summary>
     public async Task<string?> Probe(ServerId id, string address) =>
-        links is null || !PeerAddress.TryParse(address, out var it) ? "that is no peer address"
+        links is null ? Diagnosis.RunsAlone : !PeerAddress.TryParse(address, out var it) ? "that is no peer address"
         : links.Probe(id, it) is var probe && await EndsIn(LookupTimeout, probe) ? (await probe)?.Why
         : "it or its name server is silent";
 
@@ -152,9 +152,9 @@ internal sealed class OperatorQueries(
             }) : null);
         // Until the first reconfig, a restart takes the addresses of the others from the server lines.
         var misleading = await Task.WhenAll(next.Settings.Ensemble
-            .Where(line => refusal is null && list is { IsReconfigured: false } && line.PeerAddress is not ""
+            .Where(line => refusal is null && links is not null && list is { IsReconfigured: false } && line.PeerAddress is not ""
                 && !options.Settings.Ensemble.Any(it => it.Id == line.Id && it.PeerAddress == line.PeerAddress) is var isChanged
-                && (line.Id != report.Id ? isChanged && links?.IsLinked(line.Id) == true
+                && (line.Id != report.Id ? isChanged && links.IsLinked(line.Id)
                     // A server that listens on all addresses does not notice a wrong host. As a leader, it would put it into the list.
                     : line.PeerAddress != status.Self?.PeerAddress && (isChanged || next.Peers?.Listen.Host is null)))
             .Select(async line => await Probe(line.Id, line.PeerAddress) is { } why ? Diagnosis.Misleading(line, why) : null));

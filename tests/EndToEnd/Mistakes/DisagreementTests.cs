@@ -117,6 +117,22 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_server_that_runs_alone_learns_what_its_growth_needs()
+    {
+        var machine = _operator[3];
+        (machine.Lines, machine.ChecksRestart) = ([3], true);
+        await machine.Start();
+        await _operator.Until(async () => await machine.Status() is { Problems: [] });
+        Assert.Contains("From one server to three", await _operator.Refused(at: 3, "members", "add", _operator[4].Line));
+
+        var lines = await File.ReadAllTextAsync(machine.Config, TestContext.Current.CancellationToken);
+        machine.Files.Write("zoo.cfg", $"{lines}\n{_operator[4].Line}\n");
+        Assert.Empty((await machine.Status()).Problems);
+        machine.Files.Write("zoo.cfg", Regex.Replace(lines, "server.3=.*", $"clientPort={machine.ClientPort}"));
+        await _operator.Reads(at: 3, "Its data are those of member 3, and it would have the id 1.");
+    }
+
+    [Fact]
     public async Task A_folder_in_the_place_of_a_file_is_reported_before_and_at_the_restart()
     {
         await _operator.SetUp();
