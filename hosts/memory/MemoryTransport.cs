@@ -4,9 +4,7 @@ using System.Net;
 
 namespace Quorate.Hosts.Memory;
 
-/// <summary>
-/// Connects a <see cref="ZooClient"/> to the members of an in-memory ensemble. The host <c>member-2</c> is member 2; the port is ignored.
-/// </summary>
+/// <summary>Connects a <see cref="ZooClient"/> to an in-memory ensemble. The host <c>member-2</c> is member 2, with any port.</summary>
 /// <remarks>To partition a single client from the ensemble, give it its own transport and call <see cref="CutOff"/>.</remarks>
 public sealed class MemoryTransport : ClientTransport
 {

@@ -50,9 +50,7 @@ internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
     /// <summary>Makes further requests for the session carry a wrong password.</summary>
     public void ForgetPassword() => _password[0]++;
 
-    /// <summary>
-    /// Reads the reply. Returns false if the session has ended. The connection is then closed, and the next request opens a new session.
-    /// </summary>
+    /// <summary>Reads the reply. If the session has ended, disconnects and returns false. The next request opens a new one.</summary>
     public bool IsGranted(ReadOnlySpan<byte> frame)
     {
         _unanswered = null;

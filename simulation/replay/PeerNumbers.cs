@@ -3,9 +3,7 @@ using Quorate.Kernel.Members;
 
 namespace Quorate.Simulation.Incidents;
 
-/// <summary>
-/// What an event has of a frame between members: kind, term, size, and up to four fields. A kind that is not named here has no fields.
-/// </summary>
+/// <summary>What an event has of a frame between members: kind, term, size, and up to four fields. Other kinds have no fields.</summary>
 internal static class PeerNumbers
 {
     public const int Count = 7;

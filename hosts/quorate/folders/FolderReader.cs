@@ -167,12 +167,10 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
 
     private byte[] Bytes(DiskFile file, long length)
     {
-        if (length > Array.MaxLength)
-        {
-            _notes.Add($"{DiskFiles.NameOf(file)} is too large to list completely: its first {Array.MaxLength} bytes are shown.");
-            length = Array.MaxLength;
-        }
-        var bytes = new byte[length];
+        var max = file.Kind is DiskFileKind.Journal ? Math.Min(Array.MaxLength, MemoryBasedLimits.Available / 2) : 1 << 20;
+        if (length > max)
+            _notes.Add($"{DiskFiles.NameOf(file)} is too large to list completely: its first {max} bytes are shown.");
+        var bytes = new byte[Math.Min(length, max)];
         using var stream = files.Open(file);
         var read = stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
         return read == bytes.Length ? bytes : bytes[..read];

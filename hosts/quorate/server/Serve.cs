@@ -146,8 +146,8 @@ internal static class Serve
     {
         if (FileStatus.Of(path, followsLink: false) is { } file && file.IsForeign(file.IsRegular ? "." : null))
             throw new StartRefusedException($"{path} belongs to another user, who could change every setting. Work in another folder.");
-        if (FileStatus.Of(path) is { IsStream: true })
-            throw new StartRefusedException($"{path} is a pipe or a device, and not a file. Remove it.");
+        if (FileStatus.Of(path) is { IsStream: true } or { Length: > 64 << 20 })
+            throw new StartRefusedException($"{path} is a pipe or a device, or is larger than 64 MiB. Remove it.");
         try
         {
             var root = new ConfigurationBuilder().AddJsonFile(path, optional: true).Build();

@@ -95,6 +95,7 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
         FileStatus.Of(path) is { IsRegular: false, IsFolder: false } ? throw new IOException("It is a pipe or a device.")
         : File.Exists(path) && (FileStatus.Of(path)?.Length ?? new FileInfo(path).Length) > 64 << 20   // the latter is that of a link
             ? throw new IOException("It is larger than 64 MiB.")
+        : FileStatus.Of(path) is { IsRegular: true, Length: 0 } && FolderAccess.FreeBytes(path) is null ? []   // in /proc, it may never end
         : SafePaths.ReadAll(path);
 
     /// <inheritdoc cref="ReadBytes"/>

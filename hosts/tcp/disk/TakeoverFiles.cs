@@ -59,7 +59,7 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
         if (IsFollowing)
             throw new StartRefusedException($"{dataDir} is only a copy of ZooKeeper's data. Continue with quorate import --follow.");
         if (File.Exists(_taken) && ZooKeeperFiles.AreIn(dataDir) && ZooKeeperFiles.AreIn(dataLogDir)
-            && long.TryParse(File.ReadAllText(_taken), CultureInfo.InvariantCulture, out var taken)
+            && long.TryParse(ConfigValue.ReadText(_taken), CultureInfo.InvariantCulture, out var taken)
             && new ZooKeeperFiles(dataDir, dataLogDir).History(after: new(taken)).Last is var last && last.Value > taken)
             throw new StartRefusedException(
                 $"ZooKeeper has run on {dataDir} after the import, and has written up to zxid {last}. Quorate lacks these writes. "

@@ -23,9 +23,7 @@ internal abstract record Request(OpCode Op, string Path)
 
     public sealed record Multi(IReadOnlyList<Request> Parts) : Request(OpCode.Multi, "");
 
-    /// <summary>
-    /// An exists, getData, getChildren, getChildren2, getACL, getAllChildrenNumber or getEphemerals, for which the path is the prefix.
-    /// </summary>
+    /// <summary>An exists, getData, getChildren, getChildren2, getACL, getAllChildrenNumber, or getEphemerals with a prefix.</summary>
     public sealed record Read(OpCode Op, string Path, bool Watch = false) : Request(Op, Path);
 
     /// <summary>A multiRead. Its parts are getData and getChildren.</summary>

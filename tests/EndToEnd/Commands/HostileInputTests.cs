@@ -279,6 +279,23 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
+    public void A_file_of_the_system_without_an_end_counts_as_empty()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs /proc");
+        Assert.Empty(ConfigValue.ReadBytes($"/proc/{Environment.ProcessId}/pagemap"));
+    }
+
+    [Theory(Timeout = 300_000)]
+    [InlineData("superblock"), InlineData("tailmark"), InlineData("journal-*")]
+    public async Task A_sparse_file_larger_than_the_memory_is_inspected(string name)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await (await RunningServer.Start(_folder["data"], cancel)).DisposeAsync();
+        using var shell = Shell($"cd {_folder["data"]}; truncate -s 1G {name}; DOTNET_GCHeapHardLimit=10000000 \"$@\" inspect . 2>&1");
+        Assert.Contains("is too large to list", await shell.StandardOutput.ReadToEndAsync(cancel), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_huge_configuration_is_refused_behind_a_link()
     {
         using (var file = File.Create(_folder["huge"]))
