@@ -110,8 +110,8 @@ internal static class SharedSettings
         from other in members
         where member.Host?.Settings?.GetValueOrDefault(OwnSecretKey) is { } own
             && other.Host?.Settings?.GetValueOrDefault(SecretsKey)?.Contains(own, StringComparison.Ordinal) == false
-        select $"Member {other.Id} does not accept the secret of member {member.Id}, so their link will end. Undo the change of "
-            + $"{SecretsKey}. hosts/docs/operating/security.md has the steps for a change of all members.").Take(1);
+        select $"Member {other.Id} does not accept the secret of member {member.Id}, so their link can end. Give all members the "
+            + $"same {SecretsKey}. hosts/docs/operating/security.md has the steps for a change of all members.").Take(1);
 
     /// <summary>Whether a problem is that the members differ in one of some keys, or one that a restart with its new value ends.</summary>
     public static bool IsAbout(string problem, string[] keys) => problem.StartsWith(Differ, StringComparison.Ordinal)
