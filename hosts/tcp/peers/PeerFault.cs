@@ -71,8 +71,8 @@ internal static class PeerFaults
     public static string Remedy(PeerFault fault, ServerId member, ServerId found) => fault switch
     {
         PeerFault.WrongMember =>
-            $"The server there has the id {found}. {SwappedIds} Otherwise: Write {member} into its myid and restart it, or correct the "
-            + $"line server.{member}.",
+            $"The server there has the id {found}. If that is the machine of member {found}, change no myid: correct the line "
+            + $"server.{member}, or its host in DNS or /etc/hosts. {SwappedIds} Otherwise: Write {member} into its myid and restart it.",
         PeerFault.SecretMissing or PeerFault.SecretMismatch =>
             "Give all members the same secret (quorate.peerSecretFile), and restart those that had another one.",
         PeerFault.AlreadyLinked => "If the myid of this server is wrong, correct it and restart. Run quorate status on that machine: if "
