@@ -4,8 +4,8 @@ namespace Quorate.Cli;
 
 /// <summary>Writes log messages to standard error.</summary>
 /// <remarks>
-/// A separate thread writes the lines, since a paused terminal must not block the server. It writes many at once, so that it is faster than
-/// the server can make them. Lines are dropped only if the stream fails, or takes so little that they fill their share of the memory. Their
+/// A separate thread writes the lines, since a paused terminal must not block the server. With an audit log, <see cref="LogPacer"/> lets
+/// writes wait for it. Lines are dropped only if the stream fails, or takes so little that they fill their share of the memory. Their
 /// number is logged as soon as the stream works again.
 /// </remarks>
 internal sealed partial class ConsoleLog : ILoggerProvider, ILogger

@@ -78,7 +78,7 @@ internal sealed class OperatorQueries(
     /// <summary>Waits for work that may hang, but not so long that a command takes this server for frozen.</summary>
     private static async Task<bool> EndsIn(TimeSpan patience, Task work) => await Task.WhenAny(work, Task.Delay(patience)) == work;
 
-    /// <summary>Runs work that can hang. It holds a lock meanwhile, so that repeated inquiries do not pile up threads.</summary>
+    /// <summary>Runs work that can hang. While it hangs, later calls return at once, so that they need no more threads.</summary>
     private static async Task<T> InTime<T>(Lock running, TimeSpan patience, T ifLate, Func<T> work)
     {
         var result = HostConnector.OnOwnThread(() =>

@@ -14,7 +14,7 @@ internal sealed class LogPacer(long bytesMax)
     private long _waiting, _progress;
     private bool _isBehind;
 
-    /// <summary>Holds writes for a time in 100 ms; null without an audit log.</summary>
+    /// <summary>Holds writes for that many tenths of a second; 0 ends the hold. Null without an audit log.</summary>
     public Action<byte>? Hold { get; set; }
 
     /// <summary>Counts a line that is to wait. Returns false if it must be dropped.</summary>
