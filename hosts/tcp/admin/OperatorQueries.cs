@@ -110,7 +110,8 @@ internal sealed class OperatorQueries(
             await Task.Delay(LookInterval);
     }
 
-    private async Task<ServerStatus> Inquire()
+    /// <summary>Asks all members, and again if their first answers were premature.</summary>
+    private async Task CollectAnswers()
     {
         await AskMembers();
         // The wait for a leader that stands still outlasts the election. Its successor has then answered before it was elected.
@@ -120,6 +121,11 @@ internal sealed class OperatorQueries(
             await Task.Delay(ProbeTimeout);   // the others reach a member a moment after it has connected
         if (isEarly || first.Members.Any(member => member.Member.Id == first.Leader && member.State?.Mode is "follower"))
             await AskMembers();
+    }
+
+    private async Task<ServerStatus> Inquire()
+    {
+        await CollectAnswers();
         var (report, list, sessions, guessable, znodes, isStopped) = await queries.Ask(static server => (server.ReportEnsemble(),
             server.MemberList, server.SessionCount, server.GuessableSessionCount, server.ZnodeCount, server.WritesAreStopped));
         // A restart may follow at once, and would use the files as they are now.
@@ -139,34 +145,13 @@ internal sealed class OperatorQueries(
             .Select(line => WithLink(new() { Id = line.Id.Value, PeerAddress = line.PeerAddress, ClientAddress = line.ClientAddress })));
         // The change of a member that is cut off may be its repair.
         var linked = status.Members.Any(it => it.Id != status.Id && it.IsConnected) ? links : null;
-        var (next, forClients) = (options, default(string));
-        // A file that is in use and has changed for the worse is among the own problems, with better advice.
-        var refusal = await InTime(_rereading, LookupTimeout, Unchecked, () =>
-            own.Problems!.All(static it => SharedSettings.IsAbout(it, ["maxCnxns", TlsCertificates.KeyStoreKey]))
-            ? options.FindRefusal?.Invoke(read =>
-            {
-                Diagnosis.CheckRestart(options, next = read, list, linked);
-                forClients = read.Tls is null ? null : files.Values.OfType<Reloadable<TlsCertificates>>()
-                    .FirstOrDefault(static it => it is { Problem: null, Current.TrustKey: not PeerTls.TrustStoreKey })
-                    ?.FaultOf(TlsCertificates.Read(read.Tls, "ssl.").Current);
-            }) : null);
-        // Until the first reconfig, a restart takes the addresses of the others from the server lines.
-        var misleading = await Task.WhenAll(next.Settings.Ensemble
-            .Where(line => refusal is null && links is not null && list is { IsReconfigured: false } && line.PeerAddress is not ""
-                && !options.Settings.Ensemble.Any(it => it.Id == line.Id && it.PeerAddress == line.PeerAddress) is var isChanged
-                && (line.Id != report.Id ? isChanged && links.IsLinked(line.Id)
-                    // A server that listens on all addresses does not notice a wrong host. As a leader, it would put it into the list.
-                    : line.PeerAddress != status.Self?.PeerAddress && (isChanged || next.Peers?.Listen.Host is null)))
-            .Select(async line => await Probe(line.Id, line.PeerAddress) is { } why ? Diagnosis.Misleading(line, why) : null));
-        var confined = (links is null ? null : Diagnosis.FindClosed(options, next, list))
-            ?? (links?.HasRemote == true ? Diagnosis.FindConfined(options, next, list) : null);
+        var (next, ofRestart) = await CheckRestart(own.Problems!, list, linked);
         string[] problems =
         [
             .. Diagnosis.SetupProblems(status, options, list, linked?.HasRemote == false ? null : listeners.Peers, report.OfOtherEnsemble),
             .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
             .. status.Self is null && own.CannotWrite ? [$"This server {Diagnosis.CannotWrite}"] : Array.Empty<string>(),
-            .. refusal is not null ? new[] { refusal } : own.Problems!,
-            .. misleading.Append(forClients).Append(confined).OfType<string>(),
+            .. ofRestart.OfType<string>(),
             .. SharedSettings.RefusedSecrets(status.Members),
             .. SharedSettings.Differences(status.Members),
             .. Diagnosis.LimitProblems(report, status.Members, HostReporter.LimitsOf(next) is var it && it != own.Limits ? it : default),
@@ -178,6 +163,31 @@ internal sealed class OperatorQueries(
                 it with { Host = it.Host is null ? null : it.Host with { Settings = null, Contacts = null } })],
             Problems = [.. problems.Distinct()],
         };
+    }
+
+    /// <summary>Reads the configuration again. Returns it, and the problems of this machine with those that a restart would add.</summary>
+    private async Task<(ServerOptions Next, string?[] Problems)> CheckRestart(
+        IReadOnlyList<string> present, MemberList? list, PeerLinks? linked)
+    {
+        var (next, forClients) = (options, default(string));
+        // A file that is in use and has changed for the worse is among the present problems, with better advice.
+        var mayPass = present.All(static it => SharedSettings.IsAbout(it, ["maxCnxns", TlsCertificates.KeyStoreKey]));
+        if (mayPass && await InTime(_rereading, LookupTimeout, Unchecked, () => options.FindRefusal?.Invoke(Verify)) is { } refusal)
+            return (next, [refusal]);
+        if (links is null)
+            return (next, [.. present, forClients]);
+        var check = new RestartCheck(options, next, list);
+        var misleading = await Task.WhenAll(check.LinesToProbe(links.IsLinked)
+            .Select(async line => await Probe(line.Id, line.PeerAddress) is { } why ? RestartCheck.Misleading(line, why) : null));
+        return (next, [.. present, .. misleading, forClients, check.FindClosed() ?? (links.HasRemote ? check.FindConfined() : null)]);
+
+        void Verify(ServerOptions read)
+        {
+            new RestartCheck(options, next = read, list).Verify(linked);
+            forClients = read.Tls is null ? null : files.Values.OfType<Reloadable<TlsCertificates>>()
+                .FirstOrDefault(static it => it is { Problem: null, Current.TrustKey: not PeerTls.TrustStoreKey })
+                ?.FaultOf(TlsCertificates.Read(read.Tls, "ssl.").Current);
+        }
     }
 
     /// <summary>Adds what the links know about a member that does not take part, or is not reached.</summary>

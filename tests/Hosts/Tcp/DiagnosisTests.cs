@@ -67,8 +67,8 @@ public sealed class DiagnosisTests : IDisposable
     public void A_port_for_clients_that_would_move_to_loopback_is_reported(string? now, string? next, bool isReported)
     {
         var (open, changed) = (new ListenAddress(now, 2181, "port"), new ListenAddress(next, 2181, "port"));
-        var plain = Diagnosis.FindConfined(new() { Clients = open }, new() { Clients = changed }, null);
-        var secure = Diagnosis.FindConfined(new() { SecureClients = open }, new() { SecureClients = changed }, null);
+        var plain = new RestartCheck(new() { Clients = open }, new() { Clients = changed }, null).FindConfined();
+        var secure = new RestartCheck(new() { SecureClients = open }, new() { SecureClients = changed }, null).FindConfined();
         Assert.Equal(isReported, SharedSettings.IsAbout(plain ?? "", ["clientPortAddress"]));
         Assert.Equal(isReported, SharedSettings.IsAbout(secure ?? "", ["secureClientPortAddress"]));
     }

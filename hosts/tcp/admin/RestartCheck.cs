@@ -1,0 +1,119 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The comparison of a running server with the configuration that its next start would read.</summary>
+internal sealed class RestartCheck(ServerOptions now, ServerOptions next, MemberList? list)
+{
+    /// <summary>Checks that the configuration fits the machine, the member list and the links, if any. It may block.</summary>
+    /// <exception cref="StartRefusedException">The server would not start, or the other members would refuse it.</exception>
+    public void Verify(PeerLinks? links)
+    {
+        if (next.Peers is null && next.DataDir == now.DataDir
+            && list?.Members.Any(it => !it.IsObserver && it.Id != now.Settings.Id) == true)
+            throw new StartRefusedException(Diagnosis.LacksLines(now.DataDir));
+        VerifyFolders();
+        VerifyAddresses(hasRemoteMembers: links?.HasRemote == true);
+        if (next.Settings.Id != now.Settings.Id && list?.Members.Count == 1)
+            throw new StartRefusedException($"Its data are those of member {now.Settings.Id}, and it would have the id {next.Settings.Id}. "
+                + "Keep the id in its server line and its myid. Without a server line, the id is 1.");
+        if (links is not null && now.Peers is { } before && next.Peers is { } after)
+            VerifyCredentials(links, before, after);
+    }
+
+    /// <summary>Returns the server lines with new addresses that a restart would use. After a reconfig, it uses none.</summary>
+    public IEnumerable<EnsembleMember> LinesToProbe(Func<ServerId, bool> isLinked) =>
+        from line in list is { IsReconfigured: false } ? next.Settings.Ensemble : []
+        where line.PeerAddress is not ""
+        let isChanged = !HasAddress(now.Settings.Ensemble, line)
+        where line.Id != now.Settings.Id ? isChanged && isLinked(line.Id)
+            // A server that listens on all addresses does not notice a wrong host. As a leader, it would put it into the list.
+            : !HasAddress(list!.Members, line) && (isChanged || next.Peers?.Listen.Host is null)
+        select line;
+
+    /// <summary>Describes a server line that has changed since the start, and at whose address the running member is not.</summary>
+    public static string Misleading(EnsembleMember line, string why) =>
+        $"The changed line server.{line.Id} does not lead to that member, so a restart may cut this server off ({line.PeerAddress}: "
+        + $"{why}). Correct the line. If that member is to move there, restart it first: quorate status --changing server.{line.Id}";
+
+    /// <summary>Describes a changed configuration with which only this machine could use a port for clients; otherwise null.</summary>
+    public string? FindConfined() =>
+        (Confines(MemberListPorts.Clients(now, list), MemberListPorts.Clients(next, list)) ? "clientPortAddress"
+        : Confines(now.SecureClients, next.SecureClients) ? "secureClientPortAddress" : null) is { } key
+            ? "After a restart, a port for clients would listen only on loopback, and clients on other machines could not connect. "
+                + $"Undo the change of its host. If you make it on all members: quorate status --changing {key}" : null;
+
+    /// <summary>Describes a changed configuration that closes a port for clients, or gives it another number; otherwise null.</summary>
+    public string? FindClosed() =>
+        Closed(MemberListPorts.Clients(now, list), MemberListPorts.Clients(next, list), "clientPort")
+        ?? Closed(now.SecureClients, next.SecureClients, "secureClientPort");
+
+    private static string? Closed(ListenAddress? now, ListenAddress? next, string key) => now is null || now.Port == next?.Port ? null
+        : $"After a restart, clients could no longer use port {now.Port} of this member. Undo the change. If the clients are prepared "
+            + $"for it: quorate status --changing {next?.Line ?? key}";
+
+    private static bool Confines(ListenAddress? now, ListenAddress? next) =>
+        now is not null && !HostName.IsLoopback(now.Host ?? "") && HostName.IsLoopback(next?.Host ?? "");
+
+    private static bool HasAddress(IEnumerable<EnsembleMember> members, EnsembleMember line) =>
+        members.Any(it => it.Id == line.Id && it.PeerAddress == line.PeerAddress);
+
+    private void VerifyFolders()
+    {
+        foreach (var (used, named) in Folders(now).Zip(Folders(next)))
+            if (named != used && (FileStatus.Of(named) is not { } folder || folder.Identity != FileStatus.Of(used)?.Identity))
+                throw new StartRefusedException($"It writes to {used}, and would look for those files in {named}. A copy there would "
+                    + "lack the last writes. Undo the change. To move files, stop the server before you copy them and change the key.");
+        if (next.Settings.SegmentBytes is var segment && segment > now.Settings.SegmentBytes
+            && FolderAccess.FreeBytes(Folders(now)[1]) is { } free && free < 2 * segment)
+            throw new StartRefusedException($"The journal needs room for two segments of {Diagnosis.Bytes(segment)}, and "
+                + $"{Diagnosis.Bytes(free)} are free. Lower preAllocSize, which is in kilobytes.");
+
+        static string[] Folders(ServerOptions options) => [options.DataDir, options.DataLogDir ?? options.DataDir];
+    }
+
+    private void VerifyAddresses(bool hasRemoteMembers)
+    {
+        var (held, wanted) = (MemberListPorts.All(now, list), MemberListPorts.All(next, list));
+        ListenAddress.RefuseShared(wanted);
+        // Each name once, and all at the same time: behind a dead name server, a lookup takes half of the time that this check has.
+        var lookups = Task.WhenAll(wanted.Where(it => !held.Any(it.IsSameAs))
+            .Select(static it => HostConnector.OnOwnThread(() => it with { Found = it.LookUp() })));
+        if (Diagnosis.FindWrongId(next) is var (mistake, _))
+            throw new StartRefusedException(mistake);
+        foreach (var address in lookups.GetAwaiter().GetResult())
+            if (hasRemoteMembers && !HostName.IsLoopback(address.Host ?? "") && address.Found!.All(IPAddress.IsLoopback))
+                throw new StartRefusedException($"Other machines could not connect to {address}, because that name leads to a loopback "
+                    + "address on this one. Undo the change, or correct /etc/hosts.");
+            else
+                address.TryInPlaceOf(Array.FindAll(held, it => it.Port == address.Port));
+    }
+
+    private void VerifyCredentials(PeerLinks links, PeerOptions before, PeerOptions after)
+    {
+        var had = links.Files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(before.Secret);
+        var has = after.SecretFile is null ? new PeerSecrets(after.Secret) : PeerSecrets.Read(after.SecretFile).Current;
+        var fault = !Accepts(had, has) || !Accepts(has, had) ? "it has another secret"
+            : (before.Tls, after.Tls) is (null, { UnifiesPort: false }) or ({ UnifiesPort: false }, null) ? "only one side uses TLS"
+            : after.Tls is not null && links.Tls?.FaultOf(after.Tls) is { } text ? $"the certificate in {after.Tls.KeyStore} {text}" : null;
+        // The same change on all members is no way out: they may refuse each other for the same reason.
+        if (fault is not null)
+            throw new StartRefusedException($"With the changed configuration, the other members would refuse it: {fault}. "
+                + "Undo the change, or remove that cause. hosts/docs/operating/security.md has the steps for a change of all members.");
+        // Until the first reconfig, a restart takes the host from the server line.
+        if (after.Tls is { } tls && list is { IsReconfigured: false }
+            && PeerAddress.TryParse(next.Settings.Ensemble.FirstOrDefault(it => it.Id == next.Settings.Id)?.PeerAddress ?? "", out var own)
+            && new PeerTls(tls, after.VerifyHostNames) { OwnHost = own.Host }.Problem is { } problem)
+            throw new StartRefusedException(problem);
+        // Files that are not watched may have changed under their names.
+        if (after is { Tls: not null, DialsPlain: false } && (Demands(before) != Demands(after) || before.Tls?.WatchesFiles == false)
+            && links.ProbeAllWith(new(after.Tls, after.VerifyHostNames)).GetAwaiter().GetResult() is { } failure)
+            throw new StartRefusedException($"With the changed configuration, it would not connect to the member at {failure.Address}: "
+                + $"{failure.Why}. Undo the change, or first correct that member.");
+
+        static (string?, string?, bool?, bool, bool) Demands(PeerOptions peers) =>
+            (peers.Tls?.KeyStore, peers.Tls?.TrustStore, peers.Tls?.CheckRevocation, peers.VerifyHostNames, peers.DialsPlain);
+
+        static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
+    }
+}
