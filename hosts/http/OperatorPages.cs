@@ -115,6 +115,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             Members = [.. status.Members.Select(static member => member with
             {
                 Unreached = null,
+                LastAttempt = null,
                 Obstacle = member.Obstacle is null ? null : $"A server runs as member {member.Id}, but takes no part. {Advice}",
                 Host = member.Host is not { } host ? null   // only what is named here, so that a new field stays hidden
                     : new(host.FreeBytes, host.CertificateExpires, null, CannotWrite: host.CannotWrite, CannotCreate: host.CannotCreate),

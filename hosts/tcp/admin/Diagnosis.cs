@@ -49,6 +49,12 @@ internal static class Diagnosis
             var text => $"Member {member.Id} {text}",
         };
 
+    /// <summary>Returns the attempt that says most about why others have not reached a member; null if there is none.</summary>
+    public static ContactAttempt? LastAttempt(MemberStatus member, ServerStatus status) => status.Members
+        .Where(other => member.NotReachedBy?.Contains(other.Id) == true)
+        .Select(other => other.Host?.Attempts?.Where(it => it?.To == member.Id).MaxBy(it => IsAt(member, it.Address)))
+        .OfType<ContactAttempt>().MaxBy(it => (!IsAt(member, it.Address), it.Failure is not null));
+
     /// <summary>Describes a server that runs at the address of a member, and with which the handshake fails.</summary>
     public static string Refused(MemberStatus member, LinkFailure failure) =>
         $"Member {member.Id} {(member.IsConnected ? "could not be connected again" : "is not connected")}, although a server runs at "
@@ -224,6 +230,8 @@ internal static class Diagnosis
                 + "If its release is older, restart it with the new one. Otherwise run quorate status on its machine.",
             { Mode: null } => "is connected, but does not answer: it stands still or is overloaded, or the network loses packets. "
                 + "If that lasts, run quorate status on its machine. If it answers there, check the network and its MTU; else restart it.",
+            { Host: null } when status.Upgrade is { IsMixed: false } =>
+                "has not reported on its disks and certificates. If that lasts, run quorate status on its machine.",
             _ => null,
         };
     }
@@ -240,11 +248,26 @@ internal static class Diagnosis
             + "If that lasts, read its log, and run quorate status on the machine of the leader.",
         { NotReachedBy: [_, ..] others } =>   // last, because --changing can exempt it
             $"has not been reached at its address {member.PeerAddress} by member {string.Join(", ", others)}, so a restart may cut it "
-            + "off. If its server line differs between the members, even by a name for an address, correct the wrong ones and restart "
-            + "them. Otherwise the log there says why. Check the firewall and the name servers"
-            + (member.Id == self ? "" : ", and run quorate status on its machine")
-            + ". If a copy of the member has connected, stop it, and treat the disk of the member as lost. If the address is wrong: "
-            + CommandToAdd(member.Id, member.IsObserver),
+            + $"off. {WhyNotReached(member, self)}",
         _ => null,
     };
+
+    private static string WhyNotReached(MemberStatus member, int self) => member.LastAttempt switch
+    {
+        var (from, _, tried, _) when !IsAt(member, tried) =>
+            $"Its server line differs between the members: member {from} has {tried}. Write the right address into server.{member.Id} "
+            + "on all members, in the same spelling, and restart those with a changed line, one at a time.",
+        (var from, _, _, { } failure) => $"The last attempt of member {from} failed: {failure.Why}. " + (failure.Remedy
+            ?? (failure.Error is SocketError.HostNotFound or SocketError.TryAgain
+                ? $"Correct DNS or /etc/hosts on the machine of member {from}."
+                : $"Check the firewall between the two, and where {failure.Address.Host} leads on both machines. "
+                    + (member.Id == self ? "" : $"Run quorate status on the machine of member {member.Id}. ")
+                    + $"If its own line server.{member.Id} is wrong, correct it and restart it. "
+                    + "If a copy of the member has connected, stop it, and treat the disk of the member as lost.")
+                + $" If the address is wrong: {CommandToAdd(member.Id, member.IsObserver)}"),
+        _ => $"If that lasts, run quorate status on the machine of member {member.NotReachedBy![0]}.",
+    };
+
+    private static bool IsAt(MemberStatus member, PeerAddress address) =>
+        PeerAddress.TryParse(member.PeerAddress, out var listed) && listed.Canonical() == address.Canonical();
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Quorate.Kernel.Members;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -9,6 +10,7 @@ internal sealed class HostReporter(
 {
     private const long MiB = 1 << 20;
     private const int RoundsPerWrite = 3, RoundsPerLookup = 10;
+    private const string TooLong = "Its report is too long to be sent. Run quorate status on its machine.";
 
     public static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -33,6 +35,18 @@ internal sealed class HostReporter(
             return null;
         }
     }
+
+    /// <summary>Returns the report for other members. One that the kernel would drop for its size is cut down, and says so.</summary>
+    public static byte[] Serialize(HostStatus status)
+    {
+        var report = JsonSerializer.SerializeToUtf8Bytes(status, ControlJson.Default.HostStatus);
+        return report.Length <= EnsembleReporter.HostReportBytesMax ? report
+            : status.Attempts is not null ? Serialize(status with { Attempts = null })
+            : Serialize(new(status.FreeBytes, status.CertificateExpires, [TooLong], CannotCreate: status.IsStuck()));
+    }
+
+    /// <summary>Adds how this server reaches the other members at present.</summary>
+    public HostStatus WithContacts(HostStatus status) => status with { Contacts = links?.Contacts(), Attempts = links?.Attempts() };
 
     public static StateSize LimitsOf(ServerOptions of) =>
         new(of.Limits.Znodes, of.Limits.Sessions, of.Limits.DataBytes, of.Limits.AclBytes);
@@ -108,7 +122,7 @@ internal sealed class HostReporter(
             return;
         lock (_gate)
         {
-            var report = JsonSerializer.SerializeToUtf8Bytes(status with { Contacts = links?.Contacts() }, ControlJson.Default.HostStatus);
+            var report = Serialize(WithContacts(status));
             if (!report.AsSpan().SequenceEqual(_described))
                 mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.DescribeHost, new ReadOnlySpan<byte>(_described = report)));
         }

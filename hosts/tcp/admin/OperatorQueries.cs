@@ -139,7 +139,8 @@ internal sealed class OperatorQueries(
         var (own, used) = await InTime(
             _examining, HostReporter.DiskTimeout, (hanging, 0), () => (host.Examine(), DiskSpace.OfFolders(folder.Path, folder.LogPath)));
         var status = Read(report, own) with { Sessions = sessions, GuessableSessions = guessable, Znodes = znodes, UsedBytes = used };
-        status = status with { Members = await Task.WhenAll(status.Members.Select(WithLink)) };
+        var explained = status.Members.Select(it => it with { LastAttempt = Diagnosis.LastAttempt(it, status) });
+        status = status with { Members = await Task.WhenAll(explained.Select(WithLink)) };
         var awaited = await Task.WhenAll(options.Settings.Ensemble
             .Where(line => report.Members.Count == 0 && line.Id != report.Id && links?.IsLinked(line.Id) == false)
             .Select(line => WithLink(new() { Id = line.Id.Value, PeerAddress = line.PeerAddress, ClientAddress = line.ClientAddress })));
@@ -160,7 +161,7 @@ internal sealed class OperatorQueries(
         return status with
         {
             Members = [.. status.Members.Select(static it =>
-                it with { Host = it.Host is null ? null : it.Host with { Settings = null, Contacts = null } })],
+                it with { Host = it.Host is null ? null : it.Host with { Settings = null, Contacts = null, Attempts = null } })],
             Problems = [.. problems.Distinct()],
         };
     }
@@ -210,7 +211,7 @@ internal sealed class OperatorQueries(
             { Remedy: not null } failure => member with { Obstacle = Diagnosis.Refused(member, failure) },
             _ when takesPart => member,
             // Only a machine that is silent, or a name without an answer, explains a probe that has not ended.
-            { } failure when found is not null || (!isProbed && !failure.IsPrompt) =>
+            { } failure when found is not null || (!isProbed && failure.Error != SocketError.ConnectionRefused) =>
                 member with { Unreached = $"{failure.Address}: {failure.Why}" },
             _ => member with { Obstacle = Diagnosis.Connecting(member, runs: isProbed) },
         };
@@ -219,7 +220,7 @@ internal sealed class OperatorQueries(
     private ServerStatus Read(EnsembleReport report, HostStatus own)
     {
         var hosts = report.Members.ToDictionary(
-            static it => it.Member.Id, it => it.Member.Id == report.Id ? own : HostReporter.Parse(it.HostReport.Span));
+            static it => it.Member.Id, it => it.Member.Id == report.Id ? host.WithContacts(own) : HostReporter.Parse(it.HostReport.Span));
         // The kernel counts a voter that no client can reach, and one whose disk hangs until a write shows that.
         var stuck = report.Members.Count(it => it is { Member.IsObserver: false, IsBehind: false, State.Mode.Length: > 0 }
             && hosts[it.Member.Id] is { } its && (its.IsStuck() || its is { Clients: "" } or { SecureClients: "" }));

@@ -111,6 +111,9 @@ internal sealed record MemberStatus
     /// <summary>The members that have answered, and have not reached it at its address lately, or since its start.</summary>
     public IReadOnlyList<int>? NotReachedBy { get; init; }
 
+    /// <summary>What one of those has tried last; null if none has said it.</summary>
+    public ContactAttempt? LastAttempt { get; init; }
+
     // What the member says about itself; null if it did not answer.
 
     /// <summary>The mode, as in srvr; empty if it serves no clients.</summary>
@@ -144,10 +147,12 @@ internal sealed record MemberStatus
 /// <param name="CannotCreate">Whether it would stop, or could not start again, when it needs its next file.</param>
 /// <param name="Contacts">Its <see cref="PeerLinks.Contacts"/>. A report from before a reconfig or a restart lacks the new one.</param>
 /// <param name="Limits">The limits that it would set as a leader.</param>
+/// <param name="Attempts">Its <see cref="PeerLinks.Attempts"/>.</param>
 internal sealed record HostStatus(
     long? FreeBytes, DateTimeOffset? CertificateExpires, IReadOnlyList<string>? Problems, int Priority = 0,
     Dictionary<string, string>? Settings = null, string? Clients = null, bool CannotWrite = false, string? SecureClients = null,
-    bool CannotCreate = false, IReadOnlyList<string>? Contacts = null, StateSize? Limits = null)
+    bool CannotCreate = false, IReadOnlyList<string>? Contacts = null, StateSize? Limits = null,
+    IReadOnlyList<ContactAttempt>? Attempts = null)
 {
     /// <summary>Whether the server must not count for a majority because of its disk.</summary>
     public bool IsStuck() => CannotWrite || CannotCreate;

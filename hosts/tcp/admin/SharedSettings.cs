@@ -6,6 +6,7 @@ internal static class SharedSettings
     /// <summary>Begins a value that is a hash of secrets or of the content of a file. No message shows it.</summary>
     private const char Hashed = '#';
 
+    private const int TextLengthMax = 512;
     private const string Differ = "The members differ in ";
     private const string SecretsKey = "quorate.peerSecretFile", OwnSecretKey = "the first line of " + SecretsKey;
     private const string ClientHostKey =
@@ -87,7 +88,7 @@ internal static class SharedSettings
                 all["java.security.auth.login.config"] = Hash(accounts.Current.Passwords.Select(static user => $"{user}"));
             else if (file is Reloadable<HashSet<string>> digests)
                 all["quorate.digestFile"] = Hash(digests.Current);
-        return all.ToDictionary(static it => it.Key, static it => it.Value is bool flag ? flag ? "true" : "false" : $"{it.Value}");
+        return all.ToDictionary(static it => it.Key, static it => Text(it.Value));
     }
 
     /// <summary>Returns a few sentences for each setting in which the members differ that have reported it.</summary>
@@ -119,6 +120,10 @@ internal static class SharedSettings
         : keys.Any(key => problem.EndsWith($"--changing {key}", StringComparison.Ordinal)
             // A member that has moved is not at its former address, which the others try until their restart.
             || (key.Split('.') is ["server", var id] && problem.StartsWith($"Member {id} has not been reached", StringComparison.Ordinal)));
+
+    /// <summary>Formats a value. A long one, such as hundreds of rules for principals, would not fit into a report.</summary>
+    private static string Text(object? value) => value is bool flag ? flag ? "true" : "false"
+        : value is string { Length: > TextLengthMax } and not [Hashed, ..] ? Hash([$"{value}"]) : $"{value}";
 
     private static string Describe(IGrouping<string, int> same, int index) =>
         (same.Key is [Hashed, ..] ? $"variant {index + 1}" : same.Key is null or "" ? "none" : same.Key)

@@ -17,6 +17,9 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
     /// <summary>The process of the member that has answered there lately; 0 if none has. After a restart, it must answer again.</summary>
     public ulong Reached { get; private set; }
 
+    /// <summary>Why the last attempt failed while the member was linked; null if it succeeded, or there was none.</summary>
+    public LinkFailure? Failure { get; private set; }
+
     /// <summary>Returns whether a process listens at one of the addresses of a member.</summary>
     public static async Task<bool> Listens(PeerSlot slot, ulong process, PeerServices services)
     {
@@ -37,8 +40,8 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
         {
             // A member without a link may be down. It can come back by a connection of its own, which proves nothing about its address.
             if (slot.LinkedAddress is null)
-                begun = SystemClock.Instant();
-            else if (await FindProblemOrDuplicate() is not { } problem)
+                (begun, Failure) = (SystemClock.Instant(), null);
+            else if ((Failure = await FindProblemOrDuplicate()) is not { } problem)
             {
                 (Reached, isReported) = (_foundProcess, false);
                 onReached();
@@ -57,7 +60,7 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
     /// <summary>Tries a reached address at once. If that fails, <see cref="Run"/> tries until the member answers again.</summary>
     public async Task Confirm()
     {
-        if (Reached != 0 && await FindProblem() is not null && slot.LinkedAddress is not null)
+        if (Reached != 0 && (Failure = await FindProblem()) is not null && slot.LinkedAddress is not null)
             Reached = 0;
     }
 

@@ -10,6 +10,9 @@ internal sealed record PeerAddress(string Host, int Port)
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"{(Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]" : Host)}:{Port}");
 
+    /// <summary>Returns the address in the spelling in which members compare it.</summary>
+    public PeerAddress Canonical() => this with { Host = Host.TrimEnd('.').ToLowerInvariant() };
+
     /// <summary>Parses the kernel's format.</summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out PeerAddress? address)
     {

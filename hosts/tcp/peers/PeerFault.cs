@@ -41,8 +41,8 @@ internal enum PeerFault : byte
 /// <param name="Remedy">What to do about the server that answered; null if none did.</param>
 internal sealed record LinkFailure(PeerAddress Address, string Why, string? Remedy)
 {
-    /// <summary>Whether the machine has answered that nothing listens.</summary>
-    public bool IsPrompt { get; init; }
+    /// <summary>The error of the lookup or of the attempt to connect; Success if the system has reported none.</summary>
+    public SocketError Error { get; init; }
 
     /// <summary>Describes the exception that has ended an attempt.</summary>
     public static LinkFailure Of(PeerAddress address, Exception e, bool wasEndedByPeer) =>
@@ -50,8 +50,11 @@ internal sealed record LinkFailure(PeerAddress Address, string Why, string? Reme
         : wasEndedByPeer ? new(address, PeerFaults.Describe(PeerFault.Incomplete), PeerFaults.CompareTls)
         : new(address, e is SocketException { SocketErrorCode: not SocketError.OperationAborted } ? e.Message.TrimEnd('.')
             : "it does not answer", null)
-        { IsPrompt = e is SocketException { SocketErrorCode: SocketError.ConnectionRefused } };
+        { Error = (e as SocketException)?.SocketErrorCode ?? default };
 }
+
+/// <summary>The last attempt of one member to reach another at an address. It has no failure if it succeeded, or is the first.</summary>
+internal sealed record ContactAttempt(int From, int To, PeerAddress Address, LinkFailure? Failure);
 
 /// <summary>Log messages for each <see cref="PeerFault"/>, correct on both sides.</summary>
 internal static class PeerFaults

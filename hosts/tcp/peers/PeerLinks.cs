@@ -125,6 +125,13 @@ internal sealed class PeerLinks : IDisposable
     public string[] Contacts() =>
         [.. _slots.OfType<PeerSlot>().SelectMany(static slot => slot.Checks).Select(static it => Contact(it.Value.Reached, it.Key))];
 
+    /// <summary>Returns the last attempt for each address of each linked member.</summary>
+    public ContactAttempt[] Attempts() =>
+        [.. from slot in _slots.OfType<PeerSlot>()
+            where slot.LinkedAddress is not null
+            from check in slot.Checks
+            select new ContactAttempt(_services.Self.Id.Value, slot.Id.Value, check.Key, check.Value.Failure)];
+
     /// <summary>Returns what the <see cref="Contacts"/> of those contain who reach a member; null if it is not connected.</summary>
     public string? ContactOf(EnsembleMember member) =>
         (member.Id == _services.Self.Id ? _services.Self.ProcessId : SlotOf(member.Id).LinkedProcess) is { } process
@@ -181,8 +188,7 @@ internal sealed class PeerLinks : IDisposable
         }
     }
 
-    private static string Contact(ulong process, PeerAddress address) => $"{process:x}@{address with { Host = address.Host.TrimEnd('.') }}"
-        .ToLowerInvariant();
+    private static string Contact(ulong process, PeerAddress address) => $"{process:x}@{address.Canonical()}";
 
     private void Dial(ServerId id)
     {

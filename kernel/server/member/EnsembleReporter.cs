@@ -13,7 +13,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
 {
     private const int HeaderBytes = 2 * sizeof(ulong) + sizeof(uint);
     private const int UpgradeBytes = 1 + 2 * sizeof(uint) + sizeof(ulong);
-    private const int HostReportBytesMax = 16 << 10;
+    public const int HostReportBytesMax = 16 << 10;
 
     private readonly Raft _raft = context.Raft;
     private readonly MemberState?[] _answers = new MemberState?[byte.MaxValue + 1];

@@ -233,6 +233,15 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 1, "start");
     }
 
+    [Fact]
+    public async Task A_long_setting_hides_no_difference()
+    {
+        _operator[3].Settings["ensembleAuthName"] = new('x', 20_000);
+        _operator[3].Settings["skipACL"] = "yes";
+        await _operator[3].Start();
+        await _operator.Reads(at: 1, "The members differ in skipACL");
+    }
+
     /// <summary>A relay before member 1 stands for the firewall. The others have opened their links through it.</summary>
     [Fact]
     public async Task A_firewall_begins_to_drop_new_connections()
@@ -249,6 +258,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         drops = true;
         Assert.Contains(3, (await _operator[3].Status()).Members[0].NotReachedBy!);
         await _operator.Until(async () => (await _operator[1].Status()).Members[0].NotReachedBy is [2, 3]);
+        await _operator.Reads(at: 1, "The last attempt of member 2 failed: it does not answer. Check the firewall");
         await _operator[2].Log.Has($"cannot be reached at its address {relay.LocalEndpoint}: it does not answer", cancel);
         drops = false;
         await _operator.Recovers(at: 1);

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Quorate.Hosts.Tcp;
@@ -136,21 +137,49 @@ public sealed class DiagnosisTests : IDisposable
     {
         var observer = new MemberStatus { Id = 4, PeerAddress = "a:1:2", ClientAddress = "", IsObserver = true, IsConnected = true };
         var status = new ServerStatus { Id = 4, DataDir = "/data", Members = [observer with { Id = 1 }], IsConfiguredAsObserver = true };
+        var failed = new ContactAttempt(1, 4, new("a", 1), new(new("a", 1), "it does not answer", null));
         string?[] advice =
         [
             Diagnosis.Problems(status, joinObstacle: null, awaited: []).First(), Diagnosis.Misplaced(observer, "b:1"),
-            Diagnosis.ProblemOf(observer with { Mode = "observer", NotReachedBy = [1] }, status),
+            Diagnosis.ProblemOf(observer with { Mode = "observer", NotReachedBy = [1], LastAttempt = failed }, status),
         ];
         Assert.All(advice, static it => Assert.EndsWith("=HOST:PEERPORT:ELECTIONPORT:observer;CLIENTPORT\"", it, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("10.0.0.2", SocketError.Success, "Its server line differs between the members: member 3 has 10.0.0.2:2888.")]
+    [InlineData("host2", SocketError.HostNotFound, "Correct DNS or /etc/hosts on the machine of member 3.")]
+    [InlineData("host2", SocketError.TryAgain, "Correct DNS or /etc/hosts on the machine of member 3.")]
+    [InlineData("HOST2.", SocketError.ConnectionRefused, "The last attempt of member 3 failed: Connection refused. Check the firewall")]
+    [InlineData("host2", SocketError.Success, "If that lasts, run quorate status on the machine of member 3.")]
+    public void The_advice_for_an_unreached_member_follows_from_the_attempt_of_another(string host, SocketError error, string advice)
+    {
+        var tried = new PeerAddress(host, 2888);
+        var failure = error == SocketError.Success ? null : LinkFailure.Of(tried, new SocketException((int)error), wasEndedByPeer: false);
+        var report = HostReporter.Serialize(new(null, null, [], Attempts: [new(3, 1, new("host1", 1), null), new(3, 2, tried, failure)]));
+        MemberStatus member = new() { Id = 2, PeerAddress = "host2:2888:3888", ClientAddress = "", IsConnected = true, Mode = "leader" };
+        ServerStatus status = new() { Id = 1, DataDir = "", Members = [member with { Id = 3, Host = HostReporter.Parse(report) }] };
+        member = member with { NotReachedBy = [3] };
+        var problem = Diagnosis.ProblemOf(member with { LastAttempt = Diagnosis.LastAttempt(member, status) }, status);
+        Assert.Contains(advice, problem, StringComparison.Ordinal);
+    }
+
     [Fact]
-    public void An_unreached_address_may_come_from_a_wrong_server_line() => Assert.Contains(
-        "its server line differs between the members",
-        Diagnosis.ProblemOf(
-            new() { Id = 2, PeerAddress = "host2:2888:3888", ClientAddress = "", IsConnected = true, Mode = "leader", NotReachedBy = [1] },
-            new() { Id = 1, DataDir = _folder.Path, Members = [] }),
-        StringComparison.Ordinal);
+    public void A_report_that_is_too_long_for_the_kernel_still_has_a_problem()
+    {
+        var report = HostReporter.Serialize(new(1, null, [new('x', 20_000)], CannotWrite: true, Attempts: []));
+        Assert.InRange(report.Length, 1, 16 << 10);
+        Assert.True(HostReporter.Parse(report) is { Problems: [_] } parsed && parsed.IsStuck());
+    }
+
+    [Theory]
+    [InlineData(4, true), InlineData(3, false)]
+    public void A_member_without_a_report_is_a_problem_unless_its_release_is_older(uint format, bool isProblem)
+    {
+        MemberStatus member = new() { Id = 2, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
+        ServerStatus status = new() { Id = 1, DataDir = "", Members = [member], Upgrade = new(3, 4, [], [new(2, 3, format)]) };
+        Assert.Equal(isProblem, Diagnosis.ProblemOf(member, status) is not null);
+    }
 
     /// <summary>Member 1 leads. Members 2 and 3 are not connected to each other.</summary>
     [Theory]
