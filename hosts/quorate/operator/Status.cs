@@ -14,7 +14,8 @@ internal static class Status
         [ValueOption.Of<string[]>("--changing", "KEY", "A key that you change in a rolling restart. A difference in it is no problem.")],
         static async (member, parsed, output, cancel) =>
         {
-            var (status, keys) = (await member.Status(cancel), parsed.GetValue<string[]>("--changing") ?? []);
+            var keys = Array.ConvertAll(parsed.GetValue<string[]>("--changing") ?? [], ZooConfig.KeyOf);
+            var status = await member.Status(cancel);
             var idle = Array.FindAll(keys, key => !status.Problems.Any(problem => SharedSettings.IsAbout(problem, [key])));
             status = status with { Problems = [.. status.Problems.Where(problem => !SharedSettings.IsAbout(problem, keys))] };
             if (idle.Length > 0 && status.Problems.Any(static problem => problem.Contains("--changing", StringComparison.Ordinal)))

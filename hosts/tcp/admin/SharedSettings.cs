@@ -69,8 +69,11 @@ internal static class SharedSettings
             all["ssl.quorum.hostnameVerification"] = peers.VerifyHostNames;
         foreach (var (prefix, tls) in new[] { ("ssl.", options.Tls), ("ssl.quorum.", options.Peers?.Tls) })
             if (tls is not null)
-                (all[prefix + "crl"], all[prefix + "enabledProtocols"], all[prefix + "ciphersuites"]) = (tls.CheckRevocation,
-                    tls.Protocols, OperatingSystem.IsWindows() ? "" : List(tls.CipherSuites?.AllowedCipherSuites ?? []));
+            {
+                all[$"{prefix}crl or {prefix}ocsp"] = tls.CheckRevocation;
+                all[$"{prefix}enabledProtocols or {prefix}protocol"] = tls.Protocols;
+                all[$"{prefix}ciphersuites"] = OperatingSystem.IsWindows() ? "" : List(tls.CipherSuites?.AllowedCipherSuites ?? []);
+            }
         var secrets = files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(options.Peers?.Secret);
         all[SecretsKey] = List(secrets.Accepted.Select(static secret => Hash([Convert.ToHexString(secret)])));
         // What a member shows counts, too. The last step of a change removes the old secret or authority, and cuts off who still uses it.

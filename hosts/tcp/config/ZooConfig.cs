@@ -232,7 +232,7 @@ public sealed class ZooConfig
     /// <summary>Checks a setting from a source that only ZooKeeper reads.</summary>
     private void CheckUnread(ConfigValue value, string advice)
     {
-        if (ConfigKeys.Find(NameOf(value)) is null && !value.Key.StartsWith(ProviderKey, StringComparison.Ordinal)
+        if (ConfigKeys.Find(NameOf(value.Key)) is null && !value.Key.StartsWith(ProviderKey, StringComparison.Ordinal)
             && !(IsServerLine(value) && char.IsAsciiDigit(value.Key[^1])))
             Ignore(value);
         else if (JvmOptions.Harmless().IsMatch(value.Key)
@@ -248,8 +248,11 @@ public sealed class ZooConfig
 
     private static string Source(ConfigValue value) => Regex.Replace(value.Origin, @":\d+$", "");
 
-    private static string NameOf(ConfigValue value) =>
-        value.Key.StartsWith(SuperUserKey + ".", StringComparison.Ordinal) ? SuperUserKey : value.Key;
+    private static string NameOf(string key) => key.StartsWith(SuperUserKey + ".", StringComparison.Ordinal) ? SuperUserKey : key;
+
+    /// <summary>Returns the key that a name sets in a file or in the environment, or else the name.</summary>
+    internal static string KeyOf(string name) => name.StartsWith(EnvironmentPrefix, StringComparison.Ordinal)
+        ? KeyLike(name[EnvironmentPrefix.Length..]) ?? name : NameOf(JvmOptions.Bare(name));
 
     private void AddLoosely(string name, string value, string origin) => Add(KeyLike(name) ?? name, value, origin);
 
@@ -284,7 +287,7 @@ public sealed class ZooConfig
             _builder.Note(note.Level, note.Text);
         if (value.Value is "" && Regex.IsMatch(value.Key, @"^ssl\..*(passwordPath|keyStore\.location)$|\.superDigest$"))
             _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: it is empty.");   // as templates leave it
-        else if (ConfigKeys.Find(NameOf(value)) is { } key)
+        else if (ConfigKeys.Find(NameOf(value.Key)) is { } key)
             key.Apply(_builder, value);
         else if (IsServerLine(value))
             _builder.Ensemble.Add(value);

@@ -74,6 +74,15 @@ public sealed class DiagnosisTests : IDisposable
         Assert.Equal(isReported, SharedSettings.IsAbout(secure ?? "", ["secureClientPortAddress"]));
     }
 
+    [Theory]
+    [InlineData("superUser.2", "superUser"), InlineData("zookeeper.superUser.2", "superUser"), InlineData("zookeeper.skipACL", "skipACL")]
+    [InlineData("QUORATE_CLOSED", "quorate.closed"), InlineData("QUORATE_SERVER_2", "server.2"), InlineData("unknown", "unknown")]
+    public void A_changing_key_may_be_spelled_as_in_the_configuration(string name, string key) => Assert.Equal(key, ZooConfig.KeyOf(name));
+
+    [Fact]
+    public void The_name_of_each_key_stands_for_that_key() =>
+        Assert.All(ConfigKeys.Honoured, static key => Assert.Equal(key.Name, ZooConfig.KeyOf(key.Name)));
+
     [Fact]
     public void A_member_that_listens_for_clients_only_on_loopback_differs_from_the_others()
     {
