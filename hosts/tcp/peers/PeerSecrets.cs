@@ -31,7 +31,7 @@ internal sealed class PeerSecrets(string? text)
 
     /// <summary>Reads the secrets from a file, and again when it has changed.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used.</exception>
-    public static Reloadable<PeerSecrets> Read(string file) => new($"quorate.peerSecretFile={file}", [file], isWatched: true, () =>
+    public static Reloadable<PeerSecrets> Read(string file) => new([("quorate.peerSecretFile", file)], isWatched: true, () =>
         ConfigValue.ReadFile(file) is var text && AreValid(text)
             ? new(text) : throw new StartRefusedException($"{file} is not allowed: {Expected}."));
 

@@ -10,7 +10,7 @@ internal static class DigestFile
     /// <param name="algorithm">The hash of the digest scheme, such as SHA1.</param>
     /// <exception cref="StartRefusedException">The file cannot be used. The message has nothing of its content.</exception>
     public static Reloadable<HashSet<string>> Read(string path, string algorithm) =>
-        new($"quorate.digestFile={path}", [path], isWatched: true, () => Parse(path, algorithm));
+        new([("quorate.digestFile", path)], isWatched: true, () => Parse(path, algorithm));
 
     /// <summary>Says how to make an identity if no password can yield this one; otherwise null.</summary>
     public static string? FaultOf(string identity, string algorithm) => identity.Split(':') is [_, var hash]

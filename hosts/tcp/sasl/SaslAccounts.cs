@@ -10,7 +10,7 @@ internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Password
     /// <summary>Reads the file, and again when it has changed.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used. The message has no passwords.</exception>
     public static Reloadable<SaslAccounts> Read(SaslOptions options) =>
-        new($"java.security.auth.login.config={options.JaasFile}", [options.JaasFile], isWatched: true, () => Parse(options));
+        new([("java.security.auth.login.config", options.JaasFile)], isWatched: true, () => Parse(options));
 
     /// <summary>Checks the file and its key file. The Kerberos keys of this process stay as they are.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used. The message has no passwords.</exception>

@@ -33,7 +33,7 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         from value in values
         let problem = value.Problem
         where problem is not null
-        select $"{value.Source}: the files have changed, and the server still uses their former content. "
+        select $"{value.Changed}: the files have changed, and the server still uses their former content. "
             + (value.IsWatched ? "" : "It reads them again only after systemctl reload quorate, or kill -HUP PID. ") + problem);
 
     public void Dispose()
@@ -87,20 +87,19 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
             lock (value)
                 if (!value.Reload())
                     return false;
-            HostLog.FilesRead(log, value.Source);
+            HostLog.FilesRead(log, value.Changed);
             if (WarningOf(value) is { } warning)
                 HostLog.FileWarning(log, warning);
             return true;
         }
         catch (StartRefusedException e)
         {
-            HostLog.FilesNotRead(log, value.Source, e.Message);
+            HostLog.FilesNotRead(log, value.Changed, e.Message);
             return false;
         }
     }
 
     private string? WarningOf(Reloadable value) =>
         Hangs(value) ? $"{value.Source}: a read of the files hangs, so changes do not count. Repair their file system before a restart."
-        : (value as Reloadable<TlsCertificates>)?.Current.DescribeExpiry(DateTimeOffset.UtcNow) is { } expiry
-            ? $"{value.Source}: {expiry}" : null;
+        : (value as Reloadable<TlsCertificates>)?.Current.FindWarning(DateTimeOffset.UtcNow);
 }

@@ -9,7 +9,10 @@ internal abstract class Reloadable(string source, bool isWatched)
     public string? Problem { get; protected set; }
 
     /// <summary>The configuration key and the main file, for the log.</summary>
-    public string Source => source;
+    public string Source { get; } = source;
+
+    /// <summary>The keys and the files whose change has caused the last reload.</summary>
+    public string Changed { get; protected set; } = source;
 
     /// <summary>Whether the value is read again as soon as a file has changed, without a request of an operator.</summary>
     public bool IsWatched => isWatched;
@@ -41,17 +44,16 @@ internal abstract class Reloadable(string source, bool isWatched)
 }
 
 /// <summary>A value that is read from files.</summary>
-/// <param name="source">The configuration key and the main file, for the log.</param>
-/// <param name="files">The files; null for those that are not configured.</param>
+/// <param name="files">The files with their keys, the main one first. The path of one that is not configured is null.</param>
 /// <param name="isWatched">Whether changes are noticed without a request of an operator.</param>
 /// <param name="read">Reads the value.</param>
 /// <param name="check">Returns why a value must not replace the one in use, which comes first; null if it may.</param>
-internal sealed class Reloadable<T>(string source, string?[] files, bool isWatched, Func<T> read, Func<T, T, string?>? check = null)
-    : Reloadable(source, isWatched)
+internal sealed class Reloadable<T>((string Key, string? Path)[] files, bool isWatched, Func<T> read, Func<T, T, string?>? check = null)
+    : Reloadable(NameOf(files[0]), isWatched)
     where T : class
 {
-    private byte[] _digest = DigestOf(files);   // before the value, so that a change in between is noticed
-    private volatile T _current = OrRefuse(source, read);
+    private string[] _inUse = Array.ConvertAll(files, DigestOf);   // before the value, so that a change in between is noticed
+    private volatile T _current = OrRefuse(NameOf(files[0]), read);
 
     public T Current => _current;
 
@@ -63,17 +65,18 @@ internal sealed class Reloadable<T>(string source, string?[] files, bool isWatch
 
     public override bool Reload()
     {
-        var digest = DigestOf(files);
-        // A problem can pass without a change: a certificate becomes valid, or a file that these refer to is corrected.
-        if (digest.AsSpan().SequenceEqual(_digest) && Problem is null)
+        var digests = Array.ConvertAll(files, DigestOf);
+        if (!digests.SequenceEqual(_inUse))
+            Changed = string.Join(" and ", files.Where((_, i) => digests[i] != _inUse[i]).Select(NameOf));
+        else if (Problem is null)
             return false;
-        _digest = digest;
         try
         {
-            var next = OrRefuse(Source, read);
+            var next = OrRefuse(Changed, read);
             (_current, var fault) = OrRefuse(
-                Source, () => FaultOf(next) is { } found ? (_current, found) : Postpone?.Invoke(_current, next) ?? (next, null));
+                Changed, () => FaultOf(next) is { } found ? (_current, found) : Postpone?.Invoke(_current, next) ?? (next, null));
             Problem = fault is null ? null : throw new StartRefusedException(fault);
+            _inUse = digests;   // only now: a problem can pass without a change, as when a certificate becomes valid
             return true;
         }
         catch (StartRefusedException e) when (e.Message == Problem)
@@ -100,25 +103,21 @@ internal sealed class Reloadable<T>(string source, string?[] files, bool isWatch
         }
     }
 
+    private static string NameOf((string Key, string? Path) file) => $"{file.Key}={file.Path}";
+
     /// <summary>
-    /// Returns a digest of the content of the files. Their times are not enough: secrets of Kubernetes are links to folders that are
-    /// replaced. A file that cannot be read counts as empty; the code that reads the value reports the error.
+    /// Returns a digest of the content of a file. Its time is not enough: secrets of Kubernetes are links to folders that are
+    /// replaced. A file that cannot be read has an empty one; the code that reads the value reports the error.
     /// </summary>
-    private static byte[] DigestOf(string?[] files)
+    private static string DigestOf((string Key, string? Path) file)
     {
-        using var all = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        foreach (var file in files)
+        try
         {
-            try
-            {
-                if (file is not null)
-                    all.AppendData(SHA256.HashData(ConfigValue.ReadBytes(file)));
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                all.AppendData([0]);
-            }
+            return file.Path is null ? "" : Convert.ToHexString(SHA256.HashData(ConfigValue.ReadBytes(file.Path)));
         }
-        return all.GetHashAndReset();
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return "";
+        }
     }
 }

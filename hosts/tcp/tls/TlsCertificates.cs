@@ -18,6 +18,7 @@ internal sealed class TlsCertificates
 
     private readonly X509Certificate2[] _chain;
     private readonly X509Certificate2 _firstToExpire;
+    private readonly string _keyStore, _trustStore;   // the keys with their files, for messages
     private readonly bool _trustEndsFirst, _isRefusedByClients, _isOfOtherMember;
     private volatile X509Certificate2[]? _lastTrusted;
     private volatile bool _distrustsLast;
@@ -29,6 +30,7 @@ internal sealed class TlsCertificates
             TlsFiles.Identity(options.KeyStore, PasswordOf(options.KeyStorePassword, options.KeyStorePasswordFile), prefix + "keyStore");
         _chain = [own, .. others];
         TrustKey = prefix + "trustStore.location";
+        (_keyStore, _trustStore) = ($"{prefix}keyStore.location={options.KeyStore}", $"{TrustKey}={options.TrustStore}");
         _isRefusedByClients = TrustKey != PeerTls.TrustStoreKey
             && ((own.Subject != own.Issuer && !MaySign(own)) || Lacks(own, ServerUsage));
         _isOfOtherMember = Array.FindAll(HostsOf(own), static host => !HostName.IsLoopback(host)) is [_, ..] named
@@ -39,7 +41,7 @@ internal sealed class TlsCertificates
             || !others.Any(twin => twin.Subject == it.Subject && twin.Subject != twin.Issuer))], offline: true);
         if (Own.IntermediateCertificates is var sent
             && (sent.Count >= ChainScreen.LengthMax || sent.Append(own).Sum(static it => it.RawDataMemory.Length) > 32 << 10))
-            throw new StartRefusedException($"{prefix}keyStore.location={options.KeyStore}: the chain of {own.Subject} has more than "
+            throw new StartRefusedException($"{_keyStore}: the chain of {own.Subject} has more than "
                 + $"{ChainScreen.LengthMax} certificates or 32 KiB, the limits of Java and of members. Use a smaller one.");
         // Downloads of .NET block the thread. Peers send their intermediate certificates, and Revocation asks the authorities.
         Policy = new() { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
@@ -61,7 +63,7 @@ internal sealed class TlsCertificates
         Authority = anchor is null ? "" : $"{(anchor.Equals(own) ? Pinned : "")}{anchor.Subject} "
             + $"(key {Convert.ToHexString(SHA256.HashData(anchor.GetPublicKey()), 0, 4)})";
         if (TryHandshake(options) is { } fault)
-            throw new StartRefusedException($"{prefix}keyStore.location={options.KeyStore}: no TLS handshake succeeds with {own.Subject}"
+            throw new StartRefusedException($"{_keyStore}: no TLS handshake succeeds with {own.Subject}"
                 + (options.CipherSuites is not null && TryHandshake(options with { CipherSuites = null }) is null
                     ? $", because OpenSSL here lacks the {prefix}ciphersuites, or they need another key. Use another key, or add the suite "
                         + $"TLS_ECDHE_{(own.GetRSAPublicKey() is null ? "ECDSA" : "RSA")}_WITH_AES_256_GCM_SHA384."
@@ -121,8 +123,8 @@ internal sealed class TlsCertificates
     /// </param>
     /// <exception cref="StartRefusedException">A file cannot be used.</exception>
     public static Reloadable<TlsCertificates> Read(TlsOptions options, string prefix, Func<string[]?>? memberHosts = null) => new(
-        $"{prefix}keyStore.location={options.KeyStore}",
-        [options.KeyStore, options.KeyStorePasswordFile, options.TrustStore, options.TrustStorePasswordFile],
+        [($"{prefix}keyStore.location", options.KeyStore), ($"{prefix}keyStore.passwordPath", options.KeyStorePasswordFile),
+            ($"{prefix}trustStore.location", options.TrustStore), ($"{prefix}trustStore.passwordPath", options.TrustStorePasswordFile)],
         options.WatchesFiles, () => new(options, prefix),
         (former, next) => (next.Succeed(former)
                 .FaultAfter(former, memberHosts is not null, memberHosts?.Invoke() ?? former.HostsFor(next, options))
@@ -208,21 +210,22 @@ internal sealed class TlsCertificates
             : then.CheckRevocation && (!now.CheckRevocation || then.KeyStore != now.KeyStore) ? next.FindRevoked() : null);
 
     /// <summary>Says what to do if something expires soon or has expired, or if clients are locked out; otherwise null.</summary>
-    public string? DescribeExpiry(DateTimeOffset now)
+    public string? FindWarning(DateTimeOffset now)
     {
         var when = FormattableString.Invariant($"{(Expires <= now ? "has expired" : "expires")} on {Expires.UtcDateTime:yyyy-MM-dd}");
-        return _chain[0].NotBefore > now ? "the certificate is not valid yet. Check the clock, or replace the file."
-            : _isRefusedByClients ? "the certificate lacks the key usage serverAuth or digitalSignature, so clients refuse it. "
-                + "An nsCertType must include server. Replace the file; the server reads it again."
-            : _isOfOtherMember ? $"the certificate names only other members ({string.Join(", ", HostsOf(_chain[0]))}), so clients "
-                + "refuse it. If myid is right, replace the file; the server reads it again."
-            : _distrustsLast ? $"the changed {TrustKey} refuses the last client, and has accepted no other. If that is a mistake, "
+        return _chain[0].NotBefore > now ? $"{_keyStore}: the certificate is not valid yet. Check the clock, or replace the file."
+            : _isRefusedByClients ? $"{_keyStore}: the certificate lacks the key usage serverAuth or digitalSignature, so clients refuse "
+                + "it. An nsCertType must include server. Replace the file; the server reads it again."
+            : _isOfOtherMember ? $"{_keyStore}: the certificate names only other members ({string.Join(", ", HostsOf(_chain[0]))}), so "
+                + "clients refuse it. If myid is right, replace the file; the server reads it again."
+            : _distrustsLast ? $"{_trustStore}: the changed file refuses the last client, and has accepted no other. If that is a mistake, "
                 + "correct the file. Otherwise connect a client with a trusted certificate to this server."
             : Expires > now + WarnBefore ? null
-            : _trustEndsFirst ? $"the last authority in {TrustKey}, {_firstToExpire.Subject}, {when}. After that date, no certificate "
+            : _trustEndsFirst ? $"{_trustStore}: the last authority, {_firstToExpire.Subject}, {when}. After that date, no certificate "
                 + "is accepted. Add a new authority to that file, and issue new certificates with it."
-            : _firstToExpire == _chain[0] ? $"the certificate {when}. Replace the file; the server reads it again."
-            : $"its authority {_firstToExpire.Subject} {when}. Get a chain with a renewed one, or change the authority: {Guide}.";
+            : _firstToExpire == _chain[0] ? $"{_keyStore}: the certificate {when}. Replace the file; the server reads it again."
+            : $"{_keyStore}: its authority {_firstToExpire.Subject} {when}. Get a chain with a renewed one, or change the authority: "
+                + $"{Guide}.";
     }
 
     /// <summary>Returns why a handshake with this server itself fails, or null. Only the system knows which keys it refuses.</summary>

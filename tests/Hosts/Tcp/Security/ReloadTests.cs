@@ -45,6 +45,21 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Fact]
+    public void A_problem_names_the_files_that_have_changed()
+    {
+        using var own = _authority.Issue("CN=own");
+        var keys = _folder.Write("own.pem", Certificates.Pem(own));
+        var trusted = _folder.Write("ca.pem", _authority.Authority.ExportCertificatePem());
+        using var files = new FileReloader([TlsCertificates.Read(new() { KeyStore = keys, TrustStore = trusted }, "ssl.")], _log);
+        File.WriteAllText(trusted, "");
+        files.Reload();
+        Assert.StartsWith($"ssl.trustStore.location={trusted}: the files", files.Warnings().Last(), StringComparison.Ordinal);
+        File.AppendAllText(keys, "\n");
+        files.Reload();
+        Assert.StartsWith($"ssl.keyStore.location={keys} and ssl.trustStore", files.Warnings().Last(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_changed_file_is_noticed_without_a_request()
     {
         using var first = _authority.Issue("CN=first");
@@ -289,7 +304,7 @@ public sealed class ReloadTests : IDisposable
         var (key, trust) = (_folder.Write("key", Certificates.SelfSignedPem(days: 365)), Certificates.SelfSignedPem(days: 3, "CN=clients"));
         var certificates = TlsCertificates.Read(new() { KeyStore = key, TrustStore = _folder.Write("trust", trust) }, "ssl.");
         using var files = new FileReloader([certificates], _log);
-        Assert.Contains("ssl.trustStore.location, CN=clients, expires on ", Assert.Single(files.Warnings()), StringComparison.Ordinal);
+        Assert.Matches("^ssl.trustStore.location=.*, CN=clients, expires on ", Assert.Single(files.Warnings()));
         _folder.Write("trust", trust + Certificates.SelfSignedPem(days: 365, "CN=next"));
         files.Reload();
         Assert.Empty(files.Warnings());
@@ -373,7 +388,7 @@ public sealed class ReloadTests : IDisposable
         var (file, hangs) = (_folder.Write("value", "old"), false);
         var onPool = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var answers = new ManualResetEventSlim();
-        var value = new Reloadable<string>("key", [file], isWatched: false, () =>
+        var value = new Reloadable<string>([("key", file)], isWatched: false, () =>
         {
             if (hangs && onPool.TrySetResult(Thread.CurrentThread.IsThreadPoolThread))
                 answers.Wait(Cancel);
@@ -397,8 +412,8 @@ public sealed class ReloadTests : IDisposable
     {
         var (first, second, reads) = (_folder.Write("first", "old"), _folder.Write("second", "old"), 0);
         using var answers = new ManualResetEventSlim();
-        Reloadable<string> stuck = new("stuck", [first], true, () => $"{++reads > 1 && answers.Wait(Timeout.Infinite, Cancel)}"),
-            sound = new("sound", [second], true, () => File.ReadAllText(second));
+        Reloadable<string> stuck = new([("stuck", first)], true, () => $"{++reads > 1 && answers.Wait(Timeout.Infinite, Cancel)}"),
+            sound = new([("sound", second)], true, () => File.ReadAllText(second));
         using var files = new FileReloader([stuck, sound], _log);
         foreach (var text in (string[])["new", "newer"])
         {
@@ -406,7 +421,7 @@ public sealed class ReloadTests : IDisposable
             _folder.Write("second", text);
             await Task.Run(() => files.Reload(), Cancel);
             Assert.Equal((text, 2), (sound.Current, reads));
-            Assert.StartsWith("stuck: a read of the files hangs", Assert.Single(files.Warnings()), StringComparison.Ordinal);
+            Assert.StartsWith($"stuck={first}: a read of the files hangs", Assert.Single(files.Warnings()), StringComparison.Ordinal);
         }
         answers.Set();
         while (files.Warnings().Any())
