@@ -218,8 +218,8 @@ internal sealed class DataFolder : IDisposable
         throw new StartRefusedException(files.Exists(static found => found.File.Kind == DiskFileKind.Superblock)
             ? $"{Path} already holds the data of a Quorate server ({DiskFiles.NameOf(files[0].File)}). Choose another folder: {verb} … "
             + "--to FOLDER."
-            : $"{Path} holds {DiskFiles.NameOf(files[0].File)}, but no superblock, so a previous {verb} was interrupted. "
-                + $"Delete that file and repeat the {verb}, or choose another folder: {verb} … --to FOLDER.");
+            : $"{Path} holds {DiskFiles.NameOf(files[0].File)}, but no superblock. If a previous {verb} was interrupted, delete that file "
+                + $"and repeat it. Otherwise this is the journal or the damaged folder of a server. Choose another: {verb} … --to FOLDER.");
     }
 
     private void Lock(string folder, string key)

@@ -98,7 +98,7 @@ public sealed class ImportTests
         using var other = Recorded(Vectors.Names);
         await Refused("holds data of Apache ZooKeeper", folder.Path, "--to", other.Path, "--trust-empty");
         other.Write("snapshot-0000000000000001", "");
-        await Refused("a previous import was interrupted", other.Path);
+        await Refused("If a previous import was interrupted", other.Path);
         using var held = new Quorate.Hosts.Tcp.DataFolder(folder["held"], folder["held"]);
         await Refused($"process {Environment.ProcessId}", folder.Path, "--to", folder["held"]);
     }
