@@ -145,15 +145,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
         PrivateFiles.RefuseLink(path);
         try
         {
-            if (packing == SnapshotCompression.None)
-                return SafePaths.ReadAll(path);
-            using var unpacked = new MemoryStream();
-            using var packed = new GZipStream(SafePaths.OpenRead(path), CompressionMode.Decompress);
-            var magic = new byte[sizeof(int)];   // a small file of another kind can unpack to gigabytes
-            unpacked.Write(magic, 0, packed.ReadAtLeast(magic, magic.Length, throwOnEndOfStream: false));
-            if (magic.AsSpan().SequenceEqual("ZKSN"u8))
-                packed.CopyTo(unpacked);
-            return unpacked.ToArray();
+            return packing == SnapshotCompression.None ? SafePaths.ReadAll(path) : Unpack(path);
         }
         catch (InvalidDataException)
         {
@@ -164,5 +156,21 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
         {
             throw new StartRefusedException($"{path} cannot be read: {e.Message}", e);
         }
+    }
+
+    /// <summary>Measures a snapshot before it takes memory for it, because a small file can unpack to gigabytes.</summary>
+    private static byte[] Unpack(string path)
+    {
+        using var measured = new GZipStream(SafePaths.OpenRead(path), CompressionMode.Decompress);
+        var bytes = new byte[64 << 10];
+        long length = measured.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
+        if (!bytes.AsSpan().StartsWith("ZKSN"u8))
+            return bytes[..(int)Math.Min(length, sizeof(int))];
+        while (measured.Read(bytes) is > 0 and var count)
+            if ((length += count) > Array.MaxLength)
+                throw new IOException("It unpacks to more than 2 GiB, the limit for a snapshot.");
+        using var packed = new GZipStream(SafePaths.OpenRead(path), CompressionMode.Decompress);
+        packed.ReadExactly(bytes = new byte[length]);
+        return bytes;
     }
 }

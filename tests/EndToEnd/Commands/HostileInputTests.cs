@@ -310,6 +310,20 @@ public sealed class HostileInputTests : IDisposable
         Assert.Equal(2, (await QuorateProcess.Run(Cancel, "simulate", "--replay", _folder.Write("member-1-000001.recording", ""))).Item1);
 
     [Fact]
+    public void A_snapshot_that_unpacks_to_gigabytes_is_refused_without_their_memory()
+    {
+        using var part = new MemoryStream();
+        using (var packing = new GZipStream(part, CompressionLevel.Optimal))
+            packing.Write([.. "ZKSN"u8, .. new byte[16 << 20]]);
+        Directory.CreateDirectory(_folder["version-2"]);
+        File.WriteAllBytes(_folder["version-2/snapshot.1.gz"], [.. Enumerable.Repeat(part.ToArray(), 130).SelectMany(static it => it)]);
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        var refusal = Assert.Throws<StartRefusedException>(() => ZooKeeperFiles.Of(_folder.Path).Read(new()));
+        Assert.Contains("more than 2 GiB", refusal.Message, StringComparison.Ordinal);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 16 << 20);
+    }
+
+    [Fact]
     public async Task A_forged_file_ends_a_command_with_a_message()
     {
         await using (var copy = new GZipStream(File.Create(_folder["member-1.redacted.gz"]), CompressionLevel.Fastest))
