@@ -1,4 +1,6 @@
-using System.Text.RegularExpressions;
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Hosting;
 using OpenTelemetry;
 using OpenTelemetry.Exporter;
@@ -13,11 +15,12 @@ namespace Quorate.Hosts.Http;
 /// </summary>
 internal sealed class OtlpExport(ServerOptions options) : IHostedService, IDisposable
 {
-    private const string ProtocolVariable = "OTEL_EXPORTER_OTLP_PROTOCOL";
+    private const string Prefix = "OTEL_EXPORTER_OTLP_";
 
     /// <summary>The longest wait for the collector when the server stops.</summary>
     private const int FlushMilliseconds = 1000;
 
+    private readonly SslClientAuthenticationOptions _tls = ReadCertificates();
     private MeterProvider? _provider;
 
     public Task StartAsync(CancellationToken cancellationToken)
@@ -38,14 +41,45 @@ internal sealed class OtlpExport(ServerOptions options) : IHostedService, IDispo
 
     public void Dispose() => _provider?.Dispose();
 
-    private static void Configure(OtlpExporterOptions exporter, Uri collector)
+    private void Configure(OtlpExporterOptions exporter, Uri collector)
     {
-        var isGrpc = Environment.GetEnvironmentVariable(ProtocolVariable) == "grpc";
+        var isGrpc = Variable("PROTOCOL") == "grpc";
         exporter.Protocol = isGrpc ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf;
         exporter.Endpoint = isGrpc ? collector : new($"{collector.ToString().TrimEnd('/')}/v1/metrics");
-        // The exporter's own client waits for DNS on the thread pool. But only it uses the certificates that these variables name.
-        if (!Environment.GetEnvironmentVariables().Keys.OfType<string>().Any(static it => Regex.IsMatch(it, "^OTEL_.*_CERTIFICATE$")))
-            exporter.HttpClientFactory = () => new(new SocketsHttpHandler { ConnectCallback = HostConnector.Connect })
-            { Timeout = TimeSpan.FromMilliseconds(exporter.TimeoutMilliseconds) };
+        // The exporter's own client waits for DNS and for missing certificates on the thread pool, which serves sockets.
+        exporter.HttpClientFactory = () => new(new SocketsHttpHandler { ConnectCallback = HostConnector.Connect, SslOptions = _tls })
+        { Timeout = TimeSpan.FromMilliseconds(exporter.TimeoutMilliseconds) };
     }
+
+    private static SslClientAuthenticationOptions ReadCertificates()
+    {
+        var policy = new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
+        var tls = new SslClientAuthenticationOptions { CertificateChainPolicy = policy };
+        try
+        {
+            if (Pem("CERTIFICATE") is { } authorities)
+            {
+                policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
+                policy.CustomTrustStore.ImportFromPem(authorities);
+            }
+            if (Pem("CLIENT_CERTIFICATE") is { } own)
+            {
+                var chain = new X509Certificate2Collection();
+                chain.ImportFromPem(own);
+                tls.ClientCertificateContext =
+                    SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(own, Pem("CLIENT_KEY") ?? own), chain, offline: true);
+            }
+            return tls;
+        }
+        catch (Exception e) when (e is CryptographicException or ArgumentException)
+        {
+            throw new StartRefusedException(
+                $"{Prefix}CERTIFICATE, CLIENT_CERTIFICATE or CLIENT_KEY cannot be used: {e.Message} Name PEM files without a password.", e);
+        }
+
+        static string? Pem(string name) => Variable(name) is { } file ? ConfigValue.ReadFile(file, $"{Prefix}{name}={file}") : null;
+    }
+
+    private static string? Variable(string name) => new[] { $"{Prefix}METRICS_{name}", Prefix + name }
+        .Select(Environment.GetEnvironmentVariable).FirstOrDefault(static value => value is { Length: > 0 });
 }
