@@ -51,6 +51,9 @@ internal abstract class ServerProcess : IAsyncDisposable
 
     public string Config { get; }
 
+    /// <summary>The working folder of the process, if it is not <see cref="Folder"/>.</summary>
+    public string? WorkingFolder { get; init; }
+
     /// <summary>Changes a setting, which applies from the next start on.</summary>
     public void Configure(string key, string value) => File.WriteAllLines(
         Config, [.. File.ReadAllLines(Config).Where(line => !line.StartsWith(key + "=", StringComparison.Ordinal)), $"{key}={value}"]);
@@ -112,7 +115,7 @@ internal abstract class ServerProcess : IAsyncDisposable
     {
         var command = Command;
         (command.RedirectStandardOutput, command.RedirectStandardError, command.RedirectStandardInput) = (true, true, true);
-        command.WorkingDirectory = Folder;
+        command.WorkingDirectory = WorkingFolder ?? Folder;
         foreach (var (name, value) in Variables)
             command.Environment[name] = value;
         var process = new Process { StartInfo = command };

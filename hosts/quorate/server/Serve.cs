@@ -15,6 +15,9 @@ internal static class Serve
     /// <summary>SIGXFSZ, on Linux and macOS.</summary>
     private const PosixSignal FileSizeExceeded = (PosixSignal)25;
 
+    /// <summary>Kept, because the working folder can be deleted while the server runs, as that of a former release.</summary>
+    private static readonly Lazy<string> SettingsPath = new(static () => Path.GetFullPath(SettingsName));
+
     public static Command Command()
     {
         var file = new Argument<string?>("CONFIG")
@@ -109,7 +112,7 @@ internal static class Serve
     /// <exception cref="StartRefusedException">The configuration is wrong.</exception>
     public static ServerOptions Configure(string? file, List<(string Key, string Value, string? Option)> given, bool ignoresJvm = false)
     {
-        var section = ReadSettings(Path.GetFullPath(SettingsName));
+        var section = ReadSettings(SettingsPath.Value);
         var config = new ZooConfig();
         if (file is not null)
             config.AddFile(file);
@@ -137,7 +140,8 @@ internal static class Serve
             catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)
             {
                 return e is StartRefusedException
-                    ? $"A restart of this server would fail, or leave it unreachable. Correct this first: {e.Message}" : null;
+                    ? $"A restart of this server would fail, or leave it unreachable. Correct this first: {e.Message}"
+                    : $"The configuration could not be checked, so a restart may fail: {e.Message} Check its files and the working folder.";
             }
         }
     }

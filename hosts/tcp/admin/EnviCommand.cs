@@ -9,8 +9,8 @@ internal static class EnviCommand
     private const long Megabyte = 1 << 20;
     private const string NotAvailable = "<NA>";
 
-    /// <summary>Returns the lines, in the form key=value.</summary>
-    public static string[] Lines() =>
+    /// <summary>The lines, in the form key=value. They are kept, because the working folder may be deleted later.</summary>
+    public static string[] Lines => field ??=
     [
         $"host.name={Environment.MachineName}",
         $"java.version={NotAvailable}",

@@ -231,6 +231,21 @@ public sealed class OperatorCommandTests
         Assert.Equal(0, (await Run(server, "status")).Code);
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task The_configuration_is_still_checked_when_the_working_folder_is_deleted()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "a working folder cannot be deleted");
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        var release = Directory.CreateDirectory(folder["release"]);
+        await using var server = new QuorateProcess(new Dictionary<string, string>()) { WorkingFolder = release.FullName };
+        await server.Start(cancel);
+        release.Delete();
+        Assert.Equal(0, (await Run(server, "status")).Code);
+        server.Configure("tickTime", "soon");
+        Assert.Contains("A restart of this server would fail", (await Run(server, "status")).Output, StringComparison.Ordinal);
+    }
+
     [Fact(Timeout = 640_000)]
     public async Task The_status_says_that_a_restart_would_miss_the_server_lines()
     {
