@@ -20,6 +20,14 @@ public sealed partial class ReferenceTests
         var documents = Directory.GetFiles(package.Path, "*.md", SearchOption.AllDirectories).Select(static it => MarkdownFile.Find(it)!);
         Assert.True(documents.Sum(static document => document.Links.Count()) > 100);
         CheckLinks(documents);
+        // A rule such as RULE:[2:$1](name) looks like a link.
+        foreach (var copy in documents)
+        {
+            var original = MarkdownFile.Find(Path.Combine(DotnetCommand.Root, Path.GetRelativePath(package.Path, copy.Path)))!;
+            Assert.All(
+                Regex.Matches(original.Text, "(?s)```.*?```|`[^`]+`"),
+                it => Assert.Contains(it.Value, copy.Text, StringComparison.Ordinal));
+        }
     }
 
     private static void CheckLinks(IEnumerable<MarkdownFile> documents)
