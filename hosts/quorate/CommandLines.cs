@@ -28,7 +28,9 @@ internal static class CommandLines
         try
         {
             foreach (var token in parsed.CommandResult.Children.Where(NamesFiles).SelectMany(static result => result.Tokens))
-                if (SessionOptions.Shared is not null && (token.Value is "-" || PrivateFiles.DescriptorOf(token.Value) is "0"))
+                if (token.Value.Contains('\0', StringComparison.Ordinal))
+                    throw new StartRefusedException($"{token.Value} has a null character, which no name of a file has. Remove it.");
+                else if (SessionOptions.Shared is not null && (token.Value is "-" || PrivateFiles.DescriptorOf(token.Value) is "0"))
                     throw new StartRefusedException($"In the shell, {token.Value} would take its input or output. Name a file.");
                 else if (Terminal.IsNotInherited(token.Value))
                     throw new StartRefusedException($"{token.Value} was not passed to quorate; sudo closes it. Use - or name a file.");

@@ -38,7 +38,7 @@ internal static class Terminal
 
     /// <summary>Whether a path such as /dev/fd/5 leads to a descriptor of the runtime. Inherited ones lack FD_CLOEXEC.</summary>
     public static bool IsNotInherited(string path) => OperatingSystem.IsLinux()
-        && int.TryParse(PrivateFiles.DescriptorOf(Path.GetFullPath(path)), CultureInfo.InvariantCulture, out var descriptor)
+        && int.TryParse(PrivateFiles.DescriptorOf(path), CultureInfo.InvariantCulture, out var descriptor)
         && Jobs.UnixProcess.Control(descriptor, 1, 0) != 0;   // F_GETFD
 
     /// <summary>Describes a failed write to the standard output.</summary>

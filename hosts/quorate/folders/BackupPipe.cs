@@ -32,7 +32,7 @@ internal sealed partial class BackupPipe : IDisposable
     {
         if (to != Standard && !PrivateFiles.IsStream(to))
             return null;
-        if (to != Standard && PrivateFiles.DescriptorOf(Path.GetFullPath(to)) != "1")
+        if (to != Standard && PrivateFiles.DescriptorOf(to) != "1")
         {
             if (IsStandardOutput(to))
                 Console.SetOut(TextWriter.Null);

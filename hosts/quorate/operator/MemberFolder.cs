@@ -71,7 +71,7 @@ internal static class MemberFolder
 
     /// <summary>Whether a path is a configuration, for commands that also take a backup file.</summary>
     public static bool IsConfig(string path) => File.Exists(path) && (Path.GetExtension(path) is ".cfg" or ".conf" or ".properties"
-        || (FileStatus.Of(path) is { IsRegular: true, Length: < 1 << 20 } && PrivateFiles.DescriptorOf(Path.GetFullPath(path)) is null
+        || (FileStatus.Of(path) is { IsRegular: true, Length: < 1 << 20 } && PrivateFiles.DescriptorOf(path) is null
             && ConfigValue.ReadBytes(path) is var bytes && !bytes.Contains((byte)0) && bytes.AsSpan().IndexOf("dataDir"u8) >= 0));
 
     private static (string DataDir, string? DataLogDir) Default() =>

@@ -56,7 +56,7 @@ internal static class PrivateFiles
     /// <exception cref="StartRefusedException">It is one of these, and must not get the output.</exception>
     public static bool IsStream(string path)
     {
-        var isStream = DescriptorOf(Path.GetFullPath(path)) is not null || FileStatus.Of(path) is { IsStream: true };
+        var isStream = DescriptorOf(path) is not null || FileStatus.Of(path) is { IsStream: true };
         if (!isStream && FileStatus.Of(path) is { IsRegular: false, IsFolder: false })
             throw new StartRefusedException($"{path} is a disk. Give the name of a file or a pipe.");
         if (isStream && FileStatus.Of(path, followsLink: false)?.IsForeign() == true)
@@ -65,11 +65,12 @@ internal static class PrivateFiles
     }
 
     /// <summary>Returns the descriptor that a path such as /dev/stdout stands for; null if there is none.</summary>
-    public static string? DescriptorOf(string path, int linksMax = 8) =>
-        Path.GetDirectoryName(path) is "/dev/fd" or "/proc/self/fd" ? Path.GetFileName(path)
-        : linksMax > 0 && new FileInfo(path).LinkTarget is { } target
-            ? DescriptorOf(Path.GetFullPath(target, Path.GetDirectoryName(path)!), linksMax - 1)
-            : null;
+    public static string? DescriptorOf(string path, int linksMax = 8) => new FileInfo(Path.GetFullPath(path)) switch
+    {
+        { DirectoryName: "/dev/fd" or "/proc/self/fd", Name: var number } => number,
+        { DirectoryName: { } folder, LinkTarget: { } target } when linksMax > 0 => DescriptorOf(Path.Combine(folder, target), linksMax - 1),
+        _ => null,
+    };
 
     /// <summary>Throws if a file or folder with a name that Quorate has chosen is a symbolic link, a pipe or a device.</summary>
     /// <exception cref="StartRefusedException">It is one of these.</exception>

@@ -19,7 +19,7 @@ internal static class SafePaths
         var expected = Resolve(path);
         // Linux does not let a user open a pipe again that it has inherited from another, as from the shell of root.
         if (FileStatus.Of(path) is { IsStream: true } pipe && pipe.Owner != FileStatus.User()
-            && int.TryParse(PrivateFiles.DescriptorOf(Path.GetFullPath(path)), CultureInfo.InvariantCulture, out var descriptor))
+            && int.TryParse(PrivateFiles.DescriptorOf(path), CultureInfo.InvariantCulture, out var descriptor))
             return new(new SafeFileHandle(descriptor, ownsHandle: false), options.Access, bufferSize: 0);
         var file = new FileStream(path, options);
         Confirm(file.SafeFileHandle, expected);

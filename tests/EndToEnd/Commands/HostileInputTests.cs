@@ -323,6 +323,24 @@ public sealed class HostileInputTests : IDisposable
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 16 << 20);
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task A_link_may_be_named_by_a_relative_path()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = await RunningServer.Start(_folder["data"], cancel);
+        _folder.Write("plain", "the content");
+        foreach (var (link, target) in new[] { ("own", "plain"), ("dangling", "none"), ("loop", "loop") })
+            File.CreateSymbolicLink(_folder[link], target);
+        _folder.Write("lines", "create /a --file own\nget /a\nset /a --file a\0b\n");
+        using var shell = Shell($"""
+            cd {_folder.Path}; exec 2>&1; export QUORATE_SERVER=127.0.0.1:{server.Port}
+            "$@" shell < lines; "$@" set /a --file loop; "$@" restore dangling --to new
+            """);
+        var output = await shell.StandardOutput.ReadToEndAsync(cancel);
+        Assert.Matches("(?s)the content.*null character.*Cannot read loop.*dangling", output);
+        Assert.DoesNotContain("bug", output, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_forged_file_ends_a_command_with_a_message()
     {
