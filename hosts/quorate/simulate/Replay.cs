@@ -20,6 +20,21 @@ internal sealed class Replay(IReadOnlyList<string> paths, ReplayOptions options)
     /// <summary>Runs the recordings, and returns the exit code.</summary>
     public int Run()
     {
+        try
+        {
+            return Narrate();
+        }
+        catch (Exception e) when (_members.Any(static member => member.RedactedCopy is not null)
+            && e is not (StartRefusedException or InvalidDataException or FormatException or IOException or UnauthorizedAccessException))
+        {
+            // A copy is text that can be edited, so its events can be in any order and have any numbers.
+            throw new InvalidDataException($"{string.Join(" or ", _members.Select(static it => it.RedactedCopy).OfType<string>())} has "
+                + $"impossible events ({e.Reason().TrimEnd('.')}). Make the copy again with quorate redact.", e);
+        }
+    }
+
+    private int Narrate()
+    {
         if (options.Until is not null && _members.All(static member => member.RedactedCopy is not null))
             throw new StartRefusedException("--until needs a recording. A redacted copy does not run the kernel.");
         var incident = new Incident([.. _members.Select(member => Tell(member, view: null))]);

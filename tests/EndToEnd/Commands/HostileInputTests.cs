@@ -348,7 +348,7 @@ public sealed class HostileInputTests : IDisposable
             copy.Write("quorate redacted recording 1, member 1\nEnd 1 1\n"u8);   // it ends without a beginning
         var (code, _, errors) = await QuorateProcess.Run(Cancel, "simulate", "--replay", _folder.Path);
         Assert.Equal(2, code);
-        Assert.Matches("^quorate: [^\n]*\n$", errors);
+        Assert.Matches("^quorate: [^\n]*redacted.gz [^\n]*\n$", errors);
     }
 
     [Theory(Timeout = 300_000)]
