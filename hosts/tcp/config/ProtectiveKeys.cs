@@ -54,6 +54,9 @@ internal static class ProtectiveKeys
             : options.Sasl is not null && Sets(value, @"jdk\.sasl\.disabledMechanisms.*(DIGEST-MD5|GSSAPI)")
                 ? "its disabledMechanisms would be allowed. Remove their login modules from the JAAS file. Then remove the key"
             : options.Sasl is null && Sets(value, @"login\.config\.url") ? "set its JAAS file as java.security.auth.login.config" : null,
+        ["fips-mode"] = static (value, _, options) =>
+            Is(value, "true") && options.Sasl is { } sasl && SaslAccounts.Check(sasl).Passwords.Count > 0
+                ? "clients could log in with DIGEST-MD5. Remove the options user_NAME from the JAAS file, or remove the key" : null,
         ["java.security.manager"] = static (value, _, _) => value.Value is "allow" or "disallow" ? null
             : "Java's policy would not apply. Set its limits in a firewall and by file permissions, and remove the key",
         ["java.security.krb5.realm"] = static (_, _, options) => options.Sasl is null ? null

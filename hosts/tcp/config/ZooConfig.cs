@@ -311,6 +311,9 @@ public sealed class ZooConfig
         _ignored.Add(unset is null || ProtectiveKeys.WeightedMember(value.Key) >= 0 ? value : value with { Key = unset });
         if ((IgnoredKeys.Reason(value.Key) ?? (meant == value.Key ? "Quorate has no such setting" : null)) is { } reason)
             _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: {reason}.");
+        else if (value.Key == "requireClientAuthScheme")   // many guides name it
+            _builder.Note(LogLevel.Warning, $"{value.Origin}: {value.Key} has no effect, as in ZooKeeper. "
+                + "To refuse clients without SASL, set sessionRequireClientSASLAuth=true.");
         else
             _builder.Note(LogLevel.Warning,
                 $"{value.Origin}: unknown key {(meant is null ? Nameless(value) : value).Key}; it has no effect"

@@ -14,7 +14,7 @@ internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Password
 
     /// <summary>Checks the file and its key file. The Kerberos keys of this process stay as they are.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used. The message has no passwords.</exception>
-    public static void Check(SaslOptions options) => Parse(options, isDryRun: true);
+    public static SaslAccounts Check(SaslOptions options) => Parse(options, isDryRun: true);
 
     private static SaslAccounts Parse(SaslOptions options, bool isDryRun = false)
     {

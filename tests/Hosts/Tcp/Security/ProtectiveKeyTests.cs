@@ -186,6 +186,18 @@ public sealed class ProtectiveKeyTests : IDisposable
     public void A_harmless_value_of_a_template_starts(string line) => Assert.NotNull(Config(line).Build());
 
     [Fact]
+    public void Fips_mode_is_refused_only_with_users_for_DIGEST_MD5()
+    {
+        var jaas = _folder.Write("jaas", "Server { DigestLoginModule required user_bob=\"secret\"; };");
+        new ZooConfig().AddOption("fips-mode", "true").Build();
+        WithUsers("false");
+        Assert.Contains("DIGEST-MD5", Assert.Throws<StartRefusedException>(() => WithUsers("true")).Message, StringComparison.Ordinal);
+
+        void WithUsers(string fips) =>
+            new ZooConfig().AddOption("fips-mode", fips).AddOption("java.security.auth.login.config", jaas).Build();
+    }
+
+    [Fact]
     public void An_empty_value_is_called_so() => Assert.Contains(
         "The value is empty", Assert.Throws<StartRefusedException>(() => Config("quorate.peerSecretFile=").Build()).Message);
 
