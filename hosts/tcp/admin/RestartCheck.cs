@@ -107,7 +107,7 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
             throw new StartRefusedException(problem);
         // Files that are not watched may have changed under their names.
         if (after is { Tls: not null, DialsPlain: false } && (Demands(before) != Demands(after) || before.Tls?.WatchesFiles == false)
-            && links.ProbeAllWith(new(after.Tls, after.VerifyHostNames)).GetAwaiter().GetResult() is { } failure)
+            && links.ProbeAllWith(new(after.Tls, after.VerifyHostNames)).GetAwaiter().GetResult() is [var failure, ..])
             throw new StartRefusedException($"With the changed configuration, it would not connect to the member at {failure.Address}: "
                 + $"{failure.Why}. Undo the change, or first correct that member.");
 

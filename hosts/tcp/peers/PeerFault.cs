@@ -44,9 +44,12 @@ internal sealed record LinkFailure(PeerAddress Address, string Why, string? Reme
     /// <summary>The error of the lookup or of the attempt to connect; Success if the system has reported none.</summary>
     public SocketError Error { get; init; }
 
+    /// <summary>Whether the connecting side has refused the certificate of the other.</summary>
+    public bool IsOwnRefusal { get; init; }
+
     /// <summary>Describes the exception that has ended an attempt.</summary>
     public static LinkFailure Of(PeerAddress address, Exception e, bool wasEndedByPeer) =>
-        e is AuthenticationException ? new(address, e.Message, PeerFaults.CompareTls)
+        e is AuthenticationException ? new(address, e.Message, PeerFaults.CompareTls) { IsOwnRefusal = e is InvalidCredentialException }
         : wasEndedByPeer ? new(address, PeerFaults.Describe(PeerFault.Incomplete), PeerFaults.CompareTls)
         : new(address, e is SocketException { SocketErrorCode: not SocketError.OperationAborted } ? e.Message.TrimEnd('.')
             : "it does not answer", null)

@@ -154,15 +154,15 @@ internal sealed class PeerLinks : IDisposable
     public Task<LinkFailure?> Probe(ServerId id, PeerAddress address) =>
         new AddressCheck(SlotOf(id), address, _services).FindProblemOrDuplicate();
 
-    /// <summary>Returns why a linked member cannot be reached with other TLS options, but with the present ones; otherwise null.</summary>
-    public async Task<LinkFailure?> ProbeAllWith(PeerTls tls)
+    /// <summary>Returns why linked members cannot be reached with other TLS options, but with the present ones.</summary>
+    public async Task<LinkFailure[]> ProbeAllWith(PeerTls tls)
     {
         var changed = _services with { Tls = tls, DialsPlain = false };
         var probes = from slot in _slots.OfType<PeerSlot>()
                      where slot.LinkedAddress is not null
                      from address in slot.Addresses
                      select Task.WhenAll(Probe(slot.Id, address), new AddressCheck(slot, address, changed).FindProblem());
-        return (await Task.WhenAll(probes)).FirstOrDefault(static failures => failures is [null, not null])?[1];
+        return [.. (await Task.WhenAll(probes)).Where(static both => both is [null, not null]).Select(static both => both[1]!)];
     }
 
     /// <summary>Stops connecting, and waits for the links to end, up to a timeout.</summary>

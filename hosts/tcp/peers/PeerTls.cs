@@ -46,11 +46,13 @@ internal sealed class PeerTls
         _options, next, TlsCertificates.Read(next, Prefix).Current, _verifyHosts && OwnHost is { } own ? [own] : []);
 
     /// <summary>From now on, a changed certificate is tried with the other members first. Their trust stores may differ.</summary>
-    public void TryChangesWith(Func<PeerTls, Task<LinkFailure?>> probe) => Certificates.Postpone = (former, next) =>
-        former.KeepIfRefused(next, _options, () => probe(new(_options, _verifyHosts)).GetAwaiter().GetResult());
+    /// <remarks>A member that the new trust store refuses does not count: the former certificate would not save that link.</remarks>
+    public void TryChangesWith(Func<PeerTls, Task<LinkFailure[]>> probe) => Certificates.Postpone = (former, next) => former.KeepIfRefused(
+        next, _options, () => Array.Find(probe(new(_options, _verifyHosts)).GetAwaiter().GetResult(), static it => !it.IsOwnRefusal));
 
     /// <summary>Runs the TLS handshake on a connection: to a host, or an accepted one if that is null.</summary>
-    /// <exception cref="AuthenticationException">The handshake failed; the message says why.</exception>
+    /// <exception cref="InvalidCredentialException">This side has refused the certificate of the other.</exception>
+    /// <exception cref="AuthenticationException">The handshake failed otherwise; the message says why.</exception>
     public async Task<(Transport Transport, TlsHandshake? Tls)> Authenticate(Socket socket, string? host)
     {
         var below = new HandshakeStream(socket);
@@ -71,7 +73,8 @@ internal sealed class PeerTls
         catch (Exception e) when (e is AuthenticationException or CryptographicException || Transport.IsEnd(e))
         {
             await stream.DisposeAsync();
-            throw new AuthenticationException(handshake.Refusal ?? $"the TLS handshake failed ({TlsHandshake.ReasonOf(e)})", e);
+            throw handshake.Refusal is { } refusal ? new InvalidCredentialException(refusal, e)
+                : new AuthenticationException($"the TLS handshake failed ({TlsHandshake.ReasonOf(e)})", e);
         }
     }
 

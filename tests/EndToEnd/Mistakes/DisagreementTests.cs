@@ -380,6 +380,29 @@ public sealed class DisagreementTests : IAsyncDisposable
             && !SharedSettings.IsAbout(it, [PeerTls.TrustStoreKey, "ssl.quorum.keyStore.location"]));
     }
 
+    [Fact]
+    public async Task The_new_certificates_come_together_with_the_removal_of_the_old_authority()
+    {
+        using Certificates old = new(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) },
+            next = new("CN=next", extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
+        foreach (var machine in Three)
+        {
+            (machine.Settings["sslQuorum"], machine.Settings["sslQuorumReloadCertFiles"]) = ("true", "false");
+            machine.Settings["ssl.quorum.keyStore.location"] = machine.Files.Write("key", Certificates.Pem(old.Issue("CN=member")));
+            machine.Settings["ssl.quorum.trustStore.location"] =
+                machine.Files.Write("trust", $"{old.Authority.ExportCertificatePem()}\n{next.Authority.ExportCertificatePem()}");
+        }
+        await _operator.SetUp();
+        foreach (var machine in Three)
+        {
+            machine.Files.Write("trust", next.Authority.ExportCertificatePem());
+            machine.Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
+            machine.Reload();
+            Assert.DoesNotContain(machine.Log.All, static line => line.Contains("refuses the new certificate", StringComparison.Ordinal));
+        }
+        await _operator.Recovers(at: 1);
+    }
+
     [Theory]
     [InlineData("key"), InlineData("another")]
     public async Task A_certificate_for_clients_that_only_a_restart_would_read_is_checked(string file)
