@@ -208,7 +208,7 @@ internal static class Diagnosis
     /// <summary>Says why a member does not take part at all. Only a leader can accept another data folder.</summary>
     private static string? Absence(MemberStatus member, ServerStatus status)
     {
-        var replace = status.Leader is null ? null
+        var replace = status.Leader is null || status.Missing is not null ? null
             : $"{(member.Id == status.Id ? " on the machine of another member" : "")}: quorate members replace {member.Id}";
         return member switch
         {

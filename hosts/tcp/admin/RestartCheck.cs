@@ -93,7 +93,8 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
     {
         var had = links.Files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(before.Secret);
         var has = after.SecretFile is null ? new PeerSecrets(after.Secret) : PeerSecrets.Read(after.SecretFile).Current;
-        var fault = !Accepts(had, has) || !Accepts(has, had) ? "it has another secret"
+        var fault = !Accepts(had, has) || !Accepts(has, had)
+                ? had.HasSecret == has.HasSecret ? "it has another secret" : "only one side has a secret"
             : (before.Tls, after.Tls) is (null, { UnifiesPort: false }) or ({ UnifiesPort: false }, null) ? "only one side uses TLS"
             : after.Tls is not null && links.Tls?.FaultOf(after.Tls) is { } text ? $"the certificate in {after.Tls.KeyStore} {text}" : null;
         // The same change on all members is no way out: they may refuse each other for the same reason.

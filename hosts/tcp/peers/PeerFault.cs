@@ -84,7 +84,9 @@ internal static class PeerFaults
         PeerFault.AlreadyLinked => "If the myid of this server is wrong, correct it and restart. Run quorate status on that machine: if "
             + "it lists other members than this one, it is of another ensemble, so correct its line. Otherwise one of the two is a copy: "
             + "keep the one that runs at the address of their server line, and stop the other.",
-        PeerFault.WrongCertificate => "If its myid is right, give this server a certificate for the host in its line, and restart it.",
+        PeerFault.WrongCertificate => "If the myid of this server is wrong, correct it and restart. Otherwise run quorate members list on "
+            + "that machine. If this server has moved from the host in that list, run quorate members add there with its new server "
+            + "line; without a majority, correct that line on all members and restart them. Else give it a certificate for that host.",
         PeerFault.NotListed => "If this server was removed, stop it. If it is to be a member, run on the machine of one: "
             + "quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\". A new ensemble needs the same server lines on all.",
         PeerFault.Incomplete or PeerFault.UnexpectedTls => CompareTls,

@@ -122,8 +122,8 @@ internal static partial class TlsFiles
             }
         throw new FormatException(FaultOfKeyType(all[0])
             ?? $"{(password is null ? "" : $"{key}.password is wrong, or ")}the private key belongs to none of the certificates"
-                + (all[0].GetKeyAlgorithm() is "1.2.840.10045.2.1" ? $", or {OddCurve}"
-                    : ", or .NET cannot read it, as an RSA key without two primes of equal length. Then make a new key"));
+                + " (then put the matching pair into the file), or " + (all[0].GetKeyAlgorithm() is "1.2.840.10045.2.1" ? OddCurve
+                    : ".NET cannot read it, as an RSA key without two primes of equal length. Then make a new key"));
     }
 
     public static string? FaultOfKeyType(X509Certificate2 own) =>
