@@ -41,26 +41,11 @@ internal ref struct FieldReader(ReadOnlySpan<byte> bytes)
 {
     private ReadOnlySpan<byte> _rest = bytes;
 
-    public byte Byte()
-    {
-        var value = _rest[0];
-        _rest = _rest[1..];
-        return value;
-    }
+    public byte Byte() => Bytes(1)[0];
 
-    public uint UInt()
-    {
-        var value = BinaryPrimitives.ReadUInt32LittleEndian(_rest);
-        _rest = _rest[sizeof(uint)..];
-        return value;
-    }
+    public uint UInt() => BinaryPrimitives.ReadUInt32LittleEndian(Bytes(sizeof(uint)));
 
-    public ulong ULong()
-    {
-        var value = BinaryPrimitives.ReadUInt64LittleEndian(_rest);
-        _rest = _rest[sizeof(ulong)..];
-        return value;
-    }
+    public ulong ULong() => BinaryPrimitives.ReadUInt64LittleEndian(Bytes(sizeof(ulong)));
 
     public LogPosition Position() => new(new(ULong()), new(UInt()), ULong());
 
