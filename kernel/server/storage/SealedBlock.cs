@@ -29,6 +29,10 @@ internal static class SealedBlock
     private const int LengthAt = 12;
     private const int ChecksumAt = 16;
 
+    /// <summary>Returns the bytes of a block, as far as the file has them.</summary>
+    public static ReadOnlySpan<byte> At(ReadOnlySpan<byte> file, int offset, int length) =>
+        offset >= file.Length ? default : file.Slice(offset, Math.Min(length, file.Length - offset));
+
     /// <summary>Returns the part of a block that takes the payload.</summary>
     public static Span<byte> Payload(Span<byte> block) => block[PrefixBytes..];
 

@@ -49,10 +49,7 @@ internal readonly record struct SegmentHeader(ulong Number, ulong Birth, LogPosi
         TailMarkState newest = default;
         for (var slot = 0; slot < 2; slot++)
         {
-            var at = MarksAt + slot * TailMarkState.SlotBytes;
-            if (preamble.Length <= at)
-                break;
-            var bytes = preamble[at..Math.Min(preamble.Length, at + TailMarkState.SlotBytes)];
+            var bytes = SealedBlock.At(preamble, MarksAt + slot * TailMarkState.SlotBytes, TailMarkState.SlotBytes);
             if (TailMarkState.Read(bytes, out var mark) == BlockCondition.Valid
                 && mark.Segment == number && mark.Sequence > newest.Sequence)
                 newest = mark;
@@ -64,7 +61,7 @@ internal readonly record struct SegmentHeader(ulong Number, ulong Birth, LogPosi
     public static BlockCondition Read(ReadOnlySpan<byte> preamble, ulong number, out SegmentHeader header)
     {
         header = default;
-        var condition = SealedBlock.Read(preamble[..Math.Min(preamble.Length, Bytes)], Magic, out var payload);
+        var condition = SealedBlock.Read(SealedBlock.At(preamble, 0, Bytes), Magic, out var payload);
         if (condition != BlockCondition.Valid)
             return condition;
         if (payload.Length < PayloadBytes)

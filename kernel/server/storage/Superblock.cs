@@ -197,11 +197,7 @@ internal sealed record SuperblockImage(int Slot, ulong Generation, SuperblockSta
     }
 
     /// <summary>Returns the bytes of a slot, as far as the file has them.</summary>
-    public static ReadOnlySpan<byte> Bytes(ReadOnlySpan<byte> file, int slot)
-    {
-        var offset = slot * SlotBytes;
-        return offset >= file.Length ? default : file.Slice(offset, Math.Min(SlotBytes, file.Length - offset));
-    }
+    public static ReadOnlySpan<byte> Bytes(ReadOnlySpan<byte> file, int slot) => SealedBlock.At(file, slot * SlotBytes, SlotBytes);
 }
 
 /// <summary>The superblock file: term, vote, identity and snapshot pointers in two slots.</summary>

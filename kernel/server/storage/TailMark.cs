@@ -46,11 +46,7 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
     }
 
     /// <summary>Returns the bytes of a slot, as far as the file has them.</summary>
-    public static ReadOnlySpan<byte> Slot(ReadOnlySpan<byte> file, int slot)
-    {
-        var offset = slot * SlotDistance;
-        return offset >= file.Length ? default : file.Slice(offset, Math.Min(SlotBytes, file.Length - offset));
-    }
+    public static ReadOnlySpan<byte> Slot(ReadOnlySpan<byte> file, int slot) => SealedBlock.At(file, slot * SlotDistance, SlotBytes);
 }
 
 /// <summary>A small file that witnesses how far the log had been flushed, if the log itself cannot show it.</summary>
