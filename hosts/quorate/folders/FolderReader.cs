@@ -63,11 +63,11 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     {
         var segments = found.FindAll(static it => it.File.Kind == DiskFileKind.Journal);
         var reports = segments.ConvertAll(it =>
-            DataFolderReport.Segment(it.File.Number, newest?.Birth ?? 0, Bytes(it.File, DataFolderReport.SegmentPreambleBytes)));
+            DataFolderReport.Segment(it.File.Number, newest?.State.Birth ?? 0, Bytes(it.File, SegmentHeader.PreambleBytes)));
         // Without a superblock, use the ids in the headers of the segments.
-        var birth = newest?.Birth ?? reports.Find(static it => it.Condition == BlockCondition.Valid)?.Birth ?? 0;
+        var birth = newest?.State.Birth ?? reports.Find(static it => it.Condition == BlockCondition.Valid)?.Birth ?? 0;
         var classifier = new JournalClassifier(
-            reports, newest?.FirstSegment ?? 0, _inspection.State?.Index ?? LogIndex.Zero, _inspection.TornAt);
+            reports, newest?.State.FirstSegment ?? 0, _inspection.State?.Index ?? LogIndex.Zero, _inspection.TornAt);
         return [.. segments.Select(it => Segment(it.File, it.Length, birth, classifier))];
     }
 
@@ -143,7 +143,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     private static byte[] Chunk(FileStream stream, long rest)
     {
         var start = stream.Position;
-        var header = new byte[Math.Min(DataFolderReport.ChunkHeaderBytes, rest)];
+        var header = new byte[Math.Min(SnapshotChunk.HeaderBytes, rest)];
         stream.ReadExactly(header);
         var bytes = new byte[Math.Clamp(DataFolderReport.ChunkBytes(header), header.Length, Math.Min(rest, Array.MaxLength))];
         stream.Position = start;
@@ -180,11 +180,11 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         slot.Slot, Word(slot.Condition), slot.Condition != BlockCondition.Valid ? null : Content(slot));
 
     private static SlotContent Content(SuperblockSlotReport slot) => new(
-        slot.Generation, ReportRows.Hex(slot.Ensemble), ReportRows.Hex(slot.Birth), slot.Starts, slot.Term.Value, slot.VotedFor.Value,
-        FolderInspection.MembersOf(slot),
+        slot.Generation, ReportRows.Hex(slot.State.Ensemble), ReportRows.Hex(slot.State.Birth), slot.State.Starts,
+        slot.State.Term.Value, slot.State.VotedFor.Value, FolderInspection.MembersOf(slot),
         [.. slot.Snapshots.Select(
             static it => new PointerView(it.Number, it.Position.Index.Value, it.Position.Term.Value, ReportRows.Hex(it.Position.Chain)))],
-        slot.FirstSegment);
+        slot.State.FirstSegment);
 
     private static MarkView View(TailMarkSlotReport slot) => new(
         slot.Slot, Word(slot.Condition), slot.Sequence, slot.Position.Index.Value, slot.Position.Term.Value,

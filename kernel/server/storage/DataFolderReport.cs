@@ -4,19 +4,12 @@ namespace Quorate.Kernel.Storage;
 /// <param name="Slot">0 or 1.</param>
 /// <param name="Condition">The condition of the slot. The other values are meaningful only if it is valid.</param>
 /// <param name="Generation">The number of the write. The slot with the higher one is in force.</param>
-/// <param name="Ensemble">The ensemble id.</param>
-/// <param name="Birth">The birth id of the member.</param>
-/// <param name="Starts">The number of starts of the member.</param>
-/// <param name="Term">The newest known term.</param>
-/// <param name="VotedFor">The member that got the vote in that term; 0 if there is none.</param>
-/// <param name="Membership">The membership, encoded by consensus.</param>
-/// <param name="Snapshots">The snapshots that are kept, newest first.</param>
-/// <param name="FirstSegment">The first journal segment that belongs to the log.</param>
-/// <param name="RepairTarget">What the member has to hold again after damage.</param>
-internal sealed record SuperblockSlotReport(
-    int Slot, BlockCondition Condition, ulong Generation, ulong Ensemble, ulong Birth, uint Starts, Term Term, ServerId VotedFor,
-    ReadOnlyMemory<byte> Membership, IReadOnlyList<SnapshotPointer> Snapshots, ulong FirstSegment,
-    RepairTarget RepairTarget);
+/// <param name="State">The content of the slot.</param>
+internal sealed record SuperblockSlotReport(int Slot, BlockCondition Condition, ulong Generation, SuperblockState State)
+{
+    /// <summary>The snapshots that are kept, newest first.</summary>
+    public SnapshotPointer[] Snapshots => State.Snapshot.Number == 0 ? [] : [State.Snapshot, .. State.OlderSnapshots];
+}
 
 /// <summary>One slot of the tail mark.</summary>
 /// <param name="Slot">0 or 1.</param>
@@ -70,10 +63,7 @@ internal static class DataFolderReport
         for (var slot = 0; slot < slots.Length; slot++)
         {
             var condition = SuperblockImage.Read(file, slot, out var image);
-            var state = image?.State ?? new();
-            SnapshotPointer[] snapshots = state.Snapshot.Number == 0 ? [] : [state.Snapshot, .. state.OlderSnapshots];
-            slots[slot] = new(slot, condition, image?.Generation ?? 0, state.Ensemble, state.Birth, state.Starts, state.Term,
-                state.VotedFor, state.Membership, snapshots, state.FirstSegment, state.RepairTarget);
+            slots[slot] = new(slot, condition, image?.Generation ?? 0, image?.State ?? new());
         }
         return slots;
     }
@@ -160,12 +150,6 @@ internal static class DataFolderReport
             payload = payload[Math.Min(sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(payload), payload.Length)..];
         return records;
     }
-
-    /// <summary>The number of bytes from which the length of a chunk can be read.</summary>
-    public static int ChunkHeaderBytes => SnapshotChunk.HeaderBytes;
-
-    /// <summary>The number of bytes from which the header and the marks of a segment can be read.</summary>
-    public static int SegmentPreambleBytes => SegmentHeader.PreambleBytes;
 
     /// <summary>
     /// Returns the length of the chunk that begins with <paramref name="bytes"/>, including its header; 0 if there is no valid header.

@@ -125,7 +125,7 @@ internal sealed class FolderInspection : IRecoverySink
 
     /// <summary>Returns the ids of the members in a superblock slot, observers in brackets.</summary>
     internal static string MembersOf(SuperblockSlotReport slot) =>
-        Membership.TryDecode(slot.Membership.Span, out var membership) ? membership.ToString() : "?";
+        Membership.TryDecode(slot.State.Membership, out var membership) ? membership.ToString() : "?";
 
     /// <summary>Returns the digest stored in a snapshot's trailer, given the payload of the trailer.</summary>
     public static Digest DigestOf(ReadOnlySpan<byte> trailer) => SnapshotFraming.ReadTrailer(trailer);

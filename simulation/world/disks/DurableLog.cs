@@ -26,7 +26,7 @@ internal sealed class DurableLog
         var marks = disk.Files.Where(static file => file.Name.Kind == DiskFileKind.TailMark)
             .SelectMany(static file => DataFolderReport.TailMark(file.Flushed()));
         if (marks.Where(static slot => slot.Condition == BlockCondition.Valid).MaxBy(static slot => slot.Sequence) is { } mark
-            && mark.Segment >= superblock.FirstSegment)   // an older mark belongs to a journal that a snapshot has replaced
+            && mark.Segment >= superblock.State.FirstSegment)   // an older mark belongs to a journal that a snapshot has replaced
             Witness(mark.Position.Index);
     }
 
@@ -116,9 +116,9 @@ internal sealed class DurableLog
     private void ReadJournal(SimDisk disk, SuperblockSlotReport superblock, DiskFile without)
     {
         var segments = disk.Files.Where(file => file.Name.Kind == DiskFileKind.Journal && file.Name != without)
-            .Select(file => DataFolderReport.Segment(file.Name.Number, superblock.Birth, file.Flushed())).ToList();
+            .Select(file => DataFolderReport.Segment(file.Name.Number, superblock.State.Birth, file.Flushed())).ToList();
         HasSegmentWithoutHeader = segments.Exists(static segment => segment is { Condition: not BlockCondition.Valid, Records.Count: > 0 });
-        var classifier = new JournalClassifier(segments, superblock.FirstSegment, LogIndex.Max, tornTail: null);
+        var classifier = new JournalClassifier(segments, superblock.State.FirstSegment, LogIndex.Max, tornTail: null);
         foreach (var segment in segments.Where(static segment => segment.Condition == BlockCondition.Valid))
             foreach (var (record, counts) in segment.Records.Zip(classifier.ClassifyRecords(segment)))
                 if (counts == RecordStatus.Valid)

@@ -176,7 +176,7 @@ public class InspectionTests
     }
 
     private static JournalSegmentReport Segment(MemoryDisk disk, ulong number) => DataFolderReport.Segment(
-        number, DataFolderReport.Superblock(disk[DiskFileKind.Superblock])[0].Birth, disk[DiskFileKind.Journal, number]);
+        number, DataFolderReport.Superblock(disk[DiskFileKind.Superblock])[0].State.Birth, disk[DiskFileKind.Journal, number]);
 
     private static JournalClassifier Worth(MemoryDisk disk, FolderInspection inspection) => new(
         [.. disk.Files.Where(file => file.Kind == DiskFileKind.Journal).Select(file => Segment(disk, file.Number))],

@@ -19,7 +19,8 @@ public class DataFolderReportTests
         folder.Disk.Flip(DiskFileKind.Superblock, 0, 8);
         var slots = DataFolderReport.Superblock(folder.Disk[DiskFileKind.Superblock]);
         Assert.Equal([BlockCondition.Valid, BlockCondition.Damaged], slots.Select(slot => slot.Condition));
-        Assert.Equal((7UL, StorageHarness.Birth, 1U, 2UL), (slots[0].Ensemble, slots[0].Birth, slots[0].Starts, slots[0].Generation));
+        var state = slots[0].State;
+        Assert.Equal((7UL, StorageHarness.Birth, 1U, 2UL), (state.Ensemble, state.Birth, state.Starts, slots[0].Generation));
         Assert.Equal(new(2), Assert.Single(slots[0].Snapshots).Position.Index);
 
         var marks = DataFolderReport.TailMark(folder.Disk[DiskFileKind.TailMark]);
