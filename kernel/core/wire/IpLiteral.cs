@@ -1,3 +1,5 @@
+using System.Buffers.Text;
+
 namespace Quorate.Kernel.Wire;
 
 /// <summary>An IP address as the 128 bits of IPv6. IPv4 addresses are in the mapped range ::ffff:0:0/96.</summary>
@@ -98,32 +100,12 @@ internal readonly record struct IpAddress(UInt128 Bits)
         return bits;
     }
 
-    private static bool TryHexadecimal(ReadOnlySpan<byte> text, out ushort value)
-    {
-        value = 0;
-        foreach (var character in text)
-        {
-            if (!char.IsAsciiHexDigit((char)character))
-                return false;
-            value = (ushort)((value << 4) | ((character & 0xF) + (character > '9' ? 9 : 0)));
-        }
-        return text.Length is >= 1 and <= 4;
-    }
+    private static bool TryHexadecimal(ReadOnlySpan<byte> text, out ushort value) =>
+        Utf8Parser.TryParse(text, out value, out var digits, 'x') && digits == text.Length && digits <= 4;
 
     /// <summary>Parses a decimal number. Leading zeros do not make it octal.</summary>
-    internal static bool TryParseNumber(ReadOnlySpan<byte> text, int max, out int value)
-    {
-        value = 0;
-        foreach (var character in text)
-        {
-            if (!char.IsAsciiDigit((char)character))
-                return false;
-            value = 10 * value + character - '0';
-            if (value > max)
-                return false;
-        }
-        return !text.IsEmpty;
-    }
+    internal static bool TryParseNumber(ReadOnlySpan<byte> text, int max, out int value) =>
+        Utf8Parser.TryParse(text, out value, out _) && value <= max && !text.ContainsAnyExceptInRange((byte)'0', (byte)'9');
 }
 
 /// <summary>An address prefix, as in the id of an ACL entry with the scheme ip.</summary>

@@ -31,17 +31,7 @@ internal readonly struct AdminText(Arena arena)
     public AdminText Hex(long value) => Formatted(value, "x");
 
     /// <summary>Appends a number given in ten-thousandths, with one to four decimals.</summary>
-    public AdminText Decimal(long tenThousandths)
-    {
-        Add(tenThousandths / 10_000).Add("."u8);
-        var fraction = tenThousandths % 10_000;
-        for (var scale = 1000; scale == 1000 || fraction > 0; scale /= 10)
-        {
-            Add(fraction / scale);
-            fraction %= scale;
-        }
-        return this;
-    }
+    public AdminText Decimal(long tenThousandths) => Formatted(tenThousandths / 10_000m, "0.0###");
 
     /// <summary>Appends a duration in whole milliseconds.</summary>
     public AdminText Milliseconds(TimeSpan duration) => Add(duration.Ticks / TimeSpan.TicksPerMillisecond);

@@ -18,14 +18,10 @@ internal static class Paths
             return false;
         if (path.Length == 1)
             return true;
-        for (var start = 1; start <= path.Length;)
-        {
-            var rest = path[start..];
-            var end = rest.IndexOf((byte)'/');
-            if (!IsComponent(end < 0 ? rest : rest[..end]))
+        var names = path[1..];
+        foreach (var range in names.Split((byte)'/'))
+            if (!IsComponent(names[range]))
                 return false;
-            start = end < 0 ? path.Length + 1 : start + end + 1;
-        }
         return true;
     }
 

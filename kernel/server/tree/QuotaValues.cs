@@ -18,11 +18,9 @@ internal readonly record struct QuotaValues(long Count, long Bytes, long CountHa
     public static QuotaValues Parse(ReadOnlySpan<byte> text)
     {
         var figures = new QuotaValues(-1, -1, -1, -1);
-        while (!text.IsEmpty)
+        foreach (var range in text.SplitAny(",;"u8))
         {
-            var end = text.IndexOfAny(",;"u8);
-            var pair = end < 0 ? text : text[..end];
-            text = end < 0 ? default : text[(end + 1)..];
+            var pair = text[range];
             var equals = pair.IndexOf((byte)'=');
             if (equals < 0)
                 continue;
