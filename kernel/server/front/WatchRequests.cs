@@ -14,8 +14,7 @@ internal sealed class WatchRequests(WatchManager watches, WatchTable table, Watc
         var error = op switch
         {
             OpCode.AddWatch => Add(connection, record, effects),
-            OpCode.RemoveWatches => Remove(connection, record),
-            OpCode.CheckWatches => Check(connection, record),
+            OpCode.CheckWatches or OpCode.RemoveWatches => CheckOrRemove(connection, op, record),
             _ => replay.Replay(connection, op, record, effects),
         };
         if (connection.IsGone)
@@ -38,7 +37,7 @@ internal sealed class WatchRequests(WatchManager watches, WatchTable table, Watc
         return ErrorCode.Ok;
     }
 
-    private ErrorCode Remove(Connection connection, ReadOnlySpan<byte> record)
+    private ErrorCode CheckOrRemove(Connection connection, OpCode op, ReadOnlySpan<byte> record)
     {
         var reader = new JuteReader(record);
         var request = PathIntRequest.Read(ref reader);
@@ -47,17 +46,9 @@ internal sealed class WatchRequests(WatchManager watches, WatchTable table, Watc
         if (request.PathIsNull)
             return ErrorCode.NoWatcher;
         var answer = Find(connection, request.Path, kinds);
-        table.TryRemove(connection.Slot, request.Path, kinds);
+        if (op == OpCode.RemoveWatches)
+            table.TryRemove(connection.Slot, request.Path, kinds);
         return answer;
-    }
-
-    private ErrorCode Check(Connection connection, ReadOnlySpan<byte> record)
-    {
-        var reader = new JuteReader(record);
-        var request = PathIntRequest.Read(ref reader);
-        if (reader.Failed || !TryKinds(request.Value, out var kinds))
-            return ErrorCode.MarshallingError;
-        return request.PathIsNull ? ErrorCode.NoWatcher : Find(connection, request.Path, kinds);
     }
 
     /// <summary>
