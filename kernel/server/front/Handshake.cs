@@ -12,8 +12,6 @@ namespace Quorate.Kernel.Fronts;
 internal sealed class Handshake(
     FrontContext context, SeededRandom random, Connections connections, Touches touches, WaitingConnections waiting)
 {
-    private const int BodyLength = ConnectResponse.PasswordLength + sizeof(int);
-
     private const int PasswordKeyLength = 32;
 
     private readonly byte[] _passwordKey = PasswordKey(random);   // followed by space for a number
@@ -69,9 +67,8 @@ internal sealed class Handshake(
     /// <summary>Proposes to create or to attach the session of a connection.</summary>
     public void Propose(Connection connection)
     {
-        Span<byte> body = stackalloc byte[BodyLength];
-        BinaryPrimitives.WriteUInt128BigEndian(body, connection.Password);
-        BinaryPrimitives.WriteInt32LittleEndian(body[ConnectResponse.PasswordLength..], connection.TimeoutMilliseconds);
+        Span<byte> body = stackalloc byte[SessionCommand.Length];
+        new SessionCommand(connection.Password, connection.TimeoutMilliseconds).Write(body);
         _proposed.Enqueue((++_lastNumber, connection));
         context.Proposer.Propose(new()
         {

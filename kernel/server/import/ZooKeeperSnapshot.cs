@@ -48,8 +48,7 @@ internal sealed class ZooKeeperSnapshot
     private static ReadOnlySpan<byte> Ending => [0, 0, 0, 1, (byte)'/'];
 
     /// <summary>The ACL with all permissions for world:anyone, which is not in the ACL table.</summary>
-    public static readonly ReadOnlyMemory<byte> OpenAcl =
-        (byte[])[0, 0, 0, 1, 0, 0, 0, 31, 0, 0, 0, 5, .. "world"u8, 0, 0, 0, 6, .. "anyone"u8];
+    public static readonly ReadOnlyMemory<byte> OpenAcl = AclList.Open.ToArray();
 
     private readonly ReadOnlyMemory<byte> _bytes;
     private readonly List<ImportedSession> _sessions = [];

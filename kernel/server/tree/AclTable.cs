@@ -48,12 +48,9 @@ internal sealed class AclTable
     {
         (_blobs, HashKey) = (blobs, key);
         _chains = new(_entries);
-        var open = Add(OpenList, HashOf(OpenList));
+        var open = Add(AclList.Open, HashOf(AclList.Open));
         Invariant.Holds(open == OpenToAll);
     }
-
-    /// <summary>world:anyone with all permissions, encoded.</summary>
-    private static ReadOnlySpan<byte> OpenList => "\0\0\0\u0001\0\0\0\u001f\0\0\0\u0005world\0\0\0\u0006anyone"u8;
 
     private static ReadOnlySpan<byte> NullList => [0xff, 0xff, 0xff, 0xff];
 
