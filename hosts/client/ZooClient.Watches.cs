@@ -211,14 +211,7 @@ public sealed partial class ZooClient
     /// <summary>Ends the waits for watches that the server has removed.</summary>
     private void Forget(string absolute, WatcherType type)
     {
-        var kinds = type switch
-        {
-            WatcherType.Data => ClientWatchKinds.Data | ClientWatchKinds.Exist,
-            WatcherType.Children => ClientWatchKinds.Child,
-            WatcherType.Persistent => ClientWatchKinds.Persistent,
-            WatcherType.Recursive => ClientWatchKinds.Recursive,
-            _ => (ClientWatchKinds)byte.MaxValue,
-        };
+        var kinds = WatchRequests.KindsOf(type);
         foreach (var kind in OneShot)
             if ((kinds & kind) != 0 && _once.Remove((absolute, kind), out var waiting))
                 _completions.Enqueue(new TaskFailure<ZnodeEvent>(waiting, reason: null));

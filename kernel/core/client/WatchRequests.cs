@@ -42,7 +42,7 @@ internal static class WatchRequests
         return ReadRequest.Read(ref reader).Watch;
     }
 
-    private static ClientWatchKinds KindsOf(WatcherType type) => type switch
+    public static ClientWatchKinds KindsOf(WatcherType type) => type switch
     {
         WatcherType.Children => ClientWatchKinds.Child,
         WatcherType.Data => ClientWatchKinds.Data | ClientWatchKinds.Exist,
