@@ -83,8 +83,6 @@ public sealed class Effects
     public ReadOnlySpan<byte> Bytes(in Effect effect) =>
         effect.Body == 0 ? Arena[effect.Bytes] : _bodies[effect.Body - 1].Within(Arena[effect.Bytes]);
 
-    internal void Send(ServerId to, ReadOnlySpan<byte> frame) => Add(EffectKind.Send, to.Value, Arena.Append(frame));
-
     /// <summary>Sends bytes that are already in the arena. Several members may share them.</summary>
     internal void Send(ServerId to, Slice frame) => Add(EffectKind.Send, to.Value, frame);
 

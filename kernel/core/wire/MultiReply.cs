@@ -11,8 +11,6 @@ internal readonly ref struct MultiResult
     public ReadOnlySpan<byte> Path { get; private init; }
     /// <summary>The data read by getData.</summary>
     public ReadOnlySpan<byte> Data { get; private init; }
-    /// <summary>Whether the data are null rather than empty.</summary>
-    public bool DataIsNull { get; private init; }
     /// <summary>The names listed by getChildren.</summary>
     public PathList Children { get; private init; }
     /// <summary>The Stat, for results that have it.</summary>
@@ -31,7 +29,7 @@ internal readonly ref struct MultiResult
                 return new() { Op = header.Op, Stat = Stat.Read(ref reader) };
             case OpCode.GetData:
                 var found = DataReply.Read(ref reader);
-                return new() { Op = header.Op, Data = found.Data, DataIsNull = found.DataIsNull, Stat = found.Stat };
+                return new() { Op = header.Op, Data = found.Data, Stat = found.Stat };
             case OpCode.GetChildren:
                 return new() { Op = header.Op, Children = PathList.Read(ref reader) };
             case OpCode.Delete or OpCode.Check:

@@ -1,7 +1,6 @@
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Machines;
-using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 

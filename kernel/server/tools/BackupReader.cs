@@ -42,8 +42,6 @@ internal sealed class BackupReader
 
     internal Machine Machine => _state.Machine;
 
-    internal Term NewestTerm => _header!.Term;
-
     internal uint Format => _header!.Format;
 
     /// <summary>Takes the wanted bytes, or fewer at the end of the file.</summary>

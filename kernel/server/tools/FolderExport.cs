@@ -34,7 +34,7 @@ internal sealed class FolderExport
     /// <param name="now">The wall clock.</param>
     public FolderExport(BackupReader backup, WallTime now)
         : this(
-            backup.Machine, backup.NewestTerm, now, backup is { Machine.WritesAreStopped: true, Summary.IsConfirmed: true },
+            backup.Machine, backup.Summary!.NewestTerm, now, backup is { Machine.WritesAreStopped: true, Summary.IsConfirmed: true },
             backup.Summary is { IsConfirmed: true, LacksAcknowledged: false })
     {
         Invariant.Holds(backup.Summary is not null);

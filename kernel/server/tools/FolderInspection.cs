@@ -61,9 +61,6 @@ internal sealed class FolderInspection : IRecoverySink
     /// <summary>Whether the folder has been read completely.</summary>
     public bool IsDone => _recovery.Result != RecoveryResult.Reading;
 
-    /// <summary>Whether the folder is empty: no server has been bootstrapped in it.</summary>
-    public bool IsEmpty => _recovery.Result == RecoveryResult.Empty;
-
     /// <summary>Why a server would refuse the folder: file, position and remedy. Null if a server would accept it.</summary>
     public string? Refusal => _recovery.Refusal;
 

@@ -20,7 +20,7 @@ internal sealed class FolderRestore
     public FolderRestore(BackupReader backup, ulong seed, WallTime now, bool keepsSessions = false)
     {
         Invariant.Holds(backup.Summary is not null);
-        Cutover = Cutover.From(backup.Machine, backup.NewestTerm, now, _ => keepsSessions);
+        Cutover = Cutover.From(backup.Machine, backup.Summary.NewestTerm, now, _ => keepsSessions);
         if (Cutover is not null)
             _image = new(backup.Machine, SuperblockState.ForNewDisk(new(seed)) with { Term = Cutover.Term, Format = backup.Format });
     }

@@ -28,8 +28,6 @@ internal readonly ref struct ZnodeRecord
 
     public required bool DataIsNull { get; init; }
 
-    public void Write(ISnapshotSink sink) => Write(sink, Znode, Acl, EphemeralOrdinal, Path, Data, DataIsNull);
-
     /// <summary>Writes the record of a znode from its parts.</summary>
     public static void Write(
         ISnapshotSink sink, in Znode znode, int acl, long ephemeralOrdinal, ReadOnlySpan<byte> path, ReadOnlySpan<byte> data,
@@ -56,7 +54,7 @@ internal readonly ref struct ZnodeRecord
         data.CopyTo(rest[sizeof(int)..]);
     }
 
-    /// <summary>Reads a record written by <see cref="Write(ISnapshotSink)"/>. The reader must be positioned after the tag.</summary>
+    /// <summary>Reads a record written by <see cref="Write"/>. The reader must be positioned after the tag.</summary>
     public static ZnodeRecord Read(scoped ref JuteReader reader)
     {
         var acl = reader.Int();

@@ -32,7 +32,8 @@ public class InspectionTests
     public void An_empty_folder_has_no_state()
     {
         var inspection = Inspect(new());
-        Assert.True(inspection.IsEmpty);
+        Assert.True(inspection.IsDone);
+        Assert.Null(inspection.Refusal);
         Assert.Null(inspection.State);
         Assert.Empty(inspection.Znodes);
     }
