@@ -23,7 +23,7 @@ internal readonly record struct ClientNotification(
 internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification> notify)
 {
     private readonly ClientEffects _effects = new();
-    private readonly FrameAssembler _frames = new();
+    private readonly StreamBuffer _frames = new();
     private readonly Queue<(Kernel.Clients.ClientSession Client, ClientNotification Notification)> _notifications = new();
     private bool _isNotifying;
     private ulong _link;
@@ -57,9 +57,9 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
 
     public void Received(ReadOnlySpan<byte> bytes)
     {
-        _frames.Append(bytes);
+        _frames.Add(bytes);
         // A frame may end the connection. The frames after it are then discarded.
-        while (_frames.TryTake(out var frame))
+        while (_frames.TryTakeFrame(out var frame))
             Step(new() { Now = Now, Kind = ClientInputKind.Frame, Subject = _link, Bytes = frame });
         if (Client is not { State: SessionState.Connected } client)
             return;

@@ -6,7 +6,7 @@ internal sealed class Intruder(ClientPlan plan, IActorPorts ports, SessionExpiry
     public const string Name = "intruder";
 
     private readonly ProtocolSession _session = new(ports, plan);
-    private readonly FrameAssembler _frames = new();
+    private readonly StreamBuffer _frames = new();
     private readonly Arena _arena = new();
 
     public Instant NextDeadline { get; private set; }
@@ -30,8 +30,8 @@ internal sealed class Intruder(ClientPlan plan, IActorPorts ports, SessionExpiry
 
     public void Received(ReadOnlySpan<byte> bytes)
     {
-        _frames.Append(bytes);
-        if (_session.Id == 0 && _frames.TryTake(out var frame) && _session.IsGranted(frame))
+        _frames.Add(bytes);
+        if (_session.Id == 0 && _frames.TryTakeFrame(out var frame) && _session.IsGranted(frame))
             _session.ForgetPassword();
     }
 }

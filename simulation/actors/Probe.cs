@@ -16,7 +16,7 @@ internal sealed class Probe : IActor
     private readonly Arena _arena = new();
     private readonly Queue<(int Xid, OpCode Op, long Value)> _outstanding = new();
     private readonly ProtocolSession _session;
-    private readonly FrameAssembler _frames = new();
+    private readonly StreamBuffer _frames = new();
     private int _xid;
     private int _left;
     private long _sent, _acknowledged;
@@ -61,8 +61,8 @@ internal sealed class Probe : IActor
     public void Received(ReadOnlySpan<byte> bytes)
     {
         _lastReceived = Now;
-        _frames.Append(bytes);
-        while (_frames.TryTake(out var frame))
+        _frames.Add(bytes);
+        while (_frames.TryTakeFrame(out var frame))
             if (_attached)
                 Answered(frame);
             else

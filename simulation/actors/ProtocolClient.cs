@@ -10,7 +10,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
 
     private readonly ProtocolSession _session = new(ports, plan);
     private readonly Arena _arena = new(), _record = new();
-    private readonly FrameAssembler _frames = new();
+    private readonly StreamBuffer _frames = new();
     private long _zxid;
     private int _xid;
     private Instant _lastReceived, _asked, _pinged = Instant.Never, _next = Instant.Never;
@@ -81,8 +81,8 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     public void Received(ReadOnlySpan<byte> bytes)
     {
         _lastReceived = Now;
-        _frames.Append(bytes);
-        while (_frames.TryTake(out var frame))
+        _frames.Add(bytes);
+        while (_frames.TryTakeFrame(out var frame))
             if (IsUp)
                 Answered(frame);
             else

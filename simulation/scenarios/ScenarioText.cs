@@ -73,10 +73,6 @@ internal static class ScenarioText
         }
     }
 
-    /// <summary>Parses a time span such as 12.5s.</summary>
-    /// <exception cref="FormatException">The text is not a time span.</exception>
-    public static TimeSpan ParseTime(string text) => ScenarioValueText.ParseSpan(text);
-
     /// <summary>Parses a scenario.</summary>
     /// <exception cref="FormatException">The text is not a valid scenario. The message names the line and the error.</exception>
     public static Scenario Parse(string text)

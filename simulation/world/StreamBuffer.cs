@@ -24,6 +24,20 @@ internal sealed class StreamBuffer
         _end += bytes.Length;
     }
 
+    /// <summary>Returns the next complete frame without its length. The span is valid until more bytes are added.</summary>
+    public bool TryTakeFrame(out ReadOnlySpan<byte> frame)
+    {
+        frame = default;
+        if (Length < sizeof(int))
+            return false;
+        var length = BinaryPrimitives.ReadInt32BigEndian(Bytes);
+        if (Length - sizeof(int) < length)
+            return false;
+        frame = Bytes.Slice(sizeof(int), length);
+        Skip(sizeof(int) + length);
+        return true;
+    }
+
     /// <summary>Removes bytes at the beginning.</summary>
     public void Skip(int count) => _start += count;
 

@@ -80,7 +80,7 @@ internal static class Simulate
                 parsed.GetValue(save),
                 parsed.GetResult(shrink) is null ? null : parsed.GetValue(shrink) ?? ShrinkingRuns,
                 parsed.GetValue(draw),
-                parsed.GetValue(drawFrom) is { } from ? ScenarioText.ParseTime(from) : null,
+                parsed.GetValue(drawFrom) is { } from ? ScenarioValueText.ParseSpan(from) : null,
                 parsed.GetValue(log)).Validated();
             if (Array.Exists(files, Recordings.IsRecording))
                 throw new StartRefusedException("--replay cannot mix scenarios and recordings. Name only one of the two kinds.");
