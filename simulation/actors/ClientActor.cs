@@ -6,7 +6,6 @@ namespace Quorate.Simulation.Actors;
 /// <summary>A client program built on the real client. It tracks its requests and their outcomes.</summary>
 internal abstract class ClientActor : IActor
 {
-    private readonly Arena _record = new();
     private readonly Dictionary<ulong, Request> _outstanding = [];
     private ulong _lastTicket;
 
@@ -70,10 +69,8 @@ internal abstract class ClientActor : IActor
 
     protected void Ask(Request request)
     {
-        _record.Clear();
-        RequestWriter.Write(new(_record), request);
         _outstanding.Add(++_lastTicket, request);
-        Driver.Ask(_lastTicket, request.Op, _record.Written);
+        Driver.Ask(_lastTicket, request.Op, RequestWriter.RecordOf(request));
     }
 
     /// <summary>Cancels the newest request, if it is still outstanding.</summary>

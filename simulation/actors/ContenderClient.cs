@@ -20,7 +20,6 @@ internal sealed class ContenderClient : IActor
     private readonly ClientSettings _settings;
     private readonly ClientDriver _driver;
     private readonly RecipeEffects _effects = new();
-    private readonly Arena _record = new();
     private readonly Dictionary<ulong, (Contender Contest, ulong Ticket)> _outstanding = [];
     private readonly GuardedWriter? _guardedWriter;
     private readonly Func<TrueTime, Instant?> _clock;
@@ -333,10 +332,5 @@ internal sealed class ContenderClient : IActor
             && (int)_ports.Random.Below(1000) < _workload.Breaks;
     }
 
-    private void Ask(Request request)
-    {
-        _record.Clear();
-        RequestWriter.Write(new(_record), request);
-        _driver.Ask(++_lastTicket, request.Op, _record.Written);
-    }
+    private void Ask(Request request) => _driver.Ask(++_lastTicket, request.Op, RequestWriter.RecordOf(request));
 }

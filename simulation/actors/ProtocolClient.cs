@@ -9,7 +9,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     protected const int PingXid = -2;
 
     private readonly ProtocolSession _session = new(ports, plan);
-    private readonly Arena _arena = new(), _record = new();
+    private readonly Arena _arena = new();
     private readonly StreamBuffer _frames = new();
     private long _zxid;
     private int _xid;
@@ -137,12 +137,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     /// <summary>Sends an exists request for the root.</summary>
     protected void SendExists() => SendRequest(new Request.Read(OpCode.Exists, "/"));
 
-    protected void SendRequest(Request request, int? xid = null)
-    {
-        _record.Clear();
-        RequestWriter.Write(new(_record), request);
-        SendRequest(request.Op, _record.Written, xid);
-    }
+    protected void SendRequest(Request request, int? xid = null) => SendRequest(request.Op, RequestWriter.RecordOf(request), xid);
 
     /// <summary>Sends a request, and counts it as unanswered.</summary>
     protected void SendRequest(OpCode op, ReadOnlySpan<byte> record, int? xid = null)

@@ -92,17 +92,10 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
         }
     }
 
-    private byte[] RecordOf(Request request)
-    {
-        _record.Clear();
-        RequestWriter.Write(new(_record), request);
-        return _record.Written.ToArray();
-    }
-
     private void SendDamaged(Request request)
     {
         const int MultiHeaderBytes = 9;
-        var (op, record) = (request.Op, RecordOf(request));
+        var (op, record) = (request.Op, RequestWriter.RecordOf(request));
         var isMulti = request is Request.Multi { Parts: [{ Path.Length: > 0 }, ..] } or Request.MultiRead;
         var pathAt = isMulti ? MultiHeaderBytes : 0;
         switch (Random.Below(8))

@@ -3,7 +3,14 @@ namespace Quorate.Simulation.Actors;
 /// <summary>Writes the record of a request. It is the counterpart of <see cref="RequestReader"/>.</summary>
 internal static class RequestWriter
 {
-    public static void Write(JuteWriter writer, Request request)
+    public static byte[] RecordOf(Request request)
+    {
+        var record = new Arena(initial: 64);
+        Write(new(record), request);
+        return record.Written.ToArray();
+    }
+
+    private static void Write(JuteWriter writer, Request request)
     {
         switch (request)
         {
