@@ -16,10 +16,10 @@ internal struct RandomStream
         var key = 0xCBF29CE484222325;
         foreach (var letter in name)
             key = (key ^ letter) * 0x100000001B3;
-        _state = Scramble(seed + Golden) ^ Scramble(key);
+        _state = Hash64.Bits(seed + Golden) ^ Hash64.Bits(key);
     }
 
-    public ulong Next() => Scramble(_state += Golden);
+    public ulong Next() => Hash64.Bits(_state += Golden);
 
     /// <summary>Returns a number in [0, <paramref name="bound"/>).</summary>
     public int Below(int bound) => (int)Math.BigMul(Next(), (ulong)bound, out _);
@@ -43,12 +43,5 @@ internal struct RandomStream
         var behind = (bits << zeros << 1) >> 48;
         var log2 = ((ulong)zeros << 16) + (0x10000 - behind);
         return new((long)((UInt128)log2 * (ulong)mean.Ticks * 45426 >> 32));   // 45426 = ln 2 in 16.16
-    }
-
-    private static ulong Scramble(ulong value)
-    {
-        value = (value ^ (value >> 30)) * 0xBF58476D1CE4E5B9;
-        value = (value ^ (value >> 27)) * 0x94D049BB133111EB;
-        return value ^ (value >> 31);
     }
 }

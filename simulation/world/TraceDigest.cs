@@ -22,18 +22,12 @@ internal sealed class TraceDigest
         var rest = bytes[(blocks.Length * Unsafe.SizeOf<Block>())..];
         foreach (var pair in MemoryMarshal.Cast<byte, (ulong Low, ulong High)>(rest))
             Fold(pair.Low, pair.High);
-        ulong low = 0, high = 0;
         var tail = rest[(rest.Length & ~15)..];
         if (tail.IsEmpty)
             return;
-        for (var i = 0; i < tail.Length; i++)
-        {
-            if (i < 8)
-                low |= (ulong)tail[i] << (8 * i);
-            else
-                high |= (ulong)tail[i] << (8 * (i - 8));
-        }
-        Fold(low, high);
+        Span<ulong> padded = [0, 0];
+        tail.CopyTo(MemoryMarshal.AsBytes(padded));
+        Fold(padded[0], padded[1]);
     }
 
     /// <summary>Returns the digest as 32 hexadecimal digits.</summary>

@@ -337,19 +337,14 @@ internal sealed class SimDisk(
     private PooledBytes List()
     {
         SortFiles();
-        var found = new PooledBytes(pool.Rent(FileEntryBytes * _files.Count), 0, 0);
-        var at = found.Array.AsSpan();
-        var count = 0;
-        foreach (var file in _files)
+        var listing = pool.Rent(FileEntryBytes * _files.Count);
+        var fields = new FieldWriter(listing);
+        foreach (var file in _files.Where(static file => file.Length > 0))
         {
-            if (file.Length == 0)
-                continue;
-            at[0] = (byte)file.Name.Kind;
-            BinaryPrimitives.WriteUInt64LittleEndian(at[1..], file.Name.Number);
-            BinaryPrimitives.WriteInt64LittleEndian(at[9..], file.Length);
-            at = at[FileEntryBytes..];
-            count++;
+            fields.Byte((byte)file.Name.Kind);
+            fields.ULong(file.Name.Number);
+            fields.ULong((ulong)file.Length);
         }
-        return found with { Length = count * FileEntryBytes };
+        return new(listing, 0, fields.Length);
     }
 }
