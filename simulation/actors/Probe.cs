@@ -5,36 +5,28 @@ namespace Quorate.Simulation.Actors;
 /// the last acknowledged number, and at most the last number sent.
 /// </summary>
 /// <remarks>It implements the protocol itself, so that it does not share an error with the client that the workloads use.</remarks>
-internal sealed class Probe : IActor
+internal sealed class Probe(ClientPlan plan, IActorPorts ports, Checkers checkers) : IActor
 {
     private const int PipelineMax = 4;
 
-    private readonly ClientPlan _plan;
-    private readonly IActorPorts _ports;
-    private readonly Checkers _checkers;
-    private readonly byte[] _path;
+    private readonly byte[] _path =
+        Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"/probe-{plan.Number}-{ports.Random.Next():x16}"));
     private readonly Arena _arena = new();
     private readonly Queue<(int Xid, OpCode Op, long Value)> _outstanding = new();
-    private readonly ProtocolSession _session;
+    private readonly ProtocolSession _session = new(ports, plan);
     private readonly StreamBuffer _frames = new();
     private int _xid;
-    private int _left;
+    private int _left = plan.Operations;
     private long _sent, _acknowledged;
     private long _zxid;
     private bool _attached, _made, _finishing;
     private Instant _next, _lastReceived;
 
-    public Probe(ClientPlan plan, IActorPorts ports, Checkers checkers)
-    {
-        (_plan, _ports, _checkers, _session, _left) = (plan, ports, checkers, new(ports, plan), plan.Operations);
-        _path = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"/probe-{plan.Number}-{ports.Random.Next():x16}"));
-    }
-
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
     public bool IsFinished => (_left == 0 || _finishing) && _outstanding.Count == 0 && _attached;
 
-    private Instant Now => _ports.Now.Instant;
+    private Instant Now => ports.Now.Instant;
 
     public void Start() => Dial();
 
@@ -50,7 +42,7 @@ internal sealed class Probe : IActor
             Dial();
         else if (_attached && Now - _lastReceived > TimeSpan.FromMilliseconds(_session.Timeout * 2 / 3))
         {
-            _ports.Close();
+            ports.Close();
             Pause();
         }
         else if (_attached)
@@ -83,7 +75,7 @@ internal sealed class Probe : IActor
     {
         _attached = false;
         _outstanding.Clear();
-        _next = Now + _ports.Random.Between(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(500));
+        _next = Now + ports.Random.Between(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(500));
         Schedule();
     }
 
@@ -103,7 +95,7 @@ internal sealed class Probe : IActor
     {
         if (_next > Now)
             return;
-        _next = Now + _ports.Random.Between(_plan.ThinkTime / 2, _plan.ThinkTime * 3 / 2);
+        _next = Now + ports.Random.Between(plan.ThinkTime / 2, plan.ThinkTime * 3 / 2);
         if (_finishing || _left == 0 || !_made || _outstanding.Count >= PipelineMax)
         {
             if (_outstanding.Count == 0)
@@ -112,7 +104,7 @@ internal sealed class Probe : IActor
             return;
         }
         _left--;
-        if (_ports.Random.Below(2) == 0)
+        if (ports.Random.Below(2) == 0)
             Ask(OpCode.SetData, ++_sent);
         else
             Ask(OpCode.GetData, _acknowledged);
@@ -149,7 +141,7 @@ internal sealed class Probe : IActor
                 break;
         }
         writer.EndFrame(frame);
-        _ports.Send(_arena.Written);
+        ports.Send(_arena.Written);
         if (op != OpCode.Ping)
             _outstanding.Enqueue((xid, op, value));
     }
@@ -196,8 +188,8 @@ internal sealed class Probe : IActor
     }
 
     private void Report(string text) =>
-        _checkers.Report(
-            nameof(Probe), string.Create(CultureInfo.InvariantCulture, $"client {_plan.Number} (session 0x{_session.Id:x}) {text}."));
+        checkers.Report(
+            nameof(Probe), string.Create(CultureInfo.InvariantCulture, $"client {plan.Number} (session 0x{_session.Id:x}) {text}."));
 
     private void Schedule()
     {

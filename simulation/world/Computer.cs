@@ -11,26 +11,20 @@ internal readonly record struct Message(int Kind, ulong Subject, DiskOutcome Out
 /// All work is triggered by one kind of event. It is scheduled when a message arrives, and for the next deadline of the process by the
 /// computer's clock. An event that fires too early is scheduled again.
 /// </remarks>
-internal abstract class Computer : IEventTarget
+internal abstract class Computer(World world, string name, int node, DriftingClock clock) : IEventTarget
 {
     private readonly Queue<Message> _inbox = new();
     private TrueTime _scheduledAt = TrueTime.Never;
     private TrueTime _freeAt;
-    private RandomStream _lateness;
+    private RandomStream _lateness = new(world.Seed, "lateness " + name);
 
-    protected Computer(World world, string name, int node, DriftingClock clock)
-    {
-        (World, Name, Node, Clock) = (world, name, node, clock);
-        _lateness = new(world.Seed, "lateness " + name);
-    }
+    public World World { get; } = world;
 
-    public World World { get; }
+    public string Name { get; } = name;
 
-    public string Name { get; }
+    public int Node { get; } = node;
 
-    public int Node { get; }
-
-    public DriftingClock Clock { get; }
+    public DriftingClock Clock { get; } = clock;
 
     /// <summary>Whether the process runs, paused or not.</summary>
     public bool IsUp { get; protected set; }

@@ -8,31 +8,23 @@ namespace Quorate.Simulation.Net;
 /// The sides are 0 and 1. An epoch is a connection, and events of earlier epochs are ignored. A cut does not break the connection at once.
 /// Frames sent during the cut wait, and continue if the cut ends before it is detected.
 /// </remarks>
-internal sealed class PeerLink : IEventTarget, ILink
+internal sealed class PeerLink(World world, Network network, int a, int b) : IEventTarget, ILink
 {
     private static readonly TimeSpan DetectionDelayMin = TimeSpan.FromMilliseconds(200), DetectionDelayMax = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan BackoffMin = TimeSpan.FromMilliseconds(5), BackoffMax = TimeSpan.FromMilliseconds(300);
 
     private enum EventKind { Dial, Up0, Up1, Frame0, Frame1, Down0, Down1, DetectionTimeout, EndNoticed }
 
-    private readonly World _world;
-    private readonly Network _network;
-    private readonly int[] _nodes;
+    private readonly int[] _nodes = [a, b];
     private readonly bool[] _up = new bool[2];
     private readonly uint[] _processNumbers = new uint[2];   // the processes that the connection belongs to
     private readonly long[] _pending = new long[2];
     private readonly TrueTime[] _lastArrival = new TrueTime[2];
     private readonly Queue<PooledBytes>[] _stalled = [new(), new()];
-    private readonly Route?[] _routes;
+    private readonly Route?[] _routes = [world.DiagramData?.NewRoute(b, a), world.DiagramData?.NewRoute(a, b)];
     private ulong _epoch;
     private bool _open;
     private bool _dialing;
-
-    public PeerLink(World world, Network network, int a, int b)
-    {
-        (_world, _network, _nodes) = (world, network, [a, b]);
-        _routes = [world.DiagramData?.NewRoute(b, a), world.DiagramData?.NewRoute(a, b)];
-    }
 
     /// <summary>Whether both members have been told that the link is up.</summary>
     public bool IsUp => _up[0] && _up[1];
@@ -47,9 +39,9 @@ internal sealed class PeerLink : IEventTarget, ILink
             _routes[to]?.Lost("there is no link");
             return;
         }
-        if (_pending[to] + frame.Length > _world.Scenario.Network.Capacity)
+        if (_pending[to] + frame.Length > world.Scenario.Network.Capacity)
         {
-            _world.Counts.Fired(FaultClass.Overflow);
+            world.Counts.Fired(FaultClass.Overflow);
             _routes[to]?.Lost("the send buffer is full");
             if (!Datagrams)
                 Break();
@@ -57,20 +49,20 @@ internal sealed class PeerLink : IEventTarget, ILink
         }
         if (Datagrams)
             SendDatagram(to, frame);
-        else if (_network.Happens(from, _nodes[to], _world.Scenario.Network.Loss))
+        else if (network.Happens(from, _nodes[to], world.Scenario.Network.Loss))
         {
-            _world.Counts.Fired(FaultClass.Break);
+            world.Counts.Fired(FaultClass.Break);
             Break();
         }
-        else if (_stalled[to].Count > 0 || _network.IsCut(from, _nodes[to]))
+        else if (_stalled[to].Count > 0 || network.IsCut(from, _nodes[to]))
         {
-            _stalled[to].Enqueue(_world.Pool.Copy(frame));
+            _stalled[to].Enqueue(world.Pool.Copy(frame));
             _pending[to] += frame.Length;
         }
         else
         {
             _pending[to] += frame.Length;
-            Schedule(to, _world.Pool.Copy(frame));
+            Schedule(to, world.Pool.Copy(frame));
         }
     }
 
@@ -81,7 +73,7 @@ internal sealed class PeerLink : IEventTarget, ILink
     public void Began()
     {
         if (_open)
-            _world.Events.Add(_world.Now + _network.Between(_nodes[0], _nodes[1], BackoffMin, BackoffMax),
+            world.Events.Add(world.Now + network.Between(_nodes[0], _nodes[1], BackoffMin, BackoffMax),
                 this, (int)EventKind.EndNoticed, _epoch);
         else
             Redial();
@@ -94,24 +86,24 @@ internal sealed class PeerLink : IEventTarget, ILink
             return;
         var gone = Side(member.Node);
         _up[gone] = false;
-        var at = member.IsPowered && !_network.IsCut(member.Node, _nodes[1 - gone])
-            ? TrueTime.Later(_lastArrival[1 - gone], _network.Arrival(member.Node, _nodes[1 - gone], 0))
-            : _world.Now + DetectionDelay(gone);
-        _world.Events.Add(at, this, (int)EventKind.EndNoticed, _epoch);
+        var at = member.IsPowered && !network.IsCut(member.Node, _nodes[1 - gone])
+            ? TrueTime.Later(_lastArrival[1 - gone], network.Arrival(member.Node, _nodes[1 - gone], 0))
+            : world.Now + DetectionDelay(gone);
+        world.Events.Add(at, this, (int)EventKind.EndNoticed, _epoch);
     }
 
     /// <inheritdoc/>
     public void CutBegan()
     {
         if (_open && !Datagrams)
-            _world.Events.Add(_world.Now + DetectionDelay(0), this, (int)EventKind.DetectionTimeout, _epoch);
+            world.Events.Add(world.Now + DetectionDelay(0), this, (int)EventKind.DetectionTimeout, _epoch);
     }
 
     /// <inheritdoc/>
     public void CutEnded()
     {
         for (var to = 0; to < 2; to++)
-            if (!_network.IsCut(_nodes[1 - to], _nodes[to]))
+            if (!network.IsCut(_nodes[1 - to], _nodes[to]))
                 while (_stalled[to].TryDequeue(out var frame))
                     Schedule(to, frame);
         if (!_open)
@@ -134,13 +126,13 @@ internal sealed class PeerLink : IEventTarget, ILink
                 Arrive(what - (int)EventKind.Frame0, bytes);
                 break;
             case EventKind.Frame0 or EventKind.Frame1:
-                _world.Pool.Return(bytes);
+                world.Pool.Return(bytes);
                 break;
             case EventKind.Down0 or EventKind.Down1:
                 Down(what - (int)EventKind.Down0, subject);
                 break;
-            case EventKind.DetectionTimeout when subject == _epoch && _network.IsCutEitherWay(_nodes[0], _nodes[1]):
-                _world.Counts.Fired(FaultClass.Break);
+            case EventKind.DetectionTimeout when subject == _epoch && network.IsCutEitherWay(_nodes[0], _nodes[1]):
+                world.Counts.Fired(FaultClass.Break);
                 Break();
                 break;
             case EventKind.EndNoticed when subject == _epoch:
@@ -161,11 +153,11 @@ internal sealed class PeerLink : IEventTarget, ILink
             _routes[side]?.Broke("the link broke");
             _pending[side] = 0;
             while (_stalled[side].TryDequeue(out var frame))
-                _world.Pool.Return(frame);
+                world.Pool.Return(frame);
             if (!_up[side])
                 continue;
             _up[side] = false;
-            _world.Events.Add(_world.Now, this, (int)EventKind.Down0 + side, Member(side).ProcessNumber);
+            world.Events.Add(world.Now, this, (int)EventKind.Down0 + side, Member(side).ProcessNumber);
         }
         Redial();
     }
@@ -175,22 +167,22 @@ internal sealed class PeerLink : IEventTarget, ILink
         if (_dialing || _open)
             return;
         _dialing = true;
-        _world.Events.Add(_world.Now + _network.Between(_nodes[0], _nodes[1], BackoffMin, BackoffMax), this, (int)EventKind.Dial);
+        world.Events.Add(world.Now + network.Between(_nodes[0], _nodes[1], BackoffMin, BackoffMax), this, (int)EventKind.Dial);
     }
 
     /// <summary>Opens a connection if both members run and no direction is cut. Otherwise the next change of these tries again.</summary>
     private void Dial()
     {
-        if (_open || !Member(0).IsUp || !Member(1).IsUp || _network.IsCutEitherWay(_nodes[0], _nodes[1]))
+        if (_open || !Member(0).IsUp || !Member(1).IsUp || network.IsCutEitherWay(_nodes[0], _nodes[1]))
             return;
         _open = true;
         _epoch++;
-        var lookup = _network.LookUp(_nodes[0], _nodes[1]);
+        var lookup = network.LookUp(_nodes[0], _nodes[1]);
         for (var side = 0; side < 2; side++)
         {
             _processNumbers[side] = Member(side).ProcessNumber;
-            _lastArrival[side] = _network.Arrival(_nodes[1 - side], _nodes[side], 0) + lookup;
-            _world.Events.Add(_lastArrival[side], this, (int)EventKind.Up0 + side, _epoch);
+            _lastArrival[side] = network.Arrival(_nodes[1 - side], _nodes[side], 0) + lookup;
+            world.Events.Add(_lastArrival[side], this, (int)EventKind.Up0 + side, _epoch);
         }
     }
 
@@ -217,7 +209,7 @@ internal sealed class PeerLink : IEventTarget, ILink
         _routes[to]?.Arrived(_up[to] ? null : "not connected");
         if (!_up[to])
         {
-            _world.Pool.Return(frame);
+            world.Pool.Return(frame);
             return;
         }
         Member(to).Receive(Member(1 - to).Id, frame);
@@ -226,45 +218,45 @@ internal sealed class PeerLink : IEventTarget, ILink
 
     private void SendDatagram(int to, ReadOnlySpan<byte> frame)
     {
-        var (from, plan) = (_nodes[1 - to], _world.Scenario.Network);
-        if (_network.IsCut(from, _nodes[to]))
+        var (from, plan) = (_nodes[1 - to], world.Scenario.Network);
+        if (network.IsCut(from, _nodes[to]))
         {
             _routes[to]?.Lost("the link is partitioned");
             return;
         }
-        if (_network.Happens(from, _nodes[to], plan.Loss))
+        if (network.Happens(from, _nodes[to], plan.Loss))
         {
             _routes[to]?.Lost("lost in the network");
-            _world.Counts.Fired(FaultClass.Loss);
+            world.Counts.Fired(FaultClass.Loss);
             return;
         }
-        if (_network.FilterOf(from, _nodes[to], frame) is var (kind, until))
+        if (network.FilterOf(from, _nodes[to], frame) is var (kind, until))
         {
-            _world.Counts.Fired(kind == FaultKind.Drop ? FaultClass.Loss : FaultClass.Reorder);
+            world.Counts.Fired(kind == FaultKind.Drop ? FaultClass.Loss : FaultClass.Reorder);
             if (kind == FaultKind.Drop)
                 _routes[to]?.Lost("frames of its kind are dropped");
             else
-                Delay(to, frame, TrueTime.Later(until, _network.Arrival(from, _nodes[to], frame.Length)));
+                Delay(to, frame, TrueTime.Later(until, network.Arrival(from, _nodes[to], frame.Length)));
             return;
         }
         var copies = 1;
-        if (_network.Happens(from, _nodes[to], plan.Duplication))
+        if (network.Happens(from, _nodes[to], plan.Duplication))
         {
-            _world.Counts.Fired(FaultClass.Duplicate);
+            world.Counts.Fired(FaultClass.Duplicate);
             copies = 2;
         }
         for (; copies > 0; copies--)
-            if (_network.Happens(from, _nodes[to], plan.Reordering))
+            if (network.Happens(from, _nodes[to], plan.Reordering))
             {
-                _world.Counts.Fired(FaultClass.Reorder);
-                var late = _network.Arrival(from, _nodes[to], frame.Length)
-                    + _network.Between(from, _nodes[to], default, plan.Floor * 10 + plan.Tail * 10);
+                world.Counts.Fired(FaultClass.Reorder);
+                var late = network.Arrival(from, _nodes[to], frame.Length)
+                    + network.Between(from, _nodes[to], default, plan.Floor * 10 + plan.Tail * 10);
                 Delay(to, frame, late);
             }
             else
             {
                 _pending[to] += frame.Length;
-                Schedule(to, _world.Pool.Copy(frame));
+                Schedule(to, world.Pool.Copy(frame));
             }
     }
 
@@ -273,22 +265,22 @@ internal sealed class PeerLink : IEventTarget, ILink
     {
         _pending[to] += frame.Length;
         _routes[to]?.Left(at);
-        _world.Events.Add(at, this, (int)EventKind.Frame0 + to, _epoch, _world.Pool.Copy(frame));
+        world.Events.Add(at, this, (int)EventKind.Frame0 + to, _epoch, world.Pool.Copy(frame));
     }
 
     private void Schedule(int to, PooledBytes frame)
     {
-        var at = TrueTime.Later(_network.Arrival(_nodes[1 - to], _nodes[to], frame.Length), _lastArrival[to]);
+        var at = TrueTime.Later(network.Arrival(_nodes[1 - to], _nodes[to], frame.Length), _lastArrival[to]);
         _lastArrival[to] = at;
         _routes[to]?.Left(at);
-        _world.Events.Add(at, this, (int)EventKind.Frame0 + to, _epoch, frame);
+        world.Events.Add(at, this, (int)EventKind.Frame0 + to, _epoch, frame);
     }
 
-    private bool Datagrams => _world.Scenario.Network.Datagrams;
+    private bool Datagrams => world.Scenario.Network.Datagrams;
 
     private int Side(int node) => node == _nodes[0] ? 0 : 1;
 
-    private MemberComputer Member(int side) => _world.Members[_nodes[side]];
+    private MemberComputer Member(int side) => world.Members[_nodes[side]];
 
-    private TimeSpan DetectionDelay(int from) => _network.Between(_nodes[from], _nodes[1 - from], DetectionDelayMin, DetectionDelayMax);
+    private TimeSpan DetectionDelay(int from) => network.Between(_nodes[from], _nodes[1 - from], DetectionDelayMin, DetectionDelayMax);
 }
