@@ -20,45 +20,36 @@ internal enum MetricKind
 }
 
 /// <summary>A row of the table <see cref="Metrics"/>.</summary>
-internal sealed class Metric
+internal sealed class Metric(
+    MetricKind kind, string name, string? instrument, string description, string? unit,
+    Func<IAdminView, MetricValue?> read, Action<ServerStatistics>? reset = null)
 {
-    private readonly Func<IAdminView, MetricValue?> _read;
-    private readonly Action<ServerStatistics>? _reset;
-
-    internal Metric(
-        MetricKind kind, string name, string? instrument, string description, string? unit,
-        Func<IAdminView, MetricValue?> read, Action<ServerStatistics>? reset = null)
-    {
-        (Kind, Name, Instrument, Description, Unit) = (kind, name, instrument, description, unit);
-        (_read, _reset) = (read, reset);
-    }
-
     /// <summary>The form of the value.</summary>
-    public MetricKind Kind { get; }
+    public MetricKind Kind { get; } = kind;
 
     /// <summary>
     /// The name in ZooKeeper's Prometheus output. In mntr it follows zk_. Each part of a <see cref="MetricKind.Sizes"/> or
     /// <see cref="MetricKind.Latency"/> has a line of its own in both, such as min_ and the name.
     /// </summary>
-    public string Name { get; }
+    public string Name { get; } = name;
 
     /// <summary>The name of the OpenTelemetry instrument; null if the value is always zero, or another instrument has it.</summary>
-    public string? Instrument { get; }
+    public string? Instrument { get; } = instrument;
 
     /// <summary>Whether ZooKeeper has no such metric. Its name in Prometheus then begins with quorate_.</summary>
     internal bool IsOwn { get; init; }
 
     /// <summary>What is measured.</summary>
-    public string Description { get; }
+    public string Description { get; } = description;
 
     /// <summary>The unit, in the notation of OpenTelemetry: ms, By for bytes, or null for the number of something.</summary>
-    public string? Unit { get; }
+    public string? Unit { get; } = unit;
 
     /// <summary>Returns the current value; null if the metric does not apply to the server, such as a leader's to a follower.</summary>
-    internal MetricValue? Read(IAdminView view) => _read(view);
+    internal MetricValue? Read(IAdminView view) => read(view);
 
     /// <summary>Sets the value to zero, if srst does that.</summary>
-    internal void Reset(ServerStatistics statistics) => _reset?.Invoke(statistics);
+    internal void Reset(ServerStatistics statistics) => reset?.Invoke(statistics);
 }
 
 /// <summary>The value of a metric at one moment. Hosts may publish it from any thread.</summary>

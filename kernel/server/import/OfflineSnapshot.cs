@@ -4,24 +4,17 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Importing;
 
 /// <summary>A snapshot of a state that does not change, written by a tool and not by a running server.</summary>
-internal sealed class OfflineSnapshot
+/// <remarks>Nothing is written before <see cref="Begin"/>.</remarks>
+/// <param name="machine">The state; it must not change.</param>
+/// <param name="tickets">The source of tickets for disk requests.</param>
+internal sealed class OfflineSnapshot(Machine machine, DiskTickets tickets)
 {
     private const int BytesInFlight = 4 << 20;
     private const int VisitsPerStep = 16 * 1024;
 
-    private readonly Machine _machine;
-    private readonly SnapshotWriter _writer;
+    private readonly SnapshotWriter _writer = new(BytesInFlight, tickets);
 
-    /// <summary>Prepares a snapshot of a state. Nothing is written before <see cref="Begin"/>.</summary>
-    /// <param name="machine">The state; it must not change.</param>
-    /// <param name="tickets">The source of tickets for disk requests.</param>
-    public OfflineSnapshot(Machine machine, DiskTickets tickets)
-    {
-        (_machine, Digest) = (machine, machine.Digest);
-        _writer = new(BytesInFlight, tickets);
-    }
-
-    public Digest Digest { get; }
+    public Digest Digest { get; } = machine.Digest;
 
     /// <summary>The number and position of the snapshot, after <see cref="Begin"/>.</summary>
     public SnapshotPointer Pointer => _writer.Pointer;
@@ -43,8 +36,8 @@ internal sealed class OfflineSnapshot
     {
         Span<byte> header = stackalloc byte[SnapshotFraming.HeaderLength];
         SnapshotFraming.WriteHeader(header, chain);
-        _writer.Begin(new(number, new(_machine.AppliedIndex, _machine.AppliedTerm, chain)), header);
-        _machine.BeginSnapshot(_writer);
+        _writer.Begin(new(number, new(machine.AppliedIndex, machine.AppliedTerm, chain)), header);
+        machine.BeginSnapshot(_writer);
         Continue(effects);
     }
 
@@ -58,7 +51,7 @@ internal sealed class OfflineSnapshot
 
     private void Continue(Effects effects)
     {
-        if (_machine.Tree.IsInSnapshot && _machine.Tree.Advance(VisitsPerStep))
+        if (machine.Tree.IsInSnapshot && machine.Tree.Advance(VisitsPerStep))
         {
             Span<byte> trailer = stackalloc byte[SnapshotFraming.TrailerLength];
             SnapshotFraming.WriteTrailer(trailer, Digest);

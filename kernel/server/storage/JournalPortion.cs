@@ -5,29 +5,23 @@ namespace Quorate.Kernel.Storage;
 /// An entry counts as read when the next one is requested. A caller without room for an entry stops calling, and the next portion begins
 /// with that entry.
 /// </remarks>
-internal ref struct JournalPortion
+/// <param name="reader">The reader; null in an empty portion.</param>
+/// <param name="bytes">The bytes at the reader's position.</param>
+internal ref struct JournalPortion(JournalReader? reader, ReadOnlySpan<byte> bytes)
 {
-    private readonly JournalReader? _reader;
-    private ReadOnlySpan<byte> _rest;
+    private ReadOnlySpan<byte> _rest = bytes;
     private JournalEntry _present;
-
-    /// <summary>Creates a portion from bytes at the reader's position.</summary>
-    public JournalPortion(JournalReader reader, ReadOnlySpan<byte> bytes)
-    {
-        _reader = reader;
-        _rest = bytes;
-    }
 
     /// <summary>Returns the next entry and its body; false at the end of the portion.</summary>
     public bool TryNext(out JournalEntry entry, out ReadOnlySpan<byte> body)
     {
         entry = default;
         body = default;
-        if (_reader is null)
+        if (reader is null)
             return false;
         if (_present.Index != LogIndex.Zero)
-            _rest = _rest[_reader.Pass(_present, _rest.Length)..];
-        if (_reader.CheckRecord(_rest, out _present) != RecordCheck.Whole)
+            _rest = _rest[reader.Pass(_present, _rest.Length)..];
+        if (reader.CheckRecord(_rest, out _present) != RecordCheck.Whole)
         {
             _present = default;
             return false;
