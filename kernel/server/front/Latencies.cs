@@ -58,10 +58,8 @@ internal sealed class Latencies
 
     /// <summary>Creates a summary for publication.</summary>
     public LatencySummary Summary() => new(
-        Count, TimeSpan.FromMicroseconds(Sum), Min, Max, Percentile(500), Percentile(950), Percentile(990), Percentile(999))
-    {
-        P90 = Percentile(900),
-    };
+        Count, TimeSpan.FromMicroseconds(Sum), Min, Max,
+        Percentile(500), Percentile(900), Percentile(950), Percentile(990), Percentile(999));
 
     /// <summary>Removes all values.</summary>
     public void Reset()
