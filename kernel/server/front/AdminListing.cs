@@ -11,15 +11,15 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     private readonly record struct Item(long Group, ulong Number, Slice Line);
 
     private readonly Arena _lines = new();
-    private Item[] _items = [];
-    private int _count, _leftOut;
+    private readonly List<Item> _items = [];
+    private int _leftOut;
     private long _hiddenBytes;
 
     /// <summary>Returns whether the caller may see a path. Other paths are left out.</summary>
     public Predicate<ReadOnlySpan<byte>>? MaySee { get; init; }
 
     /// <inheritdoc/>
-    public bool IsFull => _count + _leftOut >= limits.ListingLines || _lines.Length + _hiddenBytes > limits.ListingBytes;
+    public bool IsFull => _items.Count + _leftOut >= limits.ListingLines || _lines.Length + _hiddenBytes > limits.ListingBytes;
 
     /// <inheritdoc/>
     public void Connection(in ConnectionView connection)
@@ -53,8 +53,8 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
 
     public void WriteLines(AdminText text)
     {
-        Sort((a, b) => a.Number.CompareTo(b.Number));
-        foreach (var item in _items.AsSpan(0, _count))
+        _items.Sort((a, b) => a.Number.CompareTo(b.Number));
+        foreach (var item in _items)
             text.Add(LineOf(item)).Line();
         WriteLeftOut(text);
     }
@@ -62,9 +62,9 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     /// <summary>Sorts by group and counts the groups.</summary>
     public int Groups()
     {
-        Sort((a, b) => Compare(a, b));
+        _items.Sort((a, b) => Compare(a, b));
         var groups = 0;
-        for (var at = 0; at < _count; at += GroupLength(at))
+        for (var at = 0; at < _items.Count; at += GroupLength(at))
             groups++;
         return groups;
     }
@@ -72,8 +72,8 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     /// <summary>Writes the number of groups and lines, then a heading and the lines for each expiry time, the earliest first.</summary>
     public void WriteByDeadline(AdminText text)
     {
-        text.Add("("u8).Add(Groups()).Add(")/("u8).Add(_count).Add("):"u8).Line();
-        for (int at = 0, length; at < _count; at += length)
+        text.Add("("u8).Add(Groups()).Add(")/("u8).Add(_items.Count).Add("):"u8).Line();
+        for (int at = 0, length; at < _items.Count; at += length)
         {
             length = GroupLength(at);
             text.Add(length).Add(" expire at "u8).Date(new(1000 * _items[at].Group)).Add(":"u8).Line();
@@ -86,7 +86,7 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     public void WriteBySession(AdminText text, ReadOnlySpan<byte> behindSession)
     {
         Groups();
-        for (int at = 0, length; at < _count; at += length)
+        for (int at = 0, length; at < _items.Count; at += length)
         {
             length = GroupLength(at);
             text.Add("0x"u8).Hex(_items[at].Group).Add(behindSession).Line();
@@ -98,8 +98,8 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     /// <summary>Writes each path, in ascending order, with its sessions under it.</summary>
     public void WriteByPath(AdminText text)
     {
-        Sort((a, b) => LineOf(a).SequenceCompareTo(LineOf(b)) is var order && order != 0 ? order : a.Group.CompareTo(b.Group));
-        for (var i = 0; i < _count; i++)
+        _items.Sort((a, b) => LineOf(a).SequenceCompareTo(LineOf(b)) is var order && order != 0 ? order : a.Group.CompareTo(b.Group));
+        for (var i = 0; i < _items.Count; i++)
         {
             if (i == 0 || !LineOf(_items[i]).SequenceEqual(LineOf(_items[i - 1])))
                 text.Add(LineOf(_items[i])).Line();
@@ -128,7 +128,7 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
 
     private void WriteGroup(AdminText text, int at, int length)
     {
-        foreach (var item in _items.AsSpan(at, length))
+        foreach (var item in _items.Slice(at, length))
             text.Add("\t"u8).Add(LineOf(item)).Line();
     }
 
@@ -144,21 +144,19 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     /// <summary>Keeps the line that was just written, or removes it if the list is full.</summary>
     private void Collect(long group, ulong number, int start)
     {
-        if (_count == limits.ListingLines || start > limits.ListingBytes)
+        if (_items.Count == limits.ListingLines || start > limits.ListingBytes)
         {
             _lines.CutTo(start);
             _leftOut++;
             return;
         }
-        if (_count == _items.Length)
-            Array.Resize(ref _items, Math.Max(16, 2 * _count));
-        _items[_count++] = new(group, number, new(start, _lines.Length - start));
+        _items.Add(new(group, number, new(start, _lines.Length - start)));
     }
 
     private int GroupLength(int at)
     {
         var end = at + 1;
-        while (end < _count && _items[end].Group == _items[at].Group)
+        while (end < _items.Count && _items[end].Group == _items[at].Group)
             end++;
         return end - at;
     }
@@ -171,8 +169,6 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     }
 
     private ReadOnlySpan<byte> LineOf(in Item item) => _lines[item.Line];
-
-    private void Sort(Comparison<Item> order) => _items.AsSpan(0, _count).Sort(order);
 
     /// <summary>Converts a deadline to wall-clock seconds, rounded up.</summary>
     private long SecondOf(Instant deadline)
