@@ -20,13 +20,8 @@ internal static class MultiReads
     {
         var reader = new JuteReader(record);
         var (reads, writes) = (0, 0);
-        while (true)
+        while (MultiHeader.Read(ref reader) is { Done: false } header && !reader.Failed)
         {
-            var header = MultiHeader.Read(ref reader);
-            if (reader.Failed)
-                return MultiReadKind.Malformed;
-            if (header.Done)
-                break;
             if (header.Op is OpCode.GetData or OpCode.GetChildren)
                 reads += SkipRead(ref reader);
             else if (WriteRecords.Skip(header.Op, ref reader) is OperationFault.Malformed or OperationFault.NullAcl)
@@ -34,7 +29,7 @@ internal static class MultiReads
             else
                 writes++;
         }
-        if (reads > 0 && writes > 0)
+        if (reader.Failed || (reads > 0 && writes > 0))
             return MultiReadKind.Malformed;
         return writes > 0 ? MultiReadKind.Writes : MultiReadKind.Reads;
     }
