@@ -125,7 +125,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
             else if (chunk.Kind == SnapshotChunkKind.Content)
                 records += DataFolderReport.Records(DataFolderReport.Payload(bytes, chunk));
             else
-                digest = FolderInspection.DigestOf(DataFolderReport.Payload(bytes, chunk));
+                digest = SnapshotFraming.ReadTrailer(DataFolderReport.Payload(bytes, chunk));
             chunks++;
             offset += chunk.Bytes;
         }

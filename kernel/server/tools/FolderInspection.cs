@@ -124,9 +124,6 @@ internal sealed class FolderInspection : IRecoverySink
     internal static string MembersOf(SuperblockSlotReport slot) =>
         Membership.TryDecode(slot.State.Membership, out var membership) ? membership.ToString() : "?";
 
-    /// <summary>Returns the digest stored in a snapshot's trailer, given the payload of the trailer.</summary>
-    public static Digest DigestOf(ReadOnlySpan<byte> trailer) => SnapshotFraming.ReadTrailer(trailer);
-
     /// <summary>Whether the state certainly holds everything ever acknowledged, as far as the folder of one member can show.</summary>
     internal bool IsComplete => !_superblock.IsOutdated && _superblock.RepairTarget.IsNone && IsOnlyMember(Members(out var self), self);
 
