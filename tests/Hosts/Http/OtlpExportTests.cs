@@ -8,8 +8,9 @@ namespace Quorate.Tests.Hosts;
 
 public sealed class OtlpExportTests
 {
+    /// <summary>The servers of other tests have instruments with the same names, and dispose of them at any time.</summary>
     [Fact]
-    public async Task Metrics_are_sent_to_the_collector_at_the_latest_when_the_server_stops()
+    public Task Metrics_are_sent_to_the_collector_at_the_latest_when_the_server_stops() => OwnProcess.Run(static async () =>
     {
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
@@ -30,7 +31,7 @@ public sealed class OtlpExportTests
         Assert.Contains("service.name", text, StringComparison.Ordinal);
         request.Response.Close();
         await stopped;
-    }
+    });
 
     [Theory(Timeout = 120_000)]
     [InlineData("OTEL_EXPORTER_OTLP_", true), InlineData("OTEL_EXPORTER_OTLP_METRICS_", true), InlineData("OTEL_EXPORTER_OTLP_", false)]
