@@ -171,8 +171,9 @@ internal sealed class HostReporter(
         if (ControlPath is { } socket && !File.Exists(socket))
             return $"{socket} was deleted, so status, members and snapshot cannot reach this server. Restart it before any other.";
         var (id, file) = (options.Settings.Id, DataFolder.Quoted(Path.Combine(folder.Path, "myid")));
+        // The command removes the file first, because it may belong to root.
         return options.Peers?.KeepsId?.Invoke() != false ? null
-            : $"{file} is missing, unreadable or changed, so a restart would fail. As the user of the server, run: "
-                + $"rm -f {file} && echo {id} > {file}";   // the file may belong to root
+            : $"{file} is missing, unreadable or changed, so a restart would fail. If this server takes no part, and you have corrected a "
+                + $"wrong id, restart it. Otherwise run as the user of the server: rm -f {file} && echo {id} > {file}";
     }
 }

@@ -12,11 +12,11 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         if (next.Peers is null && next.DataDir == now.DataDir
             && list?.Members.Any(it => !it.IsObserver && it.Id != now.Settings.Id) == true)
             throw new StartRefusedException(Diagnosis.LacksLines(now.DataDir));
+        if (next.Settings.Id != now.Settings.Id && list?.Members.Any(it => it.Id == now.Settings.Id) == true)
+            throw new StartRefusedException($"Its data are those of member {now.Settings.Id}, and it would have the id {next.Settings.Id}. "
+                + "Keep the id in its server line and its myid; ids may have gaps. Without a server line, the id is 1.");
         VerifyFolders();
         VerifyAddresses(hasRemoteMembers: links?.HasRemote == true);
-        if (next.Settings.Id != now.Settings.Id && list?.Members.Count == 1)
-            throw new StartRefusedException($"Its data are those of member {now.Settings.Id}, and it would have the id {next.Settings.Id}. "
-                + "Keep the id in its server line and its myid. Without a server line, the id is 1.");
         if (links is not null && now.Peers is { } before && next.Peers is { } after)
             VerifyCredentials(links, before, after);
     }

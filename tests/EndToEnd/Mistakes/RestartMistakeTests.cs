@@ -203,7 +203,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         foreach (var text in (string?[])[null, "2"])
         {
             _operator[3].MyId = text;
-            await _operator.Reads(at: 1, "so a restart would fail. As the user of the server, run: rm -f ");
+            await _operator.Reads(at: 1, "Otherwise run as the user of the server: rm -f ");
             await _operator.Reads(at: 1, " && echo 3 > ");
             _operator[3].MyId = "3";
             await _operator.Recovers(at: 1);

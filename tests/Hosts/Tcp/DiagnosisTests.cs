@@ -83,6 +83,16 @@ public sealed class DiagnosisTests : IDisposable
     public void The_name_of_each_key_stands_for_that_key() =>
         Assert.All(ConfigKeys.Honoured, static key => Assert.Equal(key.Name, ZooConfig.KeyOf(key.Name)));
 
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void A_member_must_not_restart_with_another_id(bool isReconfigured)
+    {
+        var now = FirstOfThree("127.0.0.1");
+        var next = now with { Settings = now.Settings with { Id = new(2) } };
+        var check = new RestartCheck(now, next, new(now.Settings.Ensemble, isReconfigured));
+        Assert.Contains("it would have the id 2", Assert.Throws<StartRefusedException>(() => check.Verify(links: null)).Message);
+    }
+
     [Fact]
     public void A_member_that_listens_for_clients_only_on_loopback_differs_from_the_others()
     {
