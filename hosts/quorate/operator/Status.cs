@@ -17,13 +17,14 @@ internal static class Status
             var keys = Array.ConvertAll(parsed.GetValue<string[]>("--changing") ?? [], ZooConfig.KeyOf);
             var status = await member.Status(cancel);
             var idle = Array.FindAll(keys, key => !status.Problems.Any(problem => SharedSettings.IsAbout(problem, [key])));
-            status = status with { Problems = [.. status.Problems.Where(problem => !SharedSettings.IsAbout(problem, keys))] };
+            string[] exempt = [.. status.Problems.Where(problem => SharedSettings.IsAbout(problem, keys))];
+            status = status with { Problems = [.. status.Problems.Except(exempt)] };
             if (idle.Length > 0 && status.Problems.Any(static problem => problem.Contains("--changing", StringComparison.Ordinal)))
                 await Console.Error.WriteLineAsync($"Note: --changing exempts nothing for: {string.Join(", ", idle)}.");
             if (output.IsJson)
                 output.Line(JsonSerializer.Serialize(status, ControlJson.Default.ServerStatus));
             else
-                Print(output, status);
+                Print(output, status, exempt);
             return status.Problems.Count == 0 ? 0 : OperatorCommand.Refused;
         });
 
@@ -41,7 +42,7 @@ internal static class Status
 
     private static string Size(long? bytes) => bytes is { } known ? Diagnosis.Bytes(known) : Unknown;
 
-    private static void Print(DataOutput output, ServerStatus status)
+    private static void Print(DataOutput output, ServerStatus status, string[] exempt)
     {
         output.Line(status.Members.Count == 0 ? $"Server {status.Id}, without an ensemble."
             : status.Self?.Mode == "standalone" ? "A single server."
@@ -69,6 +70,8 @@ internal static class Status
             output.Line($"journal   {journal}");
         if (status.Upgrade is { IsCommitted: false } upgrade)
             output.Line($"upgrade   {Upgrade.Summary(upgrade)} See: quorate upgrade status");
+        foreach (var problem in exempt)
+            output.Line($"exempt    {problem}");
         if (status.Problems.Count == 0)
             output.Line("problems  none");
         foreach (var problem in status.Problems)

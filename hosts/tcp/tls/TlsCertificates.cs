@@ -33,9 +33,7 @@ internal sealed class TlsCertificates
         (_keyStore, _trustStore) = ($"{prefix}keyStore.location={options.KeyStore}", $"{TrustKey}={options.TrustStore}");
         _isRefusedByClients = TrustKey != PeerTls.TrustStoreKey
             && ((own.Subject != own.Issuer && !MaySign(own)) || Lacks(own, ServerUsage));
-        _isOfOtherMember = Array.FindAll(HostsOf(own), static host => !HostName.IsLoopback(host)) is [_, ..] named
-            && !named.Except(options.MemberHosts, StringComparer.OrdinalIgnoreCase).Any()
-            && !options.OwnHosts().Any(host => !HostName.IsLoopback(host) && IsFor(host));
+        _isOfOtherMember = IsOfOtherMember(options);
         // .NET sends a single chain, and would end it at a root instead of its cross-signed twin.
         Own = SslStreamCertificateContext.Create(own, [.. others.Where(it => it.Subject != it.Issuer
             || !others.Any(twin => twin.Subject == it.Subject && twin.Subject != twin.Issuer))], offline: true);
@@ -126,13 +124,27 @@ internal sealed class TlsCertificates
         [($"{prefix}keyStore.location", options.KeyStore), ($"{prefix}keyStore.passwordPath", options.KeyStorePasswordFile),
             ($"{prefix}trustStore.location", options.TrustStore), ($"{prefix}trustStore.passwordPath", options.TrustStorePasswordFile)],
         options.WatchesFiles, () => new(options, prefix),
-        (former, next) => (next.Succeed(former)
-                .FaultAfter(former, memberHosts is not null, memberHosts?.Invoke() ?? former.HostsFor(next, options))
-            ?? (memberHosts is not null && options.CheckRevocation && next.FindRevoked() is { } revoked && former.FindRevoked() is null
-                ? revoked : null)) is { } fault
-            ? $"The certificate {next._chain[0].Subject} {fault}. Correct the files: {Guide}. A restart would use them as they are."
-                + next.AdviceIfIntended(memberHosts is not null)
-            : null);
+        (former, next) => next.Succeed(former).RefusalAfter(former, options, memberHosts));
+
+    /// <summary>Says why these certificates must not replace those in use, and what to do; null if they may.</summary>
+    private string? RefusalAfter(TlsCertificates former, TlsOptions options, Func<string[]?>? memberHosts)
+    {
+        var isMember = memberHosts is not null;
+        var fault = FaultAfter(former, isMember, memberHosts?.Invoke() ?? former.HostsFor(this, options))
+            ?? (isMember && options.CheckRevocation && FindRevoked() is { } revoked && former.FindRevoked() is null ? revoked : null);
+        if (fault is null)
+            return null;
+        var missing = MissingIssuer(former);
+        var refusal = $"The certificate {_chain[0].Subject} {fault}{(missing is null || missing == fault ? "" : $". It {missing}")}. "
+            + $"Correct the files: {Guide}. A restart would use them as they are.";
+        // Only the operator knows whether the former certificate was the wrong one, or whether clients expect the new one.
+        if (isMember)
+            return $"{refusal} If they are right, and this member is cut off with the former ones, restart it.";
+        var isFaulty = _isRefusedByClients || IsOfOtherMember(options) || (missing is not null && Own.IntermediateCertificates.Count == 0)
+            || (Verify(_chain, ServerUsage) & ~X509ChainStatusFlags.UntrustedRoot) != 0;
+        return isFaulty ? refusal : $"{refusal} If you change hosts or the authority, and clients are prepared for that, restart one "
+            + $"member after the other. Try a client after each restart, and run before it: quorate status --changing {KeyStoreKey}";
+    }
 
     /// <summary>Keeps a member's certificate while another member refuses the next. That one may wait for the new trust store.</summary>
     public (TlsCertificates, string?)? KeepIfRefused(TlsCertificates next, TlsOptions options, Func<LinkFailure?> tryNext) =>
@@ -152,11 +164,16 @@ internal sealed class TlsCertificates
         return this;
     }
 
-    /// <summary>Only the operator knows whether the former certificate was the wrong one, or whether clients expect the new one.</summary>
-    private string AdviceIfIntended(bool isMember) =>
-        isMember ? " If they are right, and this member is cut off with the former ones, restart it."
-        : _isRefusedByClients || (Verify(_chain, ServerUsage) & ~X509ChainStatusFlags.UntrustedRoot) != 0 ? ""
-        : $" If clients are prepared for them, restart one member after the other, each after: quorate status --changing {KeyStoreKey}";
+    private bool IsOfOtherMember(TlsOptions options) =>
+        Array.FindAll(HostsOf(_chain[0]), static host => !HostName.IsLoopback(host)) is [_, ..] named
+        && !named.Except(options.MemberHosts, StringComparer.OrdinalIgnoreCase).Any()
+        && !options.OwnHosts().Any(host => !HostName.IsLoopback(host) && IsFor(host));
+
+    /// <summary>Describes an intermediate certificate that the former chain has, and at which this one breaks off; or null.</summary>
+    private string? MissingIssuer(TlsCertificates former) =>
+        (Own.IntermediateCertificates is [.., var last] ? last : _chain[0]).Issuer is var issuer
+        && former.Own.IntermediateCertificates.Any(it => it.Subject == issuer)
+            ? $"is in a file without the intermediate certificate {issuer}" : null;
 
     /// <summary>Whether a certificate names a host. As in ZooKeeper, its common name counts only if it lists no hosts at all.</summary>
     public static bool Names(X509Certificate2 certificate, string host) => Uri.CheckHostName(host) != UriHostNameType.Unknown
@@ -196,6 +213,7 @@ internal sealed class TlsCertificates
             "depends on MD5, on RSA or DSA below 1024 bits, or on a curve below 224 bits. Issue a new one",
         _ when faults.HasFlag(X509ChainStatusFlags.InvalidBasicConstraints) =>
             "depends on an issuer whose basicConstraints lack CA:true, or forbid a chain of this length",
+        X509ChainStatusFlags.HasNotSupportedCriticalExtension => "depends on a critical extension that is unknown",
         _ => $"is not valid: {faults}",
     };
 
@@ -304,8 +322,8 @@ internal sealed class TlsCertificates
         // A self-signed certificate has no authority that its renewal could keep.
         if (former._chain[0].Subject == former._chain[0].Issuer || Array.Exists(sent, it => HaveSameIssuer(it, top)))
             return null;
-        if (former.Own.IntermediateCertificates.Any(it => it.Subject == sent[^1].Issuer))
-            return $"is in a file without the intermediate certificate {sent[^1].Issuer}";
+        if (MissingIssuer(former) is { } missing)
+            return missing;
         return new[] { former, this }.All(it => (it.Verify(former._chain) | it.Verify(_chain)).HasFlag(X509ChainStatusFlags.UntrustedRoot))
             ? $"has another authority than the former one, which is from {top.Issuer}, and {TrustKey} does not trust both" : null;
     }

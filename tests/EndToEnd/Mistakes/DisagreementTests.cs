@@ -181,6 +181,9 @@ public sealed class DisagreementTests : IAsyncDisposable
         _operator[1].Settings["quorate.closed"] = "true";
         await _operator[1].Start();
         await Passes("--changing", "quorate.closed");
+        await _operator.Until(async () => (await QuorateProcess.Run(
+            TestContext.Current.CancellationToken, "status", "--dir", _operator[1].Config, "--changing", "QUORATE_CLOSED")).Output
+            .Contains("exempt    The members differ in quorate.closed", StringComparison.Ordinal));
         Assert.Equal(1, await Gate("--changing", "closed", "--changing", ""));
         Assert.Contains("exempts nothing for: closed.", await _operator.Refused(at: 2, "status", "--changing", "closed"));
 

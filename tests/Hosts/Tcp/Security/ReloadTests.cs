@@ -188,6 +188,25 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Theory]
+    [InlineData("own", false, false), InlineData("renamed", false, false), InlineData("other", true, false)]
+    [InlineData("renamed", true, true)]
+    public void The_gate_exempts_no_broken_chain_and_no_certificate_of_another_member(string host, bool hasChain, bool isExempt)
+    {
+        using var issuer = new Certificates("CN=issuer", _authority);
+        var chain = issuer.Authority.ExportCertificatePem();
+        var options = new TlsOptions
+        {
+            KeyStore = _folder.Write("key", Certificates.Pem(issuer.Issue("CN=former", "own")) + chain),
+            TrustStore = _folder.Write("trust", _authority.Authority.ExportCertificatePem()),
+        };
+        var inUse = TlsCertificates.Read(options with { OwnHosts = static () => ["own"], MemberHosts = ["own", "other"] }, "ssl.");
+        _folder.Write("key", Certificates.Pem(issuer.Issue("CN=next", host)) + (hasChain ? chain : ""));
+        var problem = inUse.FaultOf(TlsCertificates.Read(options, "ssl.").Current)!;
+        Assert.Equal(isExempt, SharedSettings.IsAbout(problem, ["ssl.keyStore.location"]));
+        Assert.NotEqual(hasChain, problem.Contains("without the intermediate certificate CN=issuer", StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData("2.5.29.15", 0x02, false), InlineData("2.5.29.15", 0x80, true)]   // keyUsage: cRLSign, digitalSignature
     [InlineData("2.16.840.1.113730.1.1", 0x80, false), InlineData("2.16.840.1.113730.1.1", 0x40, true)]   // nsCertType: client, server
     public void A_certificate_for_clients_must_keep_the_permission_to_sign_as_a_server(string extension, byte bits, bool isUsed)
