@@ -218,7 +218,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
         // The first frame of a client is a ConnectRequest, even if its bytes look like an auth or sasl packet.
         if (isFirst || !AuthPackets.TryRemovePassword(frame, settings, _authPacket, IsListedDigest))
         {
-            Deliver(connection, InputKind.ClientFrame, frame);
+            Deliver(connection, InputKind.ClientFrame, isFirst && AuthPackets.IsPremature(frame) ? frame[..sizeof(int)] : frame);
             return;
         }
         connection.AwaitsSasl = connection.HasReply && _ports.TryBeginSasl(connection, frame);

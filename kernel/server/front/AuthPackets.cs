@@ -15,6 +15,11 @@ internal static class AuthPackets
     /// <summary>Whether the record of an auth packet from <see cref="TryRemovePassword"/> has a digest that the operator listed.</summary>
     public static bool IsListed(ReadOnlySpan<byte> record) => new JuteReader(record).Int() == ListedType;
 
+    /// <summary>Whether a first frame is an auth or sasl packet in the place of a ConnectRequest. It is refused in any case.</summary>
+    public static bool IsPremature(ReadOnlySpan<byte> frame) =>
+        RequestHeader.TryRead(frame, out var header, out _) && header.Op is OpCode.Auth or OpCode.Sasl
+        && !ConnectRequest.TryRead(frame, out _);
+
     /// <summary>Encodes what the server needs of a request, if it is an auth or sasl packet.</summary>
     /// <param name="frame">A frame of a client other than its first, without the length prefix.</param>
     /// <param name="settings">The settings of the server.</param>
@@ -42,7 +47,8 @@ internal static class AuthPackets
             return;
         var type = writer.Gap();
         writer.Patch(type, 0);
-        writer.Buffer(request.Scheme);
+        // No scheme has a colon. A password follows it if a client has put digest:user:password there.
+        writer.Buffer(request.Scheme.IndexOf((byte)':') is >= 0 and var colon ? request.Scheme[..(colon + 1)] : request.Scheme);
         if (!request.Scheme.SequenceEqual(Schemes.Digest))
         {
             writer.Buffer(request.Scheme.SequenceEqual(Schemes.Ensemble) ? request.Credentials : []);

@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 using Quorate.Hosts.Tcp;
@@ -104,6 +105,12 @@ public sealed class RecordingTests
         var (follower, late) = (others[0], others[1]);
         using var client = await RawClient.Connect(follower, Timeout, cancel);
         await SendMarkers(client, cancel);
+        using (var early = new TcpClient(follower.Address.ToString(), follower.Port))
+        {
+            var auth = RequestFrames.Auth("digest", $"early:{Password}");
+            await early.GetStream().WriteAsync((byte[])[0, 0, 0, (byte)auth.Length, .. auth], cancel);
+            Assert.Equal(0, await early.GetStream().ReadAsync(new byte[1], cancel));
+        }
         using (var witness = await RawClient.Connect(late, Timeout, cancel))
             await witness.Sync("/", cancel);
         await late.Terminate(cancel);   // so that its next image has the data

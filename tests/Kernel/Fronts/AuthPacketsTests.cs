@@ -20,6 +20,7 @@ public sealed class AuthPacketsTests
             RequestFrames.Auth("ip", "secret"), RequestFrames.Auth("x509", "secret"), RequestFrames.Auth("Digest", "bob:secret"),
             RequestFrames.Auth("ensemble", "ours"), RequestFrames.Auth("ensemble", "theirs"), sasl, sasl[..^1],
             RequestFrames.Auth("digest", "bob:secret!")[..^1], [.. RequestFrames.Auth("digest", "bob:pw"), .. "secret"u8],
+            RequestFrames.Auth("digest:bob:secret", ""),
         ];
         foreach (var packet in packets)
         {
