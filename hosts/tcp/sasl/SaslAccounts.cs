@@ -45,6 +45,7 @@ internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Password
     {
         foreach (var (name, password) in options)
             if (name.Length > UserPrefix.Length && name.StartsWith(UserPrefix, StringComparison.Ordinal))
-                passwords[name[UserPrefix.Length..]] = password;
+                passwords[name[UserPrefix.Length..]] = password is not "" ? password   // as after a template with an unset variable
+                    : throw new FormatException($"{name} has an empty password, with which every client could log in. Set one");
     }
 }

@@ -31,6 +31,11 @@ public sealed class SaslAccountsTests : IDisposable
     }
 
     [Fact]
+    public void An_empty_password_is_refused() => Assert.Contains(
+        "user_bob has an empty password",
+        Assert.Throws<StartRefusedException>(() => Read("""Server { Digest required user_bob=""; };""")).Message, StringComparison.Ordinal);
+
+    [Fact]
     public void Escapes_in_a_password_mean_what_they_mean_in_Java() => Assert.Equal(
         "\a\b\f\n\r\t\vq", Read("""Server { Digest required user_bob="\a\b\f\n\r\t\v\q"; };""").Passwords["bob"]);
 
