@@ -78,7 +78,7 @@ internal sealed class HostReporter(
                 listeners.BoundClients, _cannotWrite, listeners.BoundSecureClients,
                 obstacle is not null || _free < options.Settings.SegmentBytes, Limits: LimitsOf(options));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e)   // otherwise the reports would end, and other members would see the last one for ever
         {
             return new(_free, files.FirstExpiry, [$"The data folder cannot be examined: {e.Message} Check its device and permissions."]);
         }

@@ -10,7 +10,8 @@ internal sealed class OperatorQueries(
         + "Stop all members, and start ZooKeeper on the export.";
     private const string Hangs = "The file system of dataDir or dataLogDir does not answer. Repair it before a restart.";
     private const string Unchecked =
-        "The configuration could not be checked in time. Before a restart, check the name servers, and the disks of its files.";
+        "The configuration could not be checked in time. Before a restart, check the name servers, the disks of its files, and the "
+        + "load of the machine. Names in /etc/hosts make the check faster, and so does a key store with fewer iterations.";
 
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1), LookInterval = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2), LookupTimeout = TimeSpan.FromSeconds(10);
