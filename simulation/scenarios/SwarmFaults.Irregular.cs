@@ -11,7 +11,7 @@ internal sealed partial class SwarmFaults
         _faults.AddRange(scenario.Faults);
         foreach (var point in Enum.GetValues<Failpoint>())
             if (point < Failpoints.FirstMoment)
-                DrawSeries($"{point}", oneIn: 4, (at, ref chance) => Add(Enable(point, at, ref chance)));
+                DrawSeries($"{point}", oneIn: 4, (at, ref chance) => Add(Enable(at, ref chance) with { Branch = point }));
             else
                 DrawSeries($"{point}", oneIn: 5, (at, ref chance) => Add(Disturb(at, ref chance) with { Trigger = point }));
         // Few storms write more entries than the memory holds. Without this, followers would rarely need the journal or a snapshot.
@@ -48,19 +48,13 @@ internal sealed partial class SwarmFaults
             pattern(ToMilliseconds(scenario.WarmUp + chance.Between(TimeSpan.Zero, scenario.Storm)), ref chance);
     }
 
-    private Fault Enable(Failpoint branch, TimeSpan at, ref RandomStream chance) => new()
-    {
-        At = at,
-        Duration = Lasting(ref chance),
-        Kind = FaultKind.Enable,
-        Branch = branch,
-        Targets = chance.Below(3) > 0 ? AllMembers : [AnyMemberOrLeader(ref chance)],
-    };
+    private Fault Enable(TimeSpan at, ref RandomStream chance) =>
+        For(Lasting(ref chance), at, FaultKind.Enable, chance.Below(3) > 0 ? AllMembers : [AnyMemberOrLeader(ref chance)]);
 
     /// <summary>Returns a fault for the first member that passes a failpoint.</summary>
     private Fault Disturb(TimeSpan at, ref RandomStream chance)
     {
-        var fault = new Fault { At = at, Duration = Lasting(ref chance), Kind = FaultKind.Pause, Targets = AllMembers };
+        var fault = For(Lasting(ref chance), at, FaultKind.Pause, AllMembers);
         return chance.Below(9) switch
         {
             0 => fault,
@@ -75,12 +69,8 @@ internal sealed partial class SwarmFaults
         };
     }
 
-    private void CrashAtFlush(TimeSpan at, ref RandomStream chance) => Add(new()
+    private void CrashAtFlush(TimeSpan at, ref RandomStream chance) => Add(For(Lasting(ref chance), at, FaultKind.Crash, AllMembers) with
     {
-        At = at,
-        Duration = Lasting(ref chance),
-        Kind = FaultKind.Crash,
-        Targets = AllMembers,
         Mode = Swarm.Pick(ref chance, Enum.GetValues<CrashMode>()),
         Cue = Swarm.Pick(ref chance, FaultCue.Before, FaultCue.After),
         FileKind = Swarm.Pick(ref chance, DiskFileKind.Journal, DiskFileKind.Snapshot, DiskFileKind.Superblock, DiskFileKind.TailMark),
@@ -182,13 +172,6 @@ internal sealed partial class SwarmFaults
     }
 
     /// <summary>Cuts the holder of a lock off together with a member, which still answers its reads.</summary>
-    private void IsolateWithHolder(TimeSpan at, ref RandomStream chance) => Add(new()
-    {
-        At = at,
-        Duration = TimeSpan.FromMilliseconds(2000 + chance.Below(4000)),
-        Kind = FaultKind.Cut,
-        Targets = [FaultTarget.Holder, AnyMember(ref chance)],
-        Receivers = [FaultTarget.Others],
-        BothWays = true,
-    });
+    private void IsolateWithHolder(TimeSpan at, ref RandomStream chance) =>
+        CutOff(at, TimeSpan.FromMilliseconds(2000 + chance.Below(4000)), FaultTarget.Holder, AnyMember(ref chance));
 }

@@ -5,9 +5,10 @@ internal sealed partial class SwarmFaults
 {
     private void Add(Fault fault) => _faults.Add(fault);
 
-    private static Fault At(TimeSpan at, FaultKind kind, FaultTarget targets) => new() { At = at, Kind = kind, Targets = [targets] };
+    private static Fault At(TimeSpan at, FaultKind kind, params IReadOnlyList<FaultTarget> targets) =>
+        new() { At = at, Kind = kind, Targets = targets };
 
-    private static Fault For(TimeSpan lasts, TimeSpan at, FaultKind kind, FaultTarget targets) =>
+    private static Fault For(TimeSpan lasts, TimeSpan at, FaultKind kind, params IReadOnlyList<FaultTarget> targets) =>
         At(at, kind, targets) with { Duration = lasts };
 
     private Fault OnMember(FaultKind kind, TimeSpan at, ref RandomStream chance) =>
@@ -23,24 +24,13 @@ internal sealed partial class SwarmFaults
         // A power cut affects one computer or all. After a power cut of all, one of them may need longer to restart.
         var targets = chance.Below(6) == 0 ? AllMembers : [AnyMemberOrLeader(ref chance)];
         var lasts = Lasting(ref chance);
-        Add(new()
-        {
-            At = at,
-            Duration = lasts,
-            Kind = FaultKind.Crash,
-            Targets = targets,
-            Mode = Swarm.Pick(ref chance, Enum.GetValues<CrashMode>()),
-        });
+        Add(For(lasts, at, FaultKind.Crash, targets) with { Mode = Swarm.Pick(ref chance, Enum.GetValues<CrashMode>()) });
         if (targets.Count > 1 && chance.Below(2) == 0)
             Add(For(ForAWhile(ref chance), at + TimeSpan.FromMilliseconds(60), FaultKind.Kill, AnyMember(ref chance)));
     }
 
-    private void ClientCut(TimeSpan at, ref RandomStream chance) => Add(new()
+    private void ClientCut(TimeSpan at, ref RandomStream chance) => Add(OnClient(FaultKind.Cut, at, ref chance) with
     {
-        At = at,
-        Duration = Lasting(ref chance),
-        Kind = FaultKind.Cut,
-        Targets = [AnyClient(ref chance)],
         Receivers = chance.Below(3) == 0 ? [FaultTarget.Others] : [AnyMember(ref chance)],
         BothWays = chance.Below(3) > 0,
     });
@@ -48,7 +38,7 @@ internal sealed partial class SwarmFaults
     private void CutHolder(TimeSpan at, TimeSpan session, ref RandomStream chance) =>
         CutOff(ToMilliseconds(at), About(session, ref chance), FaultTarget.Holder);
 
-    private void CutOff(TimeSpan at, TimeSpan lasts, FaultTarget targets) =>
+    private void CutOff(TimeSpan at, TimeSpan lasts, params IReadOnlyList<FaultTarget> targets) =>
         Add(For(lasts, at, FaultKind.Cut, targets) with { Receivers = [FaultTarget.Others], BothWays = true });
 
     private static TimeSpan About(TimeSpan session, ref RandomStream chance) => ToMilliseconds(session * (20 + chance.Below(280)) / 100);
@@ -56,19 +46,15 @@ internal sealed partial class SwarmFaults
     /// <summary>Cuts a member off from the other members, from the clients, or from both.</summary>
     private void Isolate(TimeSpan at, ref RandomStream chance)
     {
-        var to = chance.Below(3) switch
-        {
-            0 => [FaultTarget.Others, FaultTarget.Clients],
-            1 => [FaultTarget.Others],
-            _ => (List<FaultTarget>)[FaultTarget.Clients],
-        };
+        var to = Swarm.Pick<FaultTarget[]>(
+            ref chance, [FaultTarget.Others, FaultTarget.Clients], [FaultTarget.Others], [FaultTarget.Clients]);
         Add(OnMember(FaultKind.Cut, at, ref chance) with { Receivers = to, BothWays = true });
     }
 
     private void SplitInHalves(TimeSpan at, ref RandomStream chance)
     {
         var (left, right) = Split(ref chance);
-        Add(new() { At = at, Duration = Lasting(ref chance), Kind = FaultKind.Cut, Targets = left, Receivers = right, BothWays = true });
+        Add(For(Lasting(ref chance), at, FaultKind.Cut, left) with { Receivers = right, BothWays = true });
     }
 
     /// <summary>Splits the members into two sides that are connected only through one member.</summary>
@@ -78,7 +64,7 @@ internal sealed partial class SwarmFaults
         var longer = left.Count > right.Count ? left : right;
         if (longer.Count > 1)
             longer.RemoveAt(chance.Below(longer.Count));
-        Add(new() { At = at, Duration = Lasting(ref chance), Kind = FaultKind.Cut, Targets = left, Receivers = right, BothWays = true });
+        Add(For(Lasting(ref chance), at, FaultKind.Cut, left) with { Receivers = right, BothWays = true });
     }
 
     private void OneWay(TimeSpan at, ref RandomStream chance)
@@ -86,14 +72,8 @@ internal sealed partial class SwarmFaults
         var one = AnyMemberOrLeader(ref chance);
         var inward = chance.Below(2) == 0 && one.Kind == FaultTargetKind.Member;
         var others = AllMembers.FindAll(other => other != one);
-        Add(new()
-        {
-            At = at,
-            Duration = Lasting(ref chance),
-            Kind = FaultKind.Cut,
-            Targets = inward ? others : [one],
-            Receivers = inward ? [one] : [FaultTarget.Others],
-        });
+        var cut = For(Lasting(ref chance), at, FaultKind.Cut, one) with { Receivers = [FaultTarget.Others] };
+        Add(inward ? cut with { Targets = others, Receivers = [one] } : cut);
     }
 
     private void Flap(TimeSpan at, ref RandomStream chance)
@@ -124,43 +104,32 @@ internal sealed partial class SwarmFaults
     /// Delays the messages of a leader to one member. The delay is about as long as the member waits for a reply before it asks again, and
     /// too short for an election. The reply to the first request then arrives after the second request was sent (S-35).
     /// </summary>
-    private void DelayLeader(TimeSpan at, ref RandomStream chance) => Add(new()
+    private void DelayLeader(TimeSpan at, ref RandomStream chance)
     {
-        At = at,
-        Duration = ToMilliseconds(scenario.Settings.ElectionTimeout * (105 + chance.Below(60)) / 100),
-        Kind = FaultKind.Clog,
-        Targets = [FaultTarget.Leader],
-        Receivers = [AnyMember(ref chance)],
-    });
+        var lasts = ToMilliseconds(scenario.Settings.ElectionTimeout * (105 + chance.Below(60)) / 100);
+        Add(For(lasts, at, FaultKind.Clog, FaultTarget.Leader) with { Receivers = [AnyMember(ref chance)] });
+    }
 
     /// <summary>Drops or delays one kind of frame between members, mostly from or to the leader, while all other frames pass.</summary>
     private void FilterFrames(FaultKind kind, TimeSpan at, ref RandomStream chance)
     {
         var one = chance.Below(3) > 0 ? FaultTarget.Leader : AnyMember(ref chance);
         var others = chance.Below(3) == 0 && AnyMember(ref chance) is var other && other != one ? other : FaultTarget.Others;
-        var isInward = chance.Below(3) == 0;
-        Add(new()
+        var (from, to) = chance.Below(3) == 0 ? (others, one) : (one, others);
+        Add(For(Lasting(ref chance), at, kind, from) with
         {
-            At = at,
-            Duration = Lasting(ref chance),
-            Kind = kind,
-            Targets = [isInward ? others : one],
-            Receivers = [isInward ? one : others],
+            Receivers = [to],
             FrameKind = Swarm.Pick(
                 ref chance, [PeerKind.Append, PeerKind.Append, PeerKind.Confirmed, PeerKind.Confirmed, .. Enum.GetValues<PeerKind>()]),
         });
     }
 
     /// <summary>Lets heartbeats of a leader pass but no entries, for longer than it may lead in this state (S-25).</summary>
-    private void OnlyHeartbeats(TimeSpan at, ref RandomStream chance) => Add(new()
+    private void OnlyHeartbeats(TimeSpan at, ref RandomStream chance)
     {
-        At = at,
-        Duration = ToMilliseconds(scenario.Settings.ElectionTimeout * (2 + chance.Below(12))),
-        Kind = FaultKind.Drop,
-        Targets = [FaultTarget.Leader],
-        Receivers = [FaultTarget.Others],
-        FrameKind = PeerKind.Append,
-    });
+        var lasts = ToMilliseconds(scenario.Settings.ElectionTimeout * (2 + chance.Below(12)));
+        Add(For(lasts, at, FaultKind.Drop, FaultTarget.Leader) with { Receivers = [FaultTarget.Others], FrameKind = PeerKind.Append });
+    }
 
     /// <summary>
     /// Cuts a member off so that it misses entries. When it returns, one of the members that have the entries has lost its disk, and the
@@ -203,11 +172,7 @@ internal sealed partial class SwarmFaults
 
     private List<ServerId> OutsideCore() => [.. scenario.Ids.Where(id => !scenario.Core.Contains(id))];
 
-    private FaultTarget AnyOutsideCore(ref RandomStream chance)
-    {
-        var victims = OutsideCore();
-        return FaultTarget.Member(victims[chance.Below(victims.Count)]);
-    }
+    private FaultTarget AnyOutsideCore(ref RandomStream chance) => FaultTarget.Member(Swarm.Pick(ref chance, OutsideCore().ToArray()));
 
     /// <summary>Splits the members at random. Neither side is empty.</summary>
     private (List<FaultTarget> Left, List<FaultTarget> Right) Split(ref RandomStream chance)

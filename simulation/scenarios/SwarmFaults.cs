@@ -123,29 +123,22 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
             LockWorkload.Of(client.Workload) is not null || client.Workload == Registrant.Name).ToList();
         var session = contenders.Max(static client => client.SessionTimeout);
         DrawKind(Faults.Pauses, "holder pause", (at, ref chance) =>
-            Add(new() { At = at, Duration = About(session, ref chance), Kind = FaultKind.Pause, Targets = [FaultTarget.Holder] }));
-        DrawKind(Faults.Pauses, "all pause", (at, ref chance) => Add(new()
+            Add(For(About(session, ref chance), at, FaultKind.Pause, FaultTarget.Holder)));
+        DrawKind(Faults.Pauses, "all pause", (at, ref chance) =>
         {
             // A client that acquires the lock at this time notices only after its session has expired.
-            At = at,
-            Duration = ToMilliseconds(session * (105 + chance.Below(60)) / 100),
-            Kind = FaultKind.Pause,
-            Targets = [.. contenders.Select(static client => FaultTarget.Client(client.Number))],
-        }));
+            var lasts = ToMilliseconds(session * (105 + chance.Below(60)) / 100);
+            Add(For(lasts, at, FaultKind.Pause, contenders.ConvertAll(static client => FaultTarget.Client(client.Number))));
+        });
         DrawKind(Faults.Partitions, "holder cut", (at, ref chance) => CutHolder(at, session, ref chance));
         DrawKind(Faults.Delays, "holder late", (at, ref chance) =>
         {
             // Replies arrive late, but before the client gives up on the server. Its next requests do not arrive.
             var late = ToMilliseconds(session * (10 + chance.Below(25)) / 100);
             Add(For(late, at, FaultKind.Clog, FaultTarget.Others) with { Receivers = [FaultTarget.Holder] });
-            Add(new()
-            {
-                At = ToMilliseconds(at + late * (50 + chance.Below(50)) / 100),
-                Duration = session + About(session, ref chance),
-                Kind = FaultKind.Cut,
-                Targets = [FaultTarget.Holder],
-                Receivers = [FaultTarget.Others],
-            });
+            var cutAt = ToMilliseconds(at + late * (50 + chance.Below(50)) / 100);
+            var lasts = session + About(session, ref chance);
+            Add(For(lasts, cutAt, FaultKind.Cut, FaultTarget.Holder) with { Receivers = [FaultTarget.Others] });
         });
         if (scenario.Drift > 0)
             DrawKind(Faults.Clocks, "holder slow", (at, ref chance) =>
@@ -210,11 +203,8 @@ internal sealed partial class SwarmFaults(Scenario scenario, FaultRates? rates =
         var chance = scenario.Choice("swarm reconfig");
         var mean = TimeSpan.FromMilliseconds(Swarm.Pick(ref chance, 200, 1000, 3000));
         for (var at = chance.Exponential(mean); at < scenario.Storm; at += chance.Exponential(mean))
-            Add(new()
+            Add(At(ToMilliseconds(scenario.WarmUp + at), FaultKind.Reconfig, AnyMemberOrLeader(ref chance)) with
             {
-                At = ToMilliseconds(scenario.WarmUp + at),
-                Kind = FaultKind.Reconfig,
-                Targets = [AnyMemberOrLeader(ref chance)],
                 Change = Swarm.Pick(
                     ref chance, MemberChange.Remove, MemberChange.Add, MemberChange.Add, MemberChange.Observe, MemberChange.Replace),
             });
