@@ -99,6 +99,7 @@ internal sealed record Workload
             SessionTimeout = plan.SessionTimeout,
             KnownNames = plan.NameCount,
         };
+        var reader = workload with { OnlyReads = true, Reconnects = 0, Closes = 0, Vanishings = 0 };
         return plan.Workload switch
         {
             "mixed" => workload,
@@ -107,17 +108,9 @@ internal sealed record Workload
             "churn" => workload with { Reconnects = 60, Closes = 30, Vanishings = 10 },
             "pipeline" => workload with { Burst = 32, MaxOutstandingRequests = 64, Reconnects = 10, Closes = 0, Vanishings = 0 },
             "impatient" => workload with { Cancels = 200, Reconnects = 30, Burst = 4 },
-            "readers" => workload with { OnlyReads = true, Reconnects = 0, Closes = 0, Vanishings = 0 },
-            "syncers" => workload with { OnlyReads = true, Syncs = true, Watches = false, Reconnects = 0, Closes = 0, Vanishings = 0 },
-            "sleepers" => workload with
-            {
-                OnlyReads = true,
-                WatchesReads = true,
-                ThinkTime = SleepFactor * plan.ThinkTime,
-                Reconnects = 0,
-                Closes = 0,
-                Vanishings = 0,
-            },
+            "readers" => reader,
+            "syncers" => reader with { Syncs = true, Watches = false },
+            "sleepers" => reader with { WatchesReads = true, ThinkTime = SleepFactor * plan.ThinkTime },
             // A long session has few pings, which would end the holding of events.
             "listers" => workload with
             {

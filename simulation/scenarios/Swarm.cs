@@ -99,25 +99,18 @@ internal static class Swarm
             var (session, thinkTime) = (
                 TimeSpan.FromSeconds(Pick(ref chance, 2, 2, 4)), TimeSpan.FromMilliseconds(Pick(ref chance, 5, 20, 60)));
             for (var several = 2 + chance.Below(3); several > 0; several--)
-                clients.Add(new()
-                {
-                    Number = clients.Count + 1,
-                    Workload = trade,
-                    SessionTimeout = session,
-                    ThinkTime = thinkTime,
-                    WritesGuarded = guarded,
-                });
+                clients.Add(Next(trade, session, thinkTime) with { WritesGuarded = guarded });
         }
         if (scenario.Choice("swarm registrants").Below(2) == 0)
             for (var several = 2; several > 0; several--)
-                Join(Registrant.Name, TimeSpan.FromSeconds(2), TimeSpan.FromMilliseconds(20));
+                clients.Add(Next(Registrant.Name, TimeSpan.FromSeconds(2), TimeSpan.FromMilliseconds(20)));
         if (chance.Below(4) == 0)
-            Join(Evictor.Name, TimeSpan.FromSeconds(4), TimeSpan.FromMilliseconds(300));
+            clients.Add(Next(Evictor.Name, TimeSpan.FromSeconds(4), TimeSpan.FromMilliseconds(300)));
         var first = chance.Below(3) == 0 ? int.MaxValue - chance.Below(30) : 0;
         return scenario with { Drift = drift, AssumedDrift = reckoned, FirstSequenceNumber = first, Clients = clients };
 
-        void Join(string workload, TimeSpan session, TimeSpan thinkTime) =>
-            clients.Add(new() { Number = clients.Count + 1, Workload = workload, SessionTimeout = session, ThinkTime = thinkTime });
+        ClientPlan Next(string workload, TimeSpan session, TimeSpan thinkTime) =>
+            new() { Number = clients.Count + 1, Workload = workload, SessionTimeout = session, ThinkTime = thinkTime };
     }
 
     /// <summary>
@@ -151,20 +144,8 @@ internal static class Swarm
     /// <summary>Returns one of the values, each with the same probability.</summary>
     internal static T Pick<T>(ref RandomStream chance, params ReadOnlySpan<T> values) => values[chance.Below(values.Length)];
 
-    private static int Weighted(ref RandomStream chance, params ReadOnlySpan<(int Value, int Weight)> values)
-    {
-        var total = 0;
-        foreach (var (_, weight) in values)
-            total += weight;
-        var draw = chance.Below(total);
-        foreach (var (value, weight) in values)
-        {
-            if (draw < weight)
-                return value;
-            draw -= weight;
-        }
-        return values[^1].Value;
-    }
+    private static int Weighted(ref RandomStream chance, params (int Value, int Weight)[] values) =>
+        Pick(ref chance, values.SelectMany(static it => Enumerable.Repeat(it.Value, it.Weight)).ToArray());
 
     /// <summary>Returns a random majority of the smallest size.</summary>
     private static List<ServerId> Core(ulong seed, int voters)
