@@ -149,12 +149,8 @@ internal readonly record struct FaultTarget(FaultTargetKind Kind, int Number = 0
         FaultTargetKind.Member => Number.ToString(CultureInfo.InvariantCulture),
         FaultTargetKind.Client => string.Create(CultureInfo.InvariantCulture, $"c{Number}"),
         FaultTargetKind.Zone => string.Create(CultureInfo.InvariantCulture, $"z{Number}"),
-        FaultTargetKind.Leader => "leader",
         FaultTargetKind.FormerLeader => "former",
-        FaultTargetKind.Follower => "follower",
-        FaultTargetKind.Others => "others",
-        FaultTargetKind.Holder => "holder",
-        _ => "clients",
+        _ => ScenarioValueText.Name(Kind),
     };
 }
 

@@ -1,13 +1,12 @@
 namespace Quorate.Simulation;
 
 /// <summary>Starts and ends the faults of a scenario. At the end of the storm, active faults end, and later ones are skipped.</summary>
-internal sealed class Nemesis : IEventTarget
+internal sealed class Nemesis(World world) : IEventTarget
 {
     private sealed record ActiveFault(Fault Fault, List<Computer> Targets, List<(int From, int To)> Directions, List<int> FormerDrifts);
 
     private static readonly TimeSpan CrashWait = TimeSpan.FromMilliseconds(50), CrashWaitStep = TimeSpan.FromMicroseconds(700);
 
-    private readonly World _world;
     private readonly List<ActiveFault?> _active = [];
     private readonly List<int?> _triggeredBy = [];    // the node whose flush or failpoint triggered the fault
     private readonly List<long?> _countsBefore = [];   // the count of the fault's class when the fault began
@@ -15,21 +14,15 @@ internal sealed class Nemesis : IEventTarget
     private long _operatorRequests;                // requests to operators, and to servers that could carry them out
     private int _ended;                  // faults before this one have ended or are skipped
 
-    public Nemesis(World world)
-    {
-        _world = world;
-        Add(world.Scenario.Faults);
-    }
-
     /// <summary>The last time at which a fault was active.</summary>
-    public TrueTime LastFault { get => _active.Exists(static fault => fault is not null) ? _world.Now : field; private set; }
+    public TrueTime LastFault { get => _active.Exists(static fault => fault is not null) ? world.Now : field; private set; }
 
-    /// <summary>Adds faults after those of the scenario.</summary>
+    /// <summary>Schedules the faults of the scenario, or adds faults after them.</summary>
     public void Add(IReadOnlyList<Fault> faults)
     {
         foreach (var fault in faults)
         {
-            _world.Events.Add(TrueTime.Start + fault.At, this, Begins, (ulong)_active.Count);
+            world.Events.Add(TrueTime.Start + fault.At, this, Begins, (ulong)_active.Count);
             _active.Add(null);
             _triggeredBy.Add(null);
             _countsBefore.Add(null);
@@ -38,12 +31,12 @@ internal sealed class Nemesis : IEventTarget
     }
 
     /// <summary>Schedules the end of a fault for the current time.</summary>
-    public void EndNow(int number) => _world.Events.Add(_world.Now, this, Ends, (ulong)number);
+    public void EndNow(int number) => world.Events.Add(world.Now, this, Ends, (ulong)number);
 
     private const int Begins = 0, Ends = 1;
 
     /// <summary>The faults that had no effect, because their targets did not exist or nothing happened that they could change.</summary>
-    public IReadOnlyList<Fault> IneffectiveFaults => [.. _world.Scenario.Faults.Where((_, number) => !_hadEffect[number])];
+    public IReadOnlyList<Fault> IneffectiveFaults => [.. world.Scenario.Faults.Where((_, number) => !_hadEffect[number])];
 
     /// <inheritdoc/>
     public void HandleEvent(int what, ulong subject, PooledBytes bytes)
@@ -67,12 +60,12 @@ internal sealed class Nemesis : IEventTarget
 
     private void Begin(int number)
     {
-        var fault = _world.Scenario.Faults[number];
+        var fault = world.Scenario.Faults[number];
         if (fault.Period > TimeSpan.Zero)
-            _world.Events.Add(_world.Now + fault.Period, this, Begins, (ulong)number);
+            world.Events.Add(world.Now + fault.Period, this, Begins, (ulong)number);
         var targets = _triggeredBy[number] is { } trigger ? [trigger] : TargetsOf(fault);
         if (fault.IsDamage)
-            targets.RemoveAll(node => _world.Computers[node] is MemberComputer member && !_world.FaultAtlas.MayDamage(fault, member));
+            targets.RemoveAll(node => world.Computers[node] is MemberComputer member && !world.FaultAtlas.MayDamage(fault, member));
         if (targets.Count == 0)
             return;
         if ((fault.Cue != FaultCue.None || fault.Trigger is not null) && _triggeredBy[number] is null)
@@ -83,43 +76,42 @@ internal sealed class Nemesis : IEventTarget
         if (fault.Kind == FaultKind.Crash && fault.Mode != CrashMode.Keep && _triggeredBy[number] is null && fault.Period == TimeSpan.Zero
             && WaitsForWrites(number, targets))
             return;
-        _world.Checkers.Write(FaultText.Print(fault));
-        LastFault = _world.Now;
+        world.Checkers.Write(FaultText.Print(fault));
+        LastFault = world.Now;
         _countsBefore[number] = CountOf(fault.Kind);
-        var lasting = new ActiveFault(fault, [.. targets.SelectMany(_world.ComputersAt)], Directions(fault, targets), []);
-        _world.DiagramData?.FaultBegan(number, fault, targets, lasting.Directions);
+        var lasting = new ActiveFault(fault, [.. targets.SelectMany(world.ComputersAt)], Directions(fault, targets), []);
+        world.DiagramData?.FaultBegan(number, fault, targets, lasting.Directions);
         foreach (var computer in lasting.Targets)
             Apply(lasting, computer);
         if (fault.Kind == FaultKind.Reconfig)
-            _world.ReconfigQueue.Add(fault.Change, [.. MembersAt(targets).Select(static member => member.Id)]);
+            world.ReconfigQueue.Add(fault.Change, [.. MembersAt(targets).Select(static member => member.Id)]);
         foreach (var (from, to) in lasting.Directions)
             Impair(fault, from, to);
         CheckEffect(number);
         if (fault.Kind == FaultKind.Rot)
             _countsBefore[number] = null;   // rot takes effect at once or never; later rot has other causes
-        _world.QuorumHealth.Update();
+        world.QuorumHealth.Update();
         if (!fault.Lasts)
             return;
         _active[number] = lasting;
-        _world.Events.Add(_world.Now + fault.Duration, this, Ends, (ulong)number);
+        world.Events.Add(world.Now + fault.Duration, this, Ends, (ulong)number);
     }
 
     /// <summary>Delays a crash that can lose data until a target has unflushed writes, for a while. Returns whether it waits.</summary>
     private bool WaitsForWrites(int number, List<int> targets)
     {
-        if (_world.Now - (TrueTime.Start + _world.Scenario.Faults[number].At) > CrashWait)
+        if (world.Now - (TrueTime.Start + world.Scenario.Faults[number].At) > CrashWait)
             return false;
-        foreach (var node in targets)
-            if (_world.Computers[node] is MemberComputer { IsUp: true } member && member.Disk.HasUnflushed)
-                return false;
-        _world.Events.Add(_world.Now + CrashWaitStep, this, Begins, (ulong)number);
+        if (MembersAt(targets).Any(static member => member.IsUp && member.Disk.HasUnflushed))
+            return false;
+        world.Events.Add(world.Now + CrashWaitStep, this, Begins, (ulong)number);
         return true;
     }
 
     /// <summary>Waits for the first target that flushes the kind of file, or at which the failpoint fires.</summary>
     private void AwaitCue(int number, List<int> targets)
     {
-        var fault = _world.Scenario.Faults[number];
+        var fault = world.Scenario.Faults[number];
         foreach (var member in MembersAt(targets))
             if (fault.Trigger is { } point)
                 member.Switches.Await(point, () => TryTrigger(number, member));
@@ -136,43 +128,43 @@ internal sealed class Nemesis : IEventTarget
         if (number < _ended || _triggeredBy[number] is not null)
             return false;
         _triggeredBy[number] = member.Node;
-        if (_world.Scenario.Faults[number] is { HasTwoSides: true } or { Kind: FaultKind.Slow })
+        if (world.Scenario.Faults[number] is { HasTwoSides: true } or { Kind: FaultKind.Slow })
             Begin(number);
         else
-            _world.Events.Add(_world.Now, this, Begins, (ulong)number);
+            world.Events.Add(world.Now, this, Begins, (ulong)number);
         return true;
     }
 
-    private IEnumerable<MemberComputer> MembersAt(List<int> nodes) => nodes.Select(node => _world.Computers[node]).OfType<MemberComputer>();
+    private IEnumerable<MemberComputer> MembersAt(List<int> nodes) => nodes.Select(node => world.Computers[node]).OfType<MemberComputer>();
 
     private void CheckEffect(int number) =>
-        _hadEffect[number] |= _countsBefore[number] is { } before && CountOf(_world.Scenario.Faults[number].Kind) > before;
+        _hadEffect[number] |= _countsBefore[number] is { } before && CountOf(world.Scenario.Faults[number].Kind) > before;
 
     /// <summary>Returns how often the effect of a kind of fault has occurred in the world.</summary>
     private long CountOf(FaultKind kind) => kind switch
     {
-        FaultKind.Pause => _world.Counts[FaultClass.Pause],
+        FaultKind.Pause => world.Counts[FaultClass.Pause],
         FaultKind.Kill or FaultKind.Crash =>
-            _world.Counts[FaultClass.Kill] + _world.Counts[FaultClass.Crash] + _world.Counts[FaultClass.ClientCrash],
-        FaultKind.Restart => _world.Counts[FaultClass.Restart],
-        FaultKind.Cut => _world.Counts[FaultClass.Cut],
-        FaultKind.Clog => _world.Counts[FaultClass.Clog],
-        FaultKind.Jump => _world.Counts[FaultClass.ClockJump],
-        FaultKind.Rate => _world.Counts[FaultClass.ClockRate],
-        FaultKind.Slow => _world.Counts[FaultClass.SlowDisk],
-        FaultKind.Full => _world.Counts[FaultClass.DiskFull],
-        FaultKind.FailWrites => _world.Counts[FaultClass.FailedWrite],
-        FaultKind.FailFlushes => _world.Counts[FaultClass.FailedFlush],
-        FaultKind.FailReads => _world.Counts[FaultClass.FailedRead],
-        FaultKind.Rot or FaultKind.Tamper => _world.Counts[FaultClass.BitRot],
-        FaultKind.Misdirect => _world.Counts[FaultClass.Misdirection],
-        FaultKind.Lie => _world.Counts[FaultClass.Lie],
-        FaultKind.Wipe or FaultKind.Revert => _world.Counts[FaultClass.Wipe],
-        FaultKind.Drop => _world.Counts[FaultClass.Loss],
-        FaultKind.Hold => _world.Counts[FaultClass.Reorder],
-        FaultKind.Enable => _world.Counts[FaultClass.RareBranch],
-        FaultKind.Lookup => _world.Counts[FaultClass.SlowLookup],
-        FaultKind.Restore or FaultKind.Import => _world.Cutovers.Count,
+            world.Counts[FaultClass.Kill] + world.Counts[FaultClass.Crash] + world.Counts[FaultClass.ClientCrash],
+        FaultKind.Restart => world.Counts[FaultClass.Restart],
+        FaultKind.Cut => world.Counts[FaultClass.Cut],
+        FaultKind.Clog => world.Counts[FaultClass.Clog],
+        FaultKind.Jump => world.Counts[FaultClass.ClockJump],
+        FaultKind.Rate => world.Counts[FaultClass.ClockRate],
+        FaultKind.Slow => world.Counts[FaultClass.SlowDisk],
+        FaultKind.Full => world.Counts[FaultClass.DiskFull],
+        FaultKind.FailWrites => world.Counts[FaultClass.FailedWrite],
+        FaultKind.FailFlushes => world.Counts[FaultClass.FailedFlush],
+        FaultKind.FailReads => world.Counts[FaultClass.FailedRead],
+        FaultKind.Rot or FaultKind.Tamper => world.Counts[FaultClass.BitRot],
+        FaultKind.Misdirect => world.Counts[FaultClass.Misdirection],
+        FaultKind.Lie => world.Counts[FaultClass.Lie],
+        FaultKind.Wipe or FaultKind.Revert => world.Counts[FaultClass.Wipe],
+        FaultKind.Drop => world.Counts[FaultClass.Loss],
+        FaultKind.Hold => world.Counts[FaultClass.Reorder],
+        FaultKind.Enable => world.Counts[FaultClass.RareBranch],
+        FaultKind.Lookup => world.Counts[FaultClass.SlowLookup],
+        FaultKind.Restore or FaultKind.Import => world.Cutovers.Count,
         _ => _operatorRequests,
     };
 
@@ -180,17 +172,17 @@ internal sealed class Nemesis : IEventTarget
     {
         if (_active[number] is not { } lasting)
             return;
-        (_active[number], LastFault) = (null, _world.Now);
-        _world.DiagramData?.FaultEnded(number);
+        (_active[number], LastFault) = (null, world.Now);
+        world.DiagramData?.FaultEnded(number);
         for (var i = 0; i < lasting.Targets.Count; i++)
             Undo(lasting, i);
         foreach (var (from, to) in lasting.Directions)
             if (lasting.Fault.Kind == FaultKind.Cut)
-                _world.Network.Heal(from, to);
+                world.Network.Heal(from, to);
             else if (lasting.Fault.AffectsFrames)
-                _world.Network.Unfilter(from, to, lasting.Fault);
+                world.Network.Unfilter(from, to, lasting.Fault);
         CheckEffect(number);
-        _world.QuorumHealth.Update();
+        world.QuorumHealth.Update();
     }
 
     private void Apply(ActiveFault lasting, Computer computer)
@@ -199,17 +191,17 @@ internal sealed class Nemesis : IEventTarget
         switch (fault.Kind)
         {
             case FaultKind.Pause:
-                _world.Counts.Fired(FaultClass.Pause);
-                computer.Pause(_world.Now + fault.Duration);
+                world.Counts.Fired(FaultClass.Pause);
+                computer.Pause(world.Now + fault.Duration);
                 break;
             case FaultKind.Jump:
-                _world.Counts.Fired(FaultClass.ClockJump);
+                world.Counts.Fired(FaultClass.ClockJump);
                 computer.Clock.Jump(TimeSpan.FromMilliseconds(fault.Amount));
                 break;
             case FaultKind.Rate:
-                _world.Counts.Fired(FaultClass.ClockRate);
+                world.Counts.Fired(FaultClass.ClockRate);
                 lasting.FormerDrifts.Add(computer.Clock.Drift);
-                computer.Clock.SetDrift(_world.Now, fault.Amount);
+                computer.Clock.SetDrift(world.Now, fault.Amount);
                 computer.ClockChanged();
                 break;
             case FaultKind.Lookup:
@@ -239,7 +231,7 @@ internal sealed class Nemesis : IEventTarget
                 break;
             case FaultKind.Restart:
                 if (member.IsUp)
-                    _world.Counts.Fired(FaultClass.Restart);
+                    world.Counts.Fired(FaultClass.Restart);
                 member.Ask(OperatorRequest.Stop);
                 break;
             case FaultKind.Snapshot or FaultKind.Backup or FaultKind.Commit:
@@ -250,16 +242,16 @@ internal sealed class Nemesis : IEventTarget
             case FaultKind.Ask:
                 _operatorRequests += member.IsUp ? 1 : 0;
                 member.Ask(fault.Request, fault.Request != OperatorRequest.ExpireSession ? [(byte)fault.Amount] : BitConverter.GetBytes(
-                    _world.HistoryCheckers.CommittedHistory.Model.OpenSessions.ElementAtOrDefault(fault.Amount - 1).Value));
+                    world.HistoryCheckers.CommittedHistory.Model.OpenSessions.ElementAtOrDefault(fault.Amount - 1).Value));
                 break;
             case FaultKind.Tamper:
-                member.Disk.Damage.Tamper(member.Disk.Files, fault.FileKind, _world.Members.SelectMany(static any => any.Disk.Files));
+                member.Disk.Damage.Tamper(member.Disk.Files, fault.FileKind, world.Members.SelectMany(static any => any.Disk.Files));
                 break;
             case FaultKind.Restore:
-                _world.Cutovers.Restore(member);
+                world.Cutovers.Restore(member);
                 break;
             case FaultKind.Import:
-                _world.Cutovers.Import(member);
+                world.Cutovers.Import(member);
                 break;
             case FaultKind.Downgrade:
                 _operatorRequests++;
@@ -277,7 +269,7 @@ internal sealed class Nemesis : IEventTarget
                 break;
             case FaultKind.Rot:
                 member.Disk.Damage.Rot(
-                    member.Disk.Files, fault.FileKind, (file, sector) => _world.FaultAtlas.MayRot(member, file, sector), fault.IsAtEnd);
+                    member.Disk.Files, fault.FileKind, (file, sector) => world.FaultAtlas.MayRot(member, file, sector), fault.IsAtEnd);
                 break;
             case FaultKind.Misdirect:
                 member.Disk.Damage.MisdirectNext(fault.FileKind);
@@ -298,7 +290,7 @@ internal sealed class Nemesis : IEventTarget
     {
         var amount = isOn ? fault.Amount : 0;
         if (fault.Kind == FaultKind.Slow && isOn)
-            _world.Counts.Fired(FaultClass.SlowDisk);
+            world.Counts.Fired(FaultClass.SlowDisk);
         if (fault.Kind == FaultKind.Slow)
             disk.Slowness = Math.Max(1, amount);
         else if (fault.Kind == FaultKind.Full)
@@ -319,7 +311,7 @@ internal sealed class Nemesis : IEventTarget
         switch (lasting.Fault.Kind)
         {
             case FaultKind.Rate:
-                computer.Clock.SetDrift(_world.Now, lasting.FormerDrifts[position]);
+                computer.Clock.SetDrift(world.Now, lasting.FormerDrifts[position]);
                 computer.ClockChanged();
                 break;
             case FaultKind.Lookup:
@@ -340,7 +332,7 @@ internal sealed class Nemesis : IEventTarget
                 member.Downgrade(isOn: false);
                 break;
             case FaultKind.Commit when computer is MemberComputer member:
-                _world.FormatRule.AskedToCommit.Add(member.Id);
+                world.FormatRule.AskedToCommit.Add(member.Id);
                 member.Ask(OperatorRequest.CommitUpgrade);
                 break;
             case FaultKind.Enable when computer is MemberComputer member:
@@ -355,11 +347,11 @@ internal sealed class Nemesis : IEventTarget
     private void Impair(Fault fault, int from, int to)
     {
         if (fault.Kind == FaultKind.Cut)
-            _world.Network.Cut(from, to);
+            world.Network.Cut(from, to);
         else if (fault.AffectsFrames)
-            _world.Network.Filter(from, to, fault);
+            world.Network.Filter(from, to, fault);
         else
-            _world.Network.Clog(from, to, _world.Now + fault.Duration);
+            world.Network.Clog(from, to, world.Now + fault.Duration);
     }
 
     private List<(int, int)> Directions(Fault fault, List<int> senders)
@@ -383,48 +375,24 @@ internal sealed class Nemesis : IEventTarget
 
     private MemberComputer? Follower()
     {
-        var (leader, former) = (_world.Leader, _world.FormerLeader);
-        return _world.Members.FirstOrDefault(member => member.IsUp && member != leader && member != former)
-            ?? _world.Members.FirstOrDefault(member => member.IsUp && member != leader);
+        var (leader, former) = (world.Leader, world.FormerLeader);
+        return world.Members.FirstOrDefault(member => member.IsUp && member != leader && member != former)
+            ?? world.Members.FirstOrDefault(member => member.IsUp && member != leader);
     }
 
-    private List<int> Resolve(IReadOnlyList<FaultTarget> targets, List<int> besides)
+    private List<int> Resolve(IReadOnlyList<FaultTarget> targets, List<int> besides) => [.. targets.SelectMany(NodesOf).Except(besides)];
+
+    private IEnumerable<int> NodesOf(FaultTarget target) => target.Kind switch
     {
-        var nodes = new List<int>();
-        foreach (var target in targets)
-            switch (target.Kind)
-            {
-                case FaultTargetKind.Member:
-                    Include(_world.NodeOf(new((byte)target.Number)));
-                    break;
-                case FaultTargetKind.Client:
-                    Include(_world.Members.Length + target.Number - 1);
-                    break;
-                case FaultTargetKind.Leader when _world.Leader is { } leader:
-                    Include(leader.Node);
-                    break;
-                case FaultTargetKind.FormerLeader when _world.FormerLeader is { } former:
-                    Include(former.Node);
-                    break;
-                case FaultTargetKind.Follower when Follower() is { } follower:
-                    Include(follower.Node);
-                    break;
-                case FaultTargetKind.Holder when _world.LockHistory.Holder is { } holder:
-                    Include(holder);
-                    break;
-                case FaultTargetKind.Others or FaultTargetKind.Clients or FaultTargetKind.Zone:
-                    for (var node = 0; node < _world.Computers.Count; node++)
-                        if (target.Kind == FaultTargetKind.Zone ? _world.Scenario.ZoneOf(node) == target.Number
-                            : node < _world.Members.Length == (target.Kind == FaultTargetKind.Others))
-                            Include(node);
-                    break;
-            }
-        return nodes;
-
-        void Include(int node)
-        {
-            if (!besides.Contains(node) && !nodes.Contains(node))
-                nodes.Add(node);
-        }
-    }
+        FaultTargetKind.Member => [world.NodeOf(new((byte)target.Number))],
+        FaultTargetKind.Client => [world.Members.Length + target.Number - 1],
+        FaultTargetKind.Leader when world.Leader is { } leader => [leader.Node],
+        FaultTargetKind.FormerLeader when world.FormerLeader is { } former => [former.Node],
+        FaultTargetKind.Follower when Follower() is { } follower => [follower.Node],
+        FaultTargetKind.Holder when world.LockHistory.Holder is { } holder => [holder],
+        FaultTargetKind.Others => Enumerable.Range(0, world.Members.Length),
+        FaultTargetKind.Clients => Enumerable.Range(world.Members.Length, world.Scenario.Clients.Count),
+        FaultTargetKind.Zone => Enumerable.Range(0, world.Computers.Count).Where(node => world.Scenario.ZoneOf(node) == target.Number),
+        _ => [],
+    };
 }

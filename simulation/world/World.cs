@@ -84,6 +84,7 @@ internal sealed class World : IEventTarget
         ActiveCheckers = checkers ?? StandardCheckers();
         Checkers.Add(diagramData is null ? [FaultAtlas, .. ActiveCheckers] : [FaultAtlas, .. ActiveCheckers, diagramData]);
         _nemesis = new(this);
+        _nemesis.Add(scenario.Faults);
     }
 
     public Scenario Scenario { get; private set; }
