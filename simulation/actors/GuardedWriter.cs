@@ -30,9 +30,7 @@ internal sealed class GuardedWriter(string path, TimeSpan thinkTime, IActorPorts
     public void Acquired(Guard guard, GuardedWrite write)
     {
         (_guard, _data) = (guard, write.Data);
-        _record.Clear();
-        RequestRecord.Create(new(_record), Encoding.UTF8.GetBytes(path), default, AclList.Open, ZnodeKind.Persistent);
-        ask(++_lastTicket, OpCode.Create, _record.Written.ToArray());
+        ask(++_lastTicket, OpCode.Create, RequestWriter.RecordOf(new Histories.Request.Create(OpCode.Create, path, [], Acl.Open)));
     }
 
     /// <summary>Schedules a write that is guarded by the current lock.</summary>

@@ -7,7 +7,6 @@ internal sealed class Intruder(ClientPlan plan, IActorPorts ports, SessionExpiry
 
     private readonly ProtocolSession _session = new(ports, plan);
     private readonly StreamBuffer _frames = new();
-    private readonly Arena _arena = new();
 
     public Instant NextDeadline { get; private set; }
 
@@ -24,7 +23,7 @@ internal sealed class Intruder(ClientPlan plan, IActorPorts ports, SessionExpiry
     public void Tick()
     {
         _frames.Clear();
-        _session.Ask(seen: 0, _arena);
+        _session.Ask(seen: 0);
         NextDeadline = _session.Id == 0 || expiry.IsOpen(new(_session.Id)) ? ports.Now.Instant + plan.SessionTimeout / 4 : Instant.Never;
     }
 

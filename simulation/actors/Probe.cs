@@ -7,7 +7,7 @@ namespace Quorate.Simulation.Actors;
 /// <remarks>It implements the protocol itself, so that it does not share an error with the client that the workloads use.</remarks>
 internal sealed class Probe(ClientPlan plan, IActorPorts ports, Checkers checkers) : IActor
 {
-    private const int PipelineMax = 4;
+    private const int PipelineMax = 4, PingXid = -2;
 
     private readonly byte[] _path =
         Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"/probe-{plan.Number}-{ports.Random.Next():x16}"));
@@ -66,7 +66,7 @@ internal sealed class Probe(ClientPlan plan, IActorPorts ports, Checkers checker
     {
         _attached = false;
         _frames.Clear();
-        _session.Ask(_zxid, _arena);
+        _session.Ask(_zxid);
         NextDeadline = _next = Now + _session.Patience(isCalm: _finishing);
     }
 
@@ -99,7 +99,7 @@ internal sealed class Probe(ClientPlan plan, IActorPorts ports, Checkers checker
         if (_finishing || _left == 0 || !_made || _outstanding.Count >= PipelineMax)
         {
             if (_outstanding.Count == 0)
-                Ask(OpCode.Ping, 0);
+                _session.Send(PingXid, OpCode.Ping, []);
             _next = Now + TimeSpan.FromMilliseconds(_session.Timeout / 3);
             return;
         }
@@ -116,12 +116,7 @@ internal sealed class Probe(ClientPlan plan, IActorPorts ports, Checkers checker
     {
         _arena.Clear();
         var writer = new JuteWriter(_arena);
-        var frame = writer.BeginFrame();
-        var xid = op == OpCode.Ping ? -2 : ++_xid;
-        writer.Int(xid);
-        writer.Int((int)op);
-        if (op != OpCode.Ping)
-            writer.Buffer(_path);
+        writer.Buffer(_path);
         switch (op)
         {
             case OpCode.Create:
@@ -140,10 +135,8 @@ internal sealed class Probe(ClientPlan plan, IActorPorts ports, Checkers checker
                 writer.Bool(false);
                 break;
         }
-        writer.EndFrame(frame);
-        ports.Send(_arena.Written);
-        if (op != OpCode.Ping)
-            _outstanding.Enqueue((xid, op, value));
+        _session.Send(++_xid, op, _arena.Written);
+        _outstanding.Enqueue((_xid, op, value));
     }
 
     private void Answered(ReadOnlySpan<byte> frame)
@@ -152,7 +145,7 @@ internal sealed class Probe(ClientPlan plan, IActorPorts ports, Checkers checker
         var xid = reader.Int();
         var zxid = reader.Long();
         var error = (ErrorCode)reader.Int();
-        if (xid == -2)
+        if (xid == PingXid)
             return;
         if (!_outstanding.TryDequeue(out var asked) || asked.Xid != xid)
         {

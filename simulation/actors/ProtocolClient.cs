@@ -9,7 +9,6 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     protected const int PingXid = -2;
 
     private readonly ProtocolSession _session = new(ports, plan);
-    private readonly Arena _arena = new();
     private readonly StreamBuffer _frames = new();
     private long _zxid;
     private int _xid;
@@ -106,14 +105,14 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     {
         Pause(_session.Patience(isCalm: IsFinishing));
         _asked = Now;
-        _session.Ask(_zxid, _arena, timeout, AcceptsReadOnly);
+        _session.Ask(_zxid, timeout, AcceptsReadOnly);
     }
 
     /// <summary>Requests the session on a connection that the client has opened itself.</summary>
     protected void RequestSession()
     {
         _asked = Now;
-        _session.Request(_zxid, _arena);
+        _session.Request(_zxid);
     }
 
     /// <summary>Treats the connection as lost, and reconnects after the given time.</summary>
@@ -146,17 +145,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
         Send(xid ?? ++_xid, op, record);
     }
 
-    protected void Send(int xid, OpCode op, ReadOnlySpan<byte> record)
-    {
-        _arena.Clear();
-        var writer = new JuteWriter(_arena);
-        var frame = writer.BeginFrame();
-        writer.Int(xid);
-        writer.Int((int)op);
-        writer.Raw(record);
-        writer.EndFrame(frame);
-        ports.Send(_arena.Written);
-    }
+    protected void Send(int xid, OpCode op, ReadOnlySpan<byte> record) => _session.Send(xid, op, record);
 
     /// <summary>Handles the first frame of a server.</summary>
     protected virtual void Attached(ReadOnlySpan<byte> frame)

@@ -1,9 +1,10 @@
 namespace Quorate.Simulation.Actors;
 
-/// <summary>The session handshake of simulated clients that do not use the real client's code.</summary>
+/// <summary>The session handshake and the request frames of simulated clients that do not use the real client's code.</summary>
 internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
 {
     private readonly byte[] _password = new byte[ConnectResponse.PasswordLength];
+    private readonly Arena _arena = new();
     private int? _unanswered;   // the member of the last attempt, until it replies
 
     /// <summary>The session id, or 0 before the session is opened.</summary>
@@ -20,21 +21,20 @@ internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
     /// turn, as real clients do.
     /// </summary>
     /// <param name="seen">The newest zxid that the client has seen.</param>
-    /// <param name="arena">The buffer for the frame.</param>
     /// <param name="timeout">The timeout to request, or null for the timeout of the plan.</param>
     /// <param name="acceptsReadOnly">Whether the client accepts a read-only server.</param>
-    public void Ask(long seen, Arena arena, TimeSpan? timeout = null, bool acceptsReadOnly = false)
+    public void Ask(long seen, TimeSpan? timeout = null, bool acceptsReadOnly = false)
     {
         _unanswered = (_unanswered + 1) % ports.Members.Count ?? (int)ports.Random.Below((ulong)ports.Members.Count);
         ports.Connect(ports.Members[_unanswered.Value]);
-        Request(seen, arena, timeout, acceptsReadOnly);
+        Request(seen, timeout, acceptsReadOnly);
     }
 
     /// <summary>Requests the session on a connection that the client has opened itself.</summary>
-    public void Request(long seen, Arena arena, TimeSpan? timeout = null, bool acceptsReadOnly = false)
+    public void Request(long seen, TimeSpan? timeout = null, bool acceptsReadOnly = false)
     {
-        arena.Clear();
-        var writer = new JuteWriter(arena);
+        _arena.Clear();
+        var writer = new JuteWriter(_arena);
         var frame = writer.BeginFrame();
         writer.Int(0);
         writer.Long(seen);
@@ -44,7 +44,19 @@ internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
         if (acceptsReadOnly)
             writer.Bool(true);
         writer.EndFrame(frame);
-        ports.Send(arena.Written);
+        ports.Send(_arena.Written);
+    }
+
+    public void Send(int xid, OpCode op, ReadOnlySpan<byte> record)
+    {
+        _arena.Clear();
+        var writer = new JuteWriter(_arena);
+        var frame = writer.BeginFrame();
+        writer.Int(xid);
+        writer.Int((int)op);
+        writer.Raw(record);
+        writer.EndFrame(frame);
+        ports.Send(_arena.Written);
     }
 
     /// <summary>Makes further requests for the session carry a wrong password.</summary>
