@@ -163,7 +163,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         if (!_open[0])
             return;
         Send(0, Segment.Close, default);
-        CloseClient(notifies: false);
+        Drop(0);
     }
 
     /// <summary>Records that the server holds or releases the connection.</summary>
@@ -193,20 +193,13 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         world.Pool.Return(buffer);
     }
 
-    /// <summary>Handles the end of the member's server. If its computer still has power, it resets the connection.</summary>
-    public void Ended(MemberComputer gone)
+    /// <summary>Handles the end of the server or the client's program. If its computer still has power, it resets the connection.</summary>
+    public void Ended(Computer gone)
     {
-        if (_open[1] && gone.IsPowered)
-            Send(1, Segment.Reset, default);
-        Drop(1);
-    }
-
-    /// <summary>Handles the end of the client's program. If its computer still has power, it resets the connection.</summary>
-    public void Ended(ClientComputer gone)
-    {
-        if (_open[0] && gone.IsPowered)
-            Send(0, Segment.Reset, default);
-        Drop(0);
+        var side = gone == client ? 0 : 1;
+        if (_open[side] && gone.IsPowered)
+            Send(side, Segment.Reset, default);
+        Drop(side);
     }
 
     /// <inheritdoc/>
@@ -254,7 +247,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             world.Pool.Return(segment.Bytes);
         if (side == 0)
         {
-            CloseClient(notifies: true);
+            CloseClient();
             client.Wake();
         }
         else
@@ -284,7 +277,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
                 break;
             default:
                 CompleteThrough = kind == Segment.Close ? _appliedAtHangUp : default;
-                CloseClient(notifies: true);
+                CloseClient();
                 break;
         }
         client.Wake();
@@ -378,10 +371,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         Drop(1);
     }
 
-    private void CloseClient(bool notifies)
+    private void CloseClient()
     {
-        if (notifies)
-            client.Closed(this);
+        client.Closed(this);
         Drop(0);
     }
 

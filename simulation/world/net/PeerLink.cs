@@ -55,15 +55,9 @@ internal sealed class PeerLink(World world, Network network, int a, int b) : IEv
             Break();
         }
         else if (_stalled[to].Count > 0 || network.IsCut(from, _nodes[to]))
-        {
-            _stalled[to].Enqueue(world.Pool.Copy(frame));
-            _pending[to] += frame.Length;
-        }
+            _stalled[to].Enqueue(Buffer(to, frame));
         else
-        {
-            _pending[to] += frame.Length;
-            Schedule(to, world.Pool.Copy(frame));
-        }
+            Schedule(to, Buffer(to, frame));
     }
 
     /// <summary>Records that a member has processed a frame.</summary>
@@ -254,18 +248,14 @@ internal sealed class PeerLink(World world, Network network, int a, int b) : IEv
                 Delay(to, frame, late);
             }
             else
-            {
-                _pending[to] += frame.Length;
-                Schedule(to, world.Pool.Copy(frame));
-            }
+                Schedule(to, Buffer(to, frame));
     }
 
     /// <summary>Schedules a datagram that others may overtake.</summary>
     private void Delay(int to, ReadOnlySpan<byte> frame, TrueTime at)
     {
-        _pending[to] += frame.Length;
         _routes[to]?.Left(at);
-        world.Events.Add(at, this, (int)EventKind.Frame0 + to, _epoch, world.Pool.Copy(frame));
+        world.Events.Add(at, this, (int)EventKind.Frame0 + to, _epoch, Buffer(to, frame));
     }
 
     private void Schedule(int to, PooledBytes frame)
@@ -274,6 +264,12 @@ internal sealed class PeerLink(World world, Network network, int a, int b) : IEv
         _lastArrival[to] = at;
         _routes[to]?.Left(at);
         world.Events.Add(at, this, (int)EventKind.Frame0 + to, _epoch, frame);
+    }
+
+    private PooledBytes Buffer(int to, ReadOnlySpan<byte> frame)
+    {
+        _pending[to] += frame.Length;
+        return world.Pool.Copy(frame);
     }
 
     private bool Datagrams => world.Scenario.Network.Datagrams;
