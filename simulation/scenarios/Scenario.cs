@@ -13,9 +13,6 @@ internal sealed record Scenario
     /// <summary>The maximum number of clients in a fleet.</summary>
     public const int FleetMax = 10_000;
 
-    /// <summary>The core matters only in the calm phase. By default all members belong to it.</summary>
-    private IReadOnlyList<ServerId> _core = [];
-
     public ulong Seed { get; init; } = 1;
 
     /// <summary>The number of voters. Their ids begin with 1.</summary>
@@ -108,11 +105,8 @@ internal sealed record Scenario
     public TimeSpan Calm { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The majority that is healthy in the calm phase. <see cref="FaultAtlas"/> decides which damage they may suffer.</summary>
-    public IReadOnlyList<ServerId> Core
-    {
-        get => _core.Count > 0 ? _core : [.. Ids];
-        init => _core = value;
-    }
+    /// <remarks>The core matters only in the calm phase. By default all members belong to it.</remarks>
+    public IReadOnlyList<ServerId> Core { get => field.Count > 0 ? field : [.. Ids]; init; } = [];
 
     /// <summary>The state of the other members in the calm phase.</summary>
     public OthersState Others { get; init; }

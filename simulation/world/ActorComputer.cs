@@ -7,9 +7,7 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
     private const int OwnersConnectionsMax = 1_000_000;
 
     private readonly Func<IActorPorts, IActor> _program;
-    private IActor? _actor;
     private ClientLink? _link;
-    private ClockReading _now;
     private uint _startedProcess;
 
     private readonly ClientTap _tap;
@@ -24,7 +22,7 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
         Random = new(new RandomStream(world.Seed, "dice " + name).Next());
     }
 
-    public ClockReading Now => _now;
+    public ClockReading Now { get; private set; }
 
     public TrueTime TrueNow => World.Now;
 
@@ -35,17 +33,17 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
     public override MemberComputer? Server => _link?.Member;
 
     /// <summary>The program, or null if it does not run.</summary>
-    public IActor? Actor => _actor;
+    public IActor? Actor { get; private set; }
 
     /// <summary>What the program believes now, or null if it does not run or does not tell.</summary>
-    public ActorStatus? Status => _actor?.StatusAt(Clock.Read(World.Now).Instant);
+    public ActorStatus? Status => Actor?.StatusAt(Clock.Read(World.Now).Instant);
 
     /// <summary>The files that the programs of this computer have written for its witness.</summary>
     public List<WitnessedSession> SessionFiles { get; } = [];
 
-    public override bool IsFinished => _actor is null || _actor.IsFinished;
+    public override bool IsFinished => Actor is null || Actor.IsFinished;
 
-    protected override Instant NextDeadline => Instant.Earlier(_actor!.NextDeadline, _unread.NextAt);
+    protected override Instant NextDeadline => Instant.Earlier(Actor!.NextDeadline, _unread.NextAt);
 
     public override void Finish()
     {
@@ -78,7 +76,7 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
     }
 
     public void Relies(SessionId session, Instant fence, int drift) =>
-        World.HistoryCheckers.Fence.Relies(session, fence - _now.Instant, Clock, drift);
+        World.HistoryCheckers.Fence.Relies(session, fence - Now.Instant, Clock, drift);
 
     public void WriteSessionFile(SessionId session, ReadOnlySpan<byte> password)
     {
@@ -86,35 +84,35 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
             SessionFiles.Add(new(WitnessActor.IdentityOf(this), session, password.ToArray()));
     }
 
-    protected override void Load() => _actor = _program(this);
+    protected override void Load() => Actor = _program(this);
 
     protected override void Unload()
     {
         _tap.Closed();
         _unread.Clear();
-        (_actor, _link) = (null, null);
+        (Actor, _link) = (null, null);
     }
 
     protected override TimeSpan Process(in ClockReading now)
     {
-        _now = now;
+        Now = now;
         if (_startedProcess != ProcessNumber)
         {
             _startedProcess = ProcessNumber;
-            _actor!.Start();
+            Actor!.Start();
         }
-        if (_unread.TryTake(now.Instant, _actor!.Pace, out var part))
+        if (_unread.TryTake(now.Instant, Actor!.Pace, out var part))
             TakeIn(_link!, part);
-        if (!_actor!.TicksLast && _actor.NextDeadline <= now.Instant)
-            _actor.Tick();
+        if (!Actor!.TicksLast && Actor.NextDeadline <= now.Instant)
+            Actor.Tick();
         var inputs = 0;
         for (; inputs < World.Scenario.BatchInputs && TryDequeue(out var message); inputs++)
         {
             Take(message);
             World.Pool.Return(message.Bytes);
         }
-        if (_actor.TicksLast && InboxCount == 0 && _actor.NextDeadline <= now.Instant)
-            _actor.Tick();
+        if (Actor.TicksLast && InboxCount == 0 && Actor.NextDeadline <= now.Instant)
+            Actor.Tick();
         return new(World.Scenario.InputTime.Ticks * (inputs + 1));
     }
 
@@ -122,7 +120,7 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
     {
         if ((Kind)message.Kind == Kind.Finish)
         {
-            _actor!.Finish();
+            Actor!.Finish();
             return;
         }
         // Ignore messages of connections that the client has closed.
@@ -131,10 +129,10 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
         switch ((Kind)message.Kind)
         {
             case Kind.Connected:
-                _actor!.Connected();
+                Actor!.Connected();
                 break;
-            case Kind.Received when _actor!.Pace > TimeSpan.Zero || _unread.NextAt != Instant.Never:
-                _unread.Add(message.Bytes.Span, _now.Instant);
+            case Kind.Received when Actor!.Pace > TimeSpan.Zero || _unread.NextAt != Instant.Never:
+                _unread.Add(message.Bytes.Span, Now.Instant);
                 break;
             case Kind.Received:
                 TakeIn(_link, message.Bytes.Span);
@@ -143,7 +141,7 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
                 _tap.Closed(_unread.NextAt == Instant.Never ? _link.CompleteThrough : default);
                 _link = null;
                 _unread.Clear();
-                _actor!.Closed();
+                Actor!.Closed();
                 break;
         }
     }
@@ -155,6 +153,6 @@ internal sealed class ActorComputer : ClientComputer, IActorPorts
         (link.Session, World.Network.NewestOfSession[_tap.Session]) = (_tap.Session, link);
         if (_tap.ProtocolError is { } fault)
             World.Checkers.Report("Protocol", $"{Name} got {fault}.");
-        _actor!.Received(bytes);
+        Actor!.Received(bytes);
     }
 }

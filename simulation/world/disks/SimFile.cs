@@ -24,7 +24,6 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
     }
 
     private (int Sector, int Durable)[] _unflushed = [];
-    private int _unflushedCount;
     private Sector[] _sectors = [];
     private int _durableLength;
 
@@ -32,7 +31,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
     public int Length { get; private set; }
 
     /// <summary>The number of sectors that a crash now could lose.</summary>
-    public int Unflushed => _unflushedCount;
+    public int Unflushed { get; private set; }
 
     /// <summary>Whether the last flush of the file reported success without any effect.</summary>
     public bool HasFalseFlush { get; set; }
@@ -71,7 +70,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         for (var at = 0; at < flushed.Length; at += SectorBytes)
             if (_sectors[at / SectorBytes].Number is > 0 and var number)
                 memory.Sectors[number][..PartOf(at, flushed.Length - at)].CopyTo(flushed.AsSpan(at));
-        foreach (var (sector, durable) in _unflushed.AsSpan(0, _unflushedCount))
+        foreach (var (sector, durable) in _unflushed.AsSpan(0, Unflushed))
             if (sector * SectorBytes is var at && at < flushed.Length)
             {
                 var target = flushed.AsSpan(at, PartOf(at, flushed.Length - at));
@@ -105,7 +104,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
     public void Flush()
     {
         var kept = 0;
-        foreach (var (sector, durable) in _unflushed.AsSpan(0, _unflushedCount))
+        foreach (var (sector, durable) in _unflushed.AsSpan(0, Unflushed))
             if (_sectors[sector].IsGivenUp)
                 _unflushed[kept++] = (sector, durable);
             else
@@ -118,7 +117,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
     public void FailFlush(ref RandomStream chance)
     {
         var kept = 0;
-        foreach (var (sector, durable) in _unflushed.AsSpan(0, _unflushedCount))
+        foreach (var (sector, durable) in _unflushed.AsSpan(0, Unflushed))
             if (_sectors[sector].IsGivenUp || chance.Below(2) == 0)
             {
                 _sectors[sector].IsGivenUp = true;
@@ -135,8 +134,8 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         var length = _durableLength;
         var lost = 0;
         // A disk that writes its cache in order keeps the first part of the writes.
-        var kept = mode == CrashMode.Prefix ? chance.Below(_unflushedCount + 1) : 0;
-        for (var i = 0; i < _unflushedCount; i++)
+        var kept = mode == CrashMode.Prefix ? chance.Below(Unflushed + 1) : 0;
+        for (var i = 0; i < Unflushed; i++)
         {
             var (sector, durable) = _unflushed[i];
             var stays = !_sectors[sector].IsGivenUp && mode switch
@@ -175,7 +174,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
     /// <summary>Returns the memory of a deleted file.</summary>
     public void Release()
     {
-        foreach (var (sector, durable) in _unflushed.AsSpan(0, _unflushedCount))
+        foreach (var (sector, durable) in _unflushed.AsSpan(0, Unflushed))
             ReleaseDurable(sector, durable);
         TrimUnflushed(0);
         Cut(0);
@@ -222,9 +221,9 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         if (sector.IsUnflushed)
             return;
         sector.IsUnflushed = true;
-        if (_unflushedCount == _unflushed.Length)
-            Grow(memory.Unflushed, ref _unflushed, _unflushedCount + 1);
-        _unflushed[_unflushedCount++] = (number, sector.Number > 0 ? memory.Sectors.Copy(sector.Number) : 0);
+        if (Unflushed == _unflushed.Length)
+            Grow(memory.Unflushed, ref _unflushed, Unflushed + 1);
+        _unflushed[Unflushed++] = (number, sector.Number > 0 ? memory.Sectors.Copy(sector.Number) : 0);
     }
 
     private void ReleaseDurable(int sector, int durable)
@@ -237,7 +236,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
     /// <summary>Keeps the first of the unflushed sectors. Usually there are none.</summary>
     private void TrimUnflushed(int unflushed)
     {
-        _unflushedCount = unflushed;
+        Unflushed = unflushed;
         if (unflushed == 0)
             GiveBack(memory.Unflushed, ref _unflushed);
     }
