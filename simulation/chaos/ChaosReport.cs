@@ -45,9 +45,7 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Out
     public static ChaosException NotRepeatable(ulong seed, ChaosRun one, ChaosRun other)
     {
         var (first, second) = (one.WorldThread.Turns!, other.WorldThread.Turns!);
-        var at = 0;
-        while (at < first.Count && at < second.Count && first[at] == second[at])
-            at++;
+        var at = first.ToArray().CommonPrefixLength(second.ToArray());
         var where = at < Math.Min(first.Count, second.Count)
             ? $"They first differ at {first[at].At}, on {one.NameOf(first[at].Node)}."
             : "The programs ran at the same times, but did something different.";

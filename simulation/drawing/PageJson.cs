@@ -62,6 +62,13 @@ internal abstract class PageJson
         json.WriteEndArray();
     }
 
+    protected static void NumberList(Utf8JsonWriter json, ReadOnlySpan<long> numbers)
+    {
+        json.WriteStartArray();
+        Numbers(json, numbers);
+        json.WriteEndArray();
+    }
+
     /// <summary>Writes numbers into an array.</summary>
     protected static void Numbers(Utf8JsonWriter json, params ReadOnlySpan<long> numbers)
     {

@@ -62,14 +62,8 @@ internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string c
     private void WriteFault(Utf8JsonWriter json, FaultSpan fault)
     {
         Numbers(json, Micros(fault.Begun), Micros(fault.Ended), Word(fault.Kind), Word(fault.Text));
-        json.WriteStartArray();
-        foreach (var node in fault.Targets)
-            json.WriteNumberValue(node);
-        json.WriteEndArray();
-        json.WriteStartArray();
-        foreach (var (sender, receiver) in fault.Directions)
-            Numbers(json, sender, receiver);   // flat: pairs in sequence
-        json.WriteEndArray();
+        NumberList(json, [.. fault.Targets]);
+        NumberList(json, [.. fault.Directions.SelectMany(static link => new[] { link.From, link.To })]);   // flat: pairs in sequence
     }
 
     private void WriteMessages(Utf8JsonWriter json)

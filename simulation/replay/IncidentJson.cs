@@ -89,11 +89,8 @@ internal sealed class IncidentJson : PageJson
     {
         var text = $"member {_incident.Members[lane].Id} {span.Text}";
         Numbers(json, Time(lane, span.From), Time(lane, span.To), Word(span.Kind), Word(text));
-        json.WriteStartArray();
-        json.WriteNumberValue(lane);
-        json.WriteEndArray();
-        json.WriteStartArray();
-        json.WriteEndArray();
+        NumberList(json, [lane]);
+        NumberList(json, []);
     }
 
     private void WriteMessage(

@@ -78,10 +78,8 @@ internal static class ScenarioText
     public static Scenario Parse(string text)
     {
         var scenario = Plain;
-        var number = 0;
-        foreach (var line in text.Split('\n'))
+        foreach (var (index, line) in text.Split('\n').Index())
         {
-            number++;
             var words = line.Split('#')[0].Split((char[])[' ', '\t', '\r'], StringSplitOptions.RemoveEmptyEntries);
             if (words.Length == 0)
                 continue;
@@ -91,7 +89,7 @@ internal static class ScenarioText
             }
             catch (Exception e) when (e is FormatException or OverflowException)
             {
-                throw new FormatException(string.Create(CultureInfo.InvariantCulture, $"line {number}: {e.Message}"), e);
+                throw new FormatException(string.Create(CultureInfo.InvariantCulture, $"line {index + 1}: {e.Message}"), e);
             }
         }
         return scenario.Check() is { } problem ? throw new FormatException(problem) : scenario;

@@ -5,7 +5,7 @@ internal sealed class DurableLog
 {
     private readonly Dictionary<ulong, LogPosition> _entries = [];
     private readonly List<(ulong Segment, JournalRecordReport Record)> _records = [];
-    private readonly List<(ulong Number, LogPosition Last)> _snapshots = [];
+    private readonly OrderedDictionary<ulong, LogPosition> _snapshots = [];
     private LogIndex _snapshot;   // the last entry covered by an intact snapshot
     private LogIndex _witnessed;  // the last entry whose flush a later record or the tail mark proves
 
@@ -19,7 +19,7 @@ internal sealed class DurableLog
             var name = new DiskFile(DiskFileKind.Snapshot, pointer.Number);
             if (disk.Files.FirstOrDefault(file => file.Name == name) is not { } file || !IsWhole(file.Flushed(), pointer))
                 continue;
-            _snapshots.Add((pointer.Number, pointer.Position));
+            _snapshots[pointer.Number] = pointer.Position;
             _snapshot = pointer.Position.Index > _snapshot ? pointer.Position.Index : _snapshot;
         }
         ReadJournal(disk, superblock, without);
@@ -80,13 +80,7 @@ internal sealed class DurableLog
     }
 
     /// <summary>Returns the last entry of a snapshot, or null if there is no intact snapshot with this number.</summary>
-    public LogPosition? EndOf(ulong snapshot)
-    {
-        foreach (var (number, last) in _snapshots)
-            if (number == snapshot)
-                return last;
-        return null;
-    }
+    public LogPosition? EndOf(ulong snapshot) => _snapshots.TryGetValue(snapshot, out var last) ? last : null;
 
     private void Witness(LogIndex flushed) => _witnessed = flushed > _witnessed ? flushed : _witnessed;
 
