@@ -46,10 +46,5 @@ internal sealed class Clients
     }
 
     /// <summary>Returns all connections, in the order of the table.</summary>
-    public IEnumerable<ClientSocket> All()
-    {
-        for (var i = 0; i < _used; i++)
-            if (_table[i] is { } client)
-                yield return client;
-    }
+    public IEnumerable<ClientSocket> All() => _table.OfType<ClientSocket>();
 }
