@@ -6,7 +6,7 @@ namespace Quorate.Hosts.Http;
 /// The commands of ZooKeeper's AdminServer that change nothing, as JSON with its names. Those that change something are refused, because
 /// the port has no authentication.
 /// </summary>
-internal sealed class AdminCommands
+internal sealed class AdminCommands(ServerOptions options)
 {
     private const string Stopped = "This ZooKeeper instance is not currently serving requests";
 
@@ -35,42 +35,35 @@ internal sealed class AdminCommands
         (["restore", "rest"], "quorate restore"),
     ];
 
-    private readonly ServerOptions _options;
-    private readonly Command[] _all;
-
-    public AdminCommands(ServerOptions options)
-    {
-        _options = options;
-        _all =
-        [
-            new(["configuration", "conf", "config"], Configuration),
-            new(["connections", "cons"], (from, json) => Connections(from, json, "cons")),
-            new(["dirs"], static (from, json) => Directories(from.Server.Admin.DiskBytes, json)),
-            new(["dump"], (from, json) => Dump(from.Server, json)),
-            new(["environment", "env", "envi"], (_, json) => Environment(json), AnswersAlways: true),
-            new(["is_read_only", "isro"], static (from, json) => json.WriteBoolean("read_only", from.Server.Admin.IsReadOnly)),
-            new(["leader", "lead"], static (from, json) => Leader(from.Server, json)),
-            new(["monitor", "mntr"], Monitor),
-            new(["ruok"], static (_, _) => { }),
-            new(["server_stats", "srvr"], (from, json) => Statistics(from.Server, json)),
-            new(["stats", "stat"], (from, json) =>
-            {
-                Statistics(from.Server, json);
-                Connections(from, json, "stat");
-            }),
-            new(["voting_view"], static (from, json) => VotingView(from.Server, json)),
-            new(["watch_summary", "wchs"], static (from, json) => WatchSummary(from.Server.Admin.DataWatches, json)),
-            new(["watches", "wchc"], (from, json) => Watches(from.Server, json).WritePathsBySession("session_id_to_watched_paths")),
-            new(["watches_by_path", "wchp"], (from, json) => Watches(from.Server, json).WriteSessionsByPath("path_to_session_ids")),
-        ];
-    }
+    private Command[] All => field ??=
+    [
+        new(["configuration", "conf", "config"], Configuration),
+        new(["connections", "cons"], (from, json) => Connections(from, json, "cons")),
+        new(["dirs"], static (from, json) => Directories(from.Server.Admin.DiskBytes, json)),
+        new(["dump"], (from, json) => Dump(from.Server, json)),
+        new(["environment", "env", "envi"], (_, json) => Environment(json), AnswersAlways: true),
+        new(["is_read_only", "isro"], static (from, json) => json.WriteBoolean("read_only", from.Server.Admin.IsReadOnly)),
+        new(["leader", "lead"], static (from, json) => Leader(from.Server, json)),
+        new(["monitor", "mntr"], Monitor),
+        new(["ruok"], static (_, _) => { }),
+        new(["server_stats", "srvr"], (from, json) => Statistics(from.Server, json)),
+        new(["stats", "stat"], (from, json) =>
+        {
+            Statistics(from.Server, json);
+            Connections(from, json, "stat");
+        }),
+        new(["voting_view"], static (from, json) => VotingView(from.Server, json)),
+        new(["watch_summary", "wchs"], static (from, json) => WatchSummary(from.Server.Admin.DataWatches, json)),
+        new(["watches", "wchc"], (from, json) => Watches(from.Server, json).WritePathsBySession("session_id_to_watched_paths")),
+        new(["watches_by_path", "wchp"], (from, json) => Watches(from.Server, json).WriteSessionsByPath("path_to_session_ids")),
+    ];
 
     /// <summary>Makes the list of all commands, with links.</summary>
     public Page List()
     {
         var text = new StringBuilder("<!DOCTYPE html>\n<title>Commands</title>\n");
-        foreach (var name in _all.Select(static command => command.Names[0]))
-            text.Append(CultureInfo.InvariantCulture, $"<a href=\"{_options.Http!.CommandPath}/{name}\">{name}</a>\n<br/>\n");
+        foreach (var name in All.Select(static command => command.Names[0]))
+            text.Append(CultureInfo.InvariantCulture, $"<a href=\"{options.Http!.CommandPath}/{name}\">{name}</a>\n<br/>\n");
         return new(StatusCodes.Status200OK, "text/html; charset=utf-8", Encoding.UTF8.GetBytes(text.ToString()));
     }
 
@@ -104,7 +97,7 @@ internal sealed class AdminCommands
             : Answer(name, $"Unknown command: {name}", static _ => { });
     }
 
-    private Command? Find(string name) => Array.Find(_all, command => command.Names.Contains(name));
+    private Command? Find(string name) => Array.Find(All, command => command.Names.Contains(name));
 
     /// <summary>Makes an answer. As in ZooKeeper, its status is 200 with an error too.</summary>
     private static Page Answer(string name, string? error, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) =>
@@ -117,15 +110,15 @@ internal sealed class AdminCommands
 
     private void Configuration(Source from, Utf8JsonWriter json)
     {
-        foreach (var line in _options.Settings.ConfLinesIn(from.Server.Admin.Mode))
+        foreach (var line in options.Settings.ConfLinesIn(from.Server.Admin.Mode))
             if (line.Split('=', 2) is [var key, var value])
                 Value(json, SnakeCase(key), value);
     }
 
     private void Environment(Utf8JsonWriter json)
     {
-        json.WriteString("zookeeper.version", _options.Settings.Version);
-        foreach (var line in _options.Settings.EnviLines)
+        json.WriteString("zookeeper.version", options.Settings.Version);
+        foreach (var line in options.Settings.EnviLines)
             if (line.Split('=', 2) is [var key, var value])
                 json.WriteString(key, value);
     }
@@ -134,7 +127,7 @@ internal sealed class AdminCommands
     private void Monitor(Source source, Utf8JsonWriter json)
     {
         var text = new Arena();
-        AdminMetrics.Write(_options.Settings.Version, source.Server.Admin, new(text));
+        AdminMetrics.Write(options.Settings.Version, source.Server.Admin, new(text));
         foreach (var line in (Encoding.UTF8.GetString(text.Written) + source.HostLines).Split('\n', StringSplitOptions.RemoveEmptyEntries))
             if (line["zk_".Length..].Split('\t') is [var name, var value])
                 Value(json, name, value);
@@ -145,7 +138,7 @@ internal sealed class AdminCommands
     {
         json.WriteStartArray("connections");
         if (from.Caller.Refusal(word) is null)
-            from.Server.Admin.ListConnections(new ListingJson(json, _options, from.Server, isShort: word == "stat"));
+            from.Server.Admin.ListConnections(new ListingJson(json, options, from.Server, isShort: word == "stat"));
         json.WriteEndArray();
         json.WriteStartArray("secure_connections");
         json.WriteEndArray();
@@ -159,10 +152,10 @@ internal sealed class AdminCommands
 
     private void Dump(Server server, Utf8JsonWriter json)
     {
-        var sessions = new ListingJson(json, _options, server);
+        var sessions = new ListingJson(json, options, server);
         server.Admin.ListSessions(sessions);
         sessions.WriteSessionsByDeadline("expiry_time_to_session_ids");
-        var ephemerals = new ListingJson(json, _options, server);
+        var ephemerals = new ListingJson(json, options, server);
         server.Admin.ListEphemerals(ephemerals);
         ephemerals.WritePathsBySession("session_id_to_ephemeral_paths");
     }
@@ -210,7 +203,7 @@ internal sealed class AdminCommands
     {
         var (view, all) = (server.Admin, server.Admin.Statistics);
         var latency = all.Requests.Summary();
-        json.WriteString("version", _options.Settings.Version);
+        json.WriteString("version", options.Settings.Version);
         json.WriteBoolean("read_only", view.IsReadOnly);
         json.WriteStartObject("server_stats");
         json.WriteNumber("packets_sent", all.PacketsSent);
@@ -252,7 +245,7 @@ internal sealed class AdminCommands
 
     private ListingJson Watches(Server server, Utf8JsonWriter json)
     {
-        var listing = new ListingJson(json, _options, server);
+        var listing = new ListingJson(json, options, server);
         server.Admin.ListDataWatches(listing);
         return listing;
     }
