@@ -17,9 +17,8 @@ public sealed record ConnectionString(IReadOnlyList<ServerAddress> Servers, stri
         ArgumentNullException.ThrowIfNull(text);
         var slash = text.IndexOf('/', StringComparison.Ordinal);
         var (list, chroot) = slash < 0 ? (text, "") : (text[..slash], text[slash..].TrimEnd('/'));
-        var servers = new List<ServerAddress>();
-        foreach (var part in list.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
-            servers.Add(ParseServer(part, text));
+        var parts = list.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var servers = parts.Select(part => ParseServer(part, text)).ToList();
         if (servers.Count == 0)
             throw Wrong(text, "it names no server", "host:port,host:port/chroot");
         if (chroot.Length > 0 && ZnodePath.Fault(chroot) is { } fault)

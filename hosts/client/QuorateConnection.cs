@@ -18,7 +18,6 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
-    private readonly ZooClientOptions _options;
     private readonly string _chroot;
     private readonly Func<ZooClient, CancellationToken, ValueTask>? _prepare;
     private readonly CancellationTokenSource _disposing = new();
@@ -44,8 +43,8 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         var servers = ConnectionString.Parse(options.ConnectionString);
-        (_options, _chroot) = (options with { Transport = options.TransportTo(servers) }, servers.Chroot);
-        Callbacks = new(options.CallbackFailed, _options.Transport);
+        (Options, _chroot) = (options with { Transport = options.TransportTo(servers) }, servers.Chroot);
+        Callbacks = new(options.CallbackFailed, Options.Transport);
         _prepare = prepare;
         _random = new(options.Seed ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
     }
@@ -71,7 +70,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     public ZooClient? Current => Volatile.Read(ref _session).Client;
 
     /// <summary>The clock and timers that the sessions use.</summary>
-    public TimeProvider Time => _options.Transport!.Time;
+    public TimeProvider Time => Options.Transport!.Time;
 
     /// <summary>Why the last attempt to open a session failed; null if it succeeded.</summary>
     public Exception? LastError { get; private set; }
@@ -79,7 +78,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// <summary>The application's callbacks, also for services built on this connection.</summary>
     internal Callbacks Callbacks { get; }
 
-    internal ZooClientOptions Options => _options;
+    internal ZooClientOptions Options { get; }
 
     /// <summary>Begins to connect, unless it has begun already. Does not wait.</summary>
     /// <exception cref="ObjectDisposedException">The connection is disposed.</exception>
@@ -156,7 +155,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     }
 
     /// <summary>Creates another connection with the same identity, which also accepts a read-only member.</summary>
-    internal QuorateConnection AcceptingReadOnly() => new(_options with { AcceptsReadOnly = true, Seed = NewRandom().Next() }, _prepare);
+    internal QuorateConnection AcceptingReadOnly() => new(Options with { AcceptsReadOnly = true, Seed = NewRandom().Next() }, _prepare);
 
     private async Task RunLoop(CancellationToken stopping)
     {
@@ -189,7 +188,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
 
     private async Task<ZooClient> Open(CancellationToken stopping)
     {
-        var options = _options with { Seed = NewRandom().Next(), CallerClosesPredecessors = true };
+        var options = Options with { Seed = NewRandom().Next(), CallerClosesPredecessors = true };
         var client = await ZooClient.ConnectAsync(options, stopping).ConfigureAwait(IsSimulated);
         try
         {

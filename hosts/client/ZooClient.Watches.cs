@@ -196,10 +196,7 @@ public sealed partial class ZooClient
     private Task<ZnodeEvent> Keep(string absolute, ClientWatchKinds kind)
     {
         if (!_once.TryGetValue((absolute, kind), out var waiting))
-        {
-            waiting = new();
-            _once.Add((absolute, kind), waiting);
-        }
+            _once.Add((absolute, kind), waiting = new());
         return waiting.Task;
     }
 

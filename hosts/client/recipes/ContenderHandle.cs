@@ -3,7 +3,6 @@ namespace Quorate;
 /// <summary>A contender for a lock or a leadership, with the caller that waits for it to be acquired, lost or released.</summary>
 internal sealed class ContenderHandle : ICompletion, IDisposable
 {
-    private readonly ZooClient _client;
     private readonly Contender _contender;
     private readonly string _queue;
     private readonly TaskCompletionSource<ContenderHandle?> _acquired = new();
@@ -23,13 +22,13 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
     /// <param name="timeout">How long to wait; null for no limit.</param>
     public ContenderHandle(ZooClient client, string queue, LockMode mode, LeaseOptions options, TimeSpan? timeout)
     {
-        (_client, _queue, Ended) = (client, queue, _ended.Token);
+        (Client, _queue, Ended) = (client, queue, _ended.Token);
         _contender = new(options.Settings(client, queue, mode, timeout), client.NewSeed());
     }
 
     public Recipe Recipe => _contender;
 
-    public ZooClient Client => _client;
+    public ZooClient Client { get; }
 
     public Zxid Token { get; private set; }
 
@@ -37,7 +36,7 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
     public string Path { get; private set; } = "";
 
     /// <summary>Creates a transaction that fails if the contender's znode no longer exists. Only valid once the lock is acquired.</summary>
-    public ZooTransaction Transaction() => _client.Transaction().BeginGuarded(_contender.Guard!, this);
+    public ZooTransaction Transaction() => Client.Transaction().BeginGuarded(_contender.Guard!, this);
 
     /// <summary>Why the lock has ended. A caller that sees the fence reached before the client has processed it gets that reason.</summary>
     public LeaseEndReason EndReason
@@ -66,7 +65,7 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
 
     public CancellationToken Ended { get; }
 
-    public bool MayAct => Volatile.Read(ref _isReleased) == 0 && _client.MayAct(_contender);
+    public bool MayAct => Volatile.Read(ref _isReleased) == 0 && Client.MayAct(_contender);
 
     /// <summary>Whether it is too late to cancel.</summary>
     public bool IgnoresLeave => _isAcquired && Volatile.Read(ref _isReleased) == 0;
@@ -77,21 +76,21 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
     public bool IsRefusedHere { get; set; }
 
     /// <summary>When the lock has ended, or will end unless the session is confirmed.</summary>
-    public Instant Deadline => EndedAt == Instant.Never ? _client.FenceAt : EndedAt;
+    public Instant Deadline => EndedAt == Instant.Never ? Client.FenceAt : EndedAt;
 
     /// <summary>Waits for the lock. Returns null if the timeout has passed.</summary>
     public async Task<ContenderHandle?> WaitForTurn(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         _cancellation = cancellationToken;
-        _client.Start(this);
+        Client.Start(this);
         var registration = cancellationToken.UnsafeRegister(static handle => ((ContenderHandle)handle!).Cancel(), this);
         await using var unregistering = registration.ConfigureAwait(IsSimulated);
         return await _acquired.Task.ConfigureAwait(IsSimulated);
     }
 
     /// <summary>Cancels the wait. If the lock has been acquired already, the caller still gets it.</summary>
-    public void Cancel() => _client.Stop(this);
+    public void Cancel() => Client.Stop(this);
 
     /// <summary>
     /// Releases the lock. Before the delete request is sent, the caller may no longer act on the lock, and <see cref="Ended"/> has fired.
@@ -102,17 +101,17 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
         if (Interlocked.Exchange(ref _isReleased, 1) == 0)
         {
             ReportEnd();
-            _client.Stop(this);
+            Client.Stop(this);
         }
         try
         {
-            await _left.Task.WaitAsync(_client.CloseTimeout, _client.Time).ConfigureAwait(IsSimulated);
+            await _left.Task.WaitAsync(Client.CloseTimeout, Client.Time).ConfigureAwait(IsSimulated);
         }
         catch (TimeoutException)
         {
             // The release continues in the background.
         }
-        _client.Withdraw(this);
+        Client.Withdraw(this);
     }
 
     public void Dispose() => _ended.Dispose();
@@ -125,13 +124,13 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
             case RecipeEffectKind.Acquired:
                 (Token, Path) = (effect.Token, $"{_queue}/{Encoding.UTF8.GetString(_contender.Name)}");
                 _isAcquired = true;
-                _client.Deliver(new TaskResult<ContenderHandle?>(_acquired, this));
+                Client.Deliver(new TaskResult<ContenderHandle?>(_acquired, this));
                 break;
             case RecipeEffectKind.Ended:
                 End(effect.Reason, ReasonOf(effect));
                 break;
             case RecipeEffectKind.Finished:
-                _client.Deliver(new TaskResult<ContenderHandle>(_left, this));
+                Client.Deliver(new TaskResult<ContenderHandle>(_left, this));
                 break;
         }
     }
@@ -140,18 +139,18 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
     public void Fail(Exception problem)
     {
         End(LeaseEndReason.SessionOver, ClientErrors.ClientFailed(OpCode.Create, _queue, problem));
-        _client.Deliver(new TaskResult<ContenderHandle>(_left, this));
+        Client.Deliver(new TaskResult<ContenderHandle>(_left, this));
     }
 
     private void End(LeaseEndReason reason, Exception? why)
     {
-        EndedAt = reason == LeaseEndReason.Fenced ? Instant.Earlier(_client.Now, _client.FenceAt) : _client.Now;
-        _isClosedByOwner = reason == LeaseEndReason.SessionOver && _client.IsClosing;
+        EndedAt = reason == LeaseEndReason.Fenced ? Instant.Earlier(Client.Now, Client.FenceAt) : Client.Now;
+        _isClosedByOwner = reason == LeaseEndReason.SessionOver && Client.IsClosing;
         _ending = reason;
         if (!_isAcquired)
-            _client.Deliver(
+            Client.Deliver(
                 why is null ? new TaskResult<ContenderHandle?>(_acquired, null) : new TaskFailure<ContenderHandle?>(_acquired, why));
-        _client.Deliver(this);
+        Client.Deliver(this);
     }
 
     /// <summary>Returns the exception for a caller that waits; null if others held the lock until its timeout.</summary>
@@ -162,7 +161,7 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
             new OperationCanceledException($"The wait for {_queue} ended: it was canceled, or its election was disposed.", _cancellation),
         LeaseEndReason.Refused when IsRefusedHere => ClientErrors.OfThisClient(effect.Error, OpCode.Create, _queue),
         LeaseEndReason.Refused => ClientErrors.Of(effect.Error, OpCode.Create, _queue),
-        _ => _client.ContenderGone(_queue),
+        _ => Client.ContenderGone(_queue),
     };
 
     /// <summary>Fires <see cref="Ended"/> once, and disposes its source.</summary>
@@ -170,7 +169,7 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
     {
         if (Interlocked.Exchange(ref _isEndReported, 1) != 0)
             return;
-        _client.Callbacks.Call(static ended => ended.Cancel(), _ended);
+        Client.Callbacks.Call(static ended => ended.Cancel(), _ended);
         Dispose();
     }
 

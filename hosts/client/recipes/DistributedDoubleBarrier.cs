@@ -36,7 +36,7 @@ public sealed class DistributedDoubleBarrier(ZooClient client, string path, int 
             while (_round is null)
             {
                 await UntilOver(round: null, cancellationToken).ConfigureAwait(IsSimulated);
-                var own = await client.CreateOwn(_own, default, cancellationToken).ConfigureAwait(IsSimulated);
+                var own = await client.CreateOwn(_own, cancellationToken).ConfigureAwait(IsSimulated);
                 _round = await UntilReady(own, cancellationToken).ConfigureAwait(IsSimulated);
             }
         }

@@ -77,13 +77,12 @@ internal static class RecipeRetries
 
     /// <summary>Creates an ephemeral znode. It also succeeds if an attempt of this session with an unknown outcome has made it.</summary>
     /// <exception cref="NodeExistsException">Another session owns a znode at the path.</exception>
-    public static async Task<Stat> CreateOwn(
-        this ZooClient client, string path, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
+    public static async Task<Stat> CreateOwn(this ZooClient client, string path, CancellationToken cancellationToken)
     {
         while (true)
             try
             {
-                return (await client.CreateBelowContainers(path, data, ZnodeKind.Ephemeral, cancellationToken)
+                return (await client.CreateBelowContainers(path, default, ZnodeKind.Ephemeral, cancellationToken)
                 .ConfigureAwait(IsSimulated)).Stat;
             }
             catch (NodeExistsException)

@@ -160,12 +160,10 @@ public sealed partial class ZooClient
         for (var i = 0; i < _recipeEffects.Count; i++)
         {
             var effect = _recipeEffects[i];
-            if (effect.Kind != RecipeEffectKind.Request)
-            {
+            if (effect.Kind == RecipeEffectKind.Request)
+                Request(new RecipeRequest(run, effect.Ticket, effect.Op), _recipeEffects.Record(effect), input.Now);
+            else
                 run.Handle(effect);
-                continue;
-            }
-            Request(new RecipeRequest(run, effect.Ticket, effect.Op), _recipeEffects.Record(effect), input.Now);
         }
         _recipeEffects.Clear();
         if (run.Recipe.IsOver)

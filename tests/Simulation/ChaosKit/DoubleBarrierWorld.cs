@@ -76,12 +76,12 @@ internal sealed class DoubleBarrierWorld
 
         async Task Enter()
         {
-            await client.CreateOwn(own, default, default);
+            await client.CreateOwn(own, default);
             var (there, begun) = await RecipeRetries.Retry(() => client.WatchExistsAsync(ready));
             if (there is not null)
                 return;
             if ((await RecipeRetries.Retry(() => client.GetChildrenAsync(Path))).Names.Count >= Names.Length)
-                await RecipeRetries.Retry(async () => (await client.CreateOwn(ready, default, default)).Czxid);
+                await RecipeRetries.Retry(async () => (await client.CreateOwn(ready, default)).Czxid);
             else
                 await Woken(begun);
         }
