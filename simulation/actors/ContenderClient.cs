@@ -22,8 +22,7 @@ internal sealed class ContenderClient : IActor
     private readonly RecipeEffects _effects = new();
     private readonly Dictionary<ulong, (Contender Contest, ulong Ticket)> _outstanding = [];
     private readonly GuardedWriter? _guardedWriter;
-    private readonly Func<TrueTime, Instant?> _clock;
-    private readonly Func<Instant, TrueTime> _worldTimeOf;
+    private readonly Computer _computer;
     private Contender? _contender;
     private LockSharing _sharing;
     private int _places, _stepsAsHolder;
@@ -38,13 +37,11 @@ internal sealed class ContenderClient : IActor
     /// <param name="ports">The ports of the program.</param>
     /// <param name="locks">Receives the locks that the program holds.</param>
     /// <param name="settings">The settings of the real client.</param>
-    /// <param name="clock">Returns the program's clock at a given true time for the checkers, or null while the computer is down.</param>
-    /// <param name="when">Returns the true time at which the program's clock shows a given instant.</param>
+    /// <param name="computer">The computer of the program. The checkers read its clock at true times, while it is up.</param>
     public ContenderClient(
-        ClientPlan plan, LockWorkload workload, IActorPorts ports, LockHistory locks, ClientSettings settings,
-        Func<TrueTime, Instant?> clock, Func<Instant, TrueTime> when)
+        ClientPlan plan, LockWorkload workload, IActorPorts ports, LockHistory locks, ClientSettings settings, Computer computer)
     {
-        (_plan, _workload, _ports, _lockHistory, _clock, _worldTimeOf) = (plan, workload, ports, locks, clock, when);
+        (_plan, _workload, _ports, _lockHistory, _computer) = (plan, workload, ports, locks, computer);
         _settings = settings;
         _driver = new(ports, Process);
         _guardedWriter = plan.WritesGuarded ? new(workload.GuardedPath, plan.ThinkTime, ports, Ask) : null;
@@ -308,8 +305,8 @@ internal sealed class ContenderClient : IActor
     {
         _lock = new(_workload.Queue, Name, Znode(contender), token, _sharing, _places)
         {
-            MayAct = now => _clock(now) is { } local && contender.MayAct(local, FenceAt),
-            Fence = () => _worldTimeOf(FenceAt),
+            MayAct = now => _computer.IsUp && contender.MayAct(_computer.Clock.Read(now).Instant, FenceAt),
+            Fence = () => _computer.Clock.When(FenceAt),
         };
         _lockHistory.Acquired(_lock);
         if (_isFinishing)

@@ -19,9 +19,7 @@ internal static class WorkloadFactory
     public static IActor Create(ClientPlan plan, IActorPorts ports, World world, WorkloadProgress progress)
     {
         if (LockWorkload.Of(plan.Workload) is { } workload)
-            return new ContenderClient(
-                plan, workload, ports, world.LockHistory, SettingsOf(plan, world), now => ClockOf(plan, world, now),
-                instant => world.Actors[plan.Number - 1].Clock.When(instant));
+            return new ContenderClient(plan, workload, ports, world.LockHistory, SettingsOf(plan, world), world.Actors[plan.Number - 1]);
         return plan.Workload switch
         {
             Registrant.Name or Registrant.SteadyName or Registrant.LeavingName or Registrant.ChangingName or Registrant.FailingName =>
@@ -66,7 +64,4 @@ internal static class WorkloadFactory
         world.Actors[callee - 1] is not { IsUp: true } called || called.PausedUntil > world.Now
             || !world.Network.IsClear(world.Actors[caller - 1].Node, called.Node) ? CallOutcome.Unreachable
         : world.Scenario.Clients[callee - 1].Workload == Registrant.FailingName ? CallOutcome.Failed : CallOutcome.Succeeded;
-
-    private static Instant? ClockOf(ClientPlan plan, World world, TrueTime now) =>
-        world.Actors[plan.Number - 1] is { IsUp: true, Clock: var clock } ? clock.Read(now).Instant : null;
 }
