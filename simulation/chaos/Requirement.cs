@@ -3,9 +3,7 @@ namespace Quorate.Simulation;
 /// <summary>A requirement on a simulated world, checked by <see cref="ChaosWorld.Require"/>.</summary>
 public sealed class Requirement
 {
-    private readonly Func<(string Text, TrueTime At)?> _finding;
-
-    internal Requirement(string name, Func<(string Text, TrueTime At)?> finding) => (Name, _finding) = (name, finding);
+    internal Requirement(string name, Func<(string Text, TrueTime At)?> finding) => (Name, Find) = (name, finding);
 
     /// <summary>The name of the requirement in reports.</summary>
     public string Name { get; }
@@ -21,5 +19,5 @@ public sealed class Requirement
     }
 
     /// <summary>Returns what is wrong and since when, or null if the requirement holds.</summary>
-    internal (string Text, TrueTime At)? Find() => _finding();
+    internal Func<(string Text, TrueTime At)?> Find { get; }
 }
