@@ -17,7 +17,9 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
 
     private static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(1);
 
-    private readonly ServerId[] _members = [.. ports.Members.OrderBy(_ => ports.Random.Next())];
+    // The keys are drawn first. Whether OrderBy asks for the key of a single element differs between native and other builds.
+    private readonly ServerId[] _members =
+        [.. ports.Members.Select(id => (id, Key: ports.Random.Next())).ToArray().OrderBy(static it => it.Key).Select(static it => it.id)];
     private int _dials, _failures;
     private Request? _outstanding, _watching;
     private Zxid _replied;
