@@ -105,6 +105,9 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
         return reader.ReadToEnd();
     }
 
+    /// <summary>Whether a text was decoded from bytes that are not UTF-8. Different credentials then have the same text.</summary>
+    public static bool HasLostBytes(string text) => text.Contains('\ufffd', StringComparison.Ordinal);
+
     /// <summary>Reads a comma-separated list. Trims the elements and omits empty ones.</summary>
     public string[] List() => Value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 

@@ -13,7 +13,8 @@ internal sealed class PeerSecrets(string? text)
 
     /// <summary>What a secret must be, for error messages.</summary>
     public static readonly string Expected = $"a secret of at least {LengthMin} characters on each line, for example from "
-        + "openssl rand -base64 32. It has no space, and begins with a letter, a digit, or one of +/-_. Other text must begin with #";
+        + "openssl rand -base64 32. It is in UTF-8, has no space, and begins with a letter, a digit, or one of +/-_. "
+        + "Other text must begin with #";
 
     /// <summary>The secret that this member proves to know; empty if there is none.</summary>
     public byte[] Own => Accepted[0];
@@ -26,7 +27,7 @@ internal sealed class PeerSecrets(string? text)
     /// <summary>Whether a text has secrets, and each is long enough.</summary>
     /// <remarks>A stranger could guess a heading, a placeholder, or the first line of an encrypted file. One line is enough.</remarks>
     public static bool AreValid(string text) => Lines(text) is [_, ..] lines && Array.TrueForAll(lines, static line =>
-        line.Length >= LengthMin && line.Any(char.IsLetterOrDigit) && !line.Any(char.IsWhiteSpace)
+        line.Length >= LengthMin && line.Any(char.IsLetterOrDigit) && !line.Any(char.IsWhiteSpace) && !ConfigValue.HasLostBytes(line)
         && (char.IsLetterOrDigit(line[0]) || line[0] is '+' or '/' or '-' or '_'));
 
     /// <summary>Reads the secrets from a file, and again when it has changed.</summary>

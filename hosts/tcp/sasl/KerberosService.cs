@@ -24,7 +24,8 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
     /// <param name="client">The principal of the client, such as bob/admin@EXAMPLE.COM.</param>
     /// <returns>Null for an anonymous ticket, which a realm with PKINIT gives to anybody.</returns>
     public string? IdentityOf(string? client) =>
-        client is null or "" || client.StartsWith("WELLKNOWN/ANONYMOUS@", StringComparison.Ordinal) ? null
+        client is null or "" || client.StartsWith("WELLKNOWN/ANONYMOUS@", StringComparison.Ordinal)
+        || ConfigValue.HasLostBytes(client) ? null
         : client.Split('@') is [var whole, var home] && whole.Split('/') is { Length: <= 2 } parts
         && options.Rules.ShortName([home, .. parts], _defaultRealm ?? _realm) is { } user
             ? user + (options.RemovesHost || parts.Length == 1 ? "" : "/" + parts[1]) + (options.RemovesRealm ? "" : "@" + home)

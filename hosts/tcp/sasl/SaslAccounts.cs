@@ -44,8 +44,14 @@ internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Password
     private static void AddPasswords(IReadOnlyDictionary<string, string> options, Dictionary<string, string> passwords)
     {
         foreach (var (name, password) in options)
-            if (name.Length > UserPrefix.Length && name.StartsWith(UserPrefix, StringComparison.Ordinal))
-                passwords[name[UserPrefix.Length..]] = password is not "" ? password   // as after a template with an unset variable
-                    : throw new FormatException($"{name} has an empty password, with which every client could log in. Set one");
+        {
+            if (name.Length <= UserPrefix.Length || !name.StartsWith(UserPrefix, StringComparison.Ordinal))
+                continue;
+            if (password is "")   // as after a template with an unset variable
+                throw new FormatException($"{name} has an empty password, with which every client could log in. Set one");
+            if (ConfigValue.HasLostBytes(name + password))
+                throw new FormatException($"{name} or its password is not in UTF-8. Save the file in that encoding");
+            passwords[name[UserPrefix.Length..]] = password;
+        }
     }
 }

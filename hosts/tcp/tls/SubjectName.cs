@@ -1,4 +1,5 @@
 using System.Formats.Asn1;
+using System.Text.Unicode;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -61,7 +62,11 @@ internal static class SubjectName
         var isString = tag.TagClass == TagClass.Universal && (UniversalTagNumber)tag.TagValue is
             UniversalTagNumber.UTF8String or UniversalTagNumber.PrintableString or UniversalTagNumber.T61String or
             UniversalTagNumber.IA5String or UniversalTagNumber.GeneralString or UniversalTagNumber.BMPString;
-        return isString ? Encoding.UTF8.GetString(encoded.Slice(start, length)) : null;
+        var bytes = encoded.Slice(start, length);
+        // Unlike Java, this keeps the bytes where two names would read alike: Müller and Möller in Latin-1, or 牯潴 and root.
+        var isAmbiguous = !Utf8.IsValid(bytes)
+            || (tag.TagValue == (int)UniversalTagNumber.BMPString && !Ascii.IsValid(Encoding.BigEndianUnicode.GetString(bytes)));
+        return isString && !isAmbiguous ? Encoding.UTF8.GetString(bytes) : null;
     }
 
     private static string Escape(string value)

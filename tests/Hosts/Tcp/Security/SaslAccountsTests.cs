@@ -36,6 +36,18 @@ public sealed class SaslAccountsTests : IDisposable
         Assert.Throws<StartRefusedException>(() => Read("""Server { Digest required user_bob=""; };""")).Message, StringComparison.Ordinal);
 
     [Fact]
+    public void Credentials_that_are_not_UTF8_are_refused()
+    {
+        using var folder = new TempFolder();
+        File.WriteAllBytes(folder["jaas"], [.. "Server { Digest required user_bob=\""u8, 0xfc, .. "\"; };"u8]);
+        File.WriteAllBytes(folder["secret"], [(byte)'1', .. Enumerable.Repeat((byte)0xfc, 20)]);
+        var options = new SaslOptions { JaasFile = folder["jaas"] };
+        Assert.Matches("UTF-8", Assert.Throws<StartRefusedException>(() => SaslAccounts.Read(options)).Message);
+        Assert.Matches("UTF-8", Assert.Throws<StartRefusedException>(() => PeerSecrets.Read(folder["secret"])).Message);
+        Assert.Null(new KerberosService(null, "zookeeper/host@EXAMPLE.COM", options).IdentityOf("m\ufffdller@EXAMPLE.COM"));
+    }
+
+    [Fact]
     public void Escapes_in_a_password_mean_what_they_mean_in_Java() => Assert.Equal(
         "\a\b\f\n\r\t\vq", Read("""Server { Digest required user_bob="\a\b\f\n\r\t\v\q"; };""").Passwords["bob"]);
 

@@ -19,4 +19,11 @@ public class SubjectNameTests
     [InlineData("MA0xCzAJBgNVBAMSAjEy", "CN=#12023132")]
     public void A_name_has_the_format_of_Java(string encoded, string text) =>
         Assert.Equal(text, SubjectName.Text(new X500DistinguishedName(Convert.FromBase64String(encoded))));
+
+    /// <summary>A BMPString with the bytes of "root", two names in Latin-1, and ASCII in a BMPString, which stays as in Java.</summary>
+    [Theory]
+    [InlineData("1e04726f6f74", "CN=#1e04726f6f74"), InlineData("14044dfc6c6c", "CN=#14044dfc6c6c")]
+    [InlineData("14044df66c6c", "CN=#14044df66c6c"), InlineData("1e0400610062", @"CN=\00a\00b")]
+    public void A_name_in_a_legacy_encoding_does_not_read_as_another(string value, string text) =>
+        Assert.Equal(text, SubjectName.Text(new X500DistinguishedName(Convert.FromHexString($"300f310d300b0603550403{value}"))));
 }
