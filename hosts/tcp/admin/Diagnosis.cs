@@ -197,6 +197,7 @@ internal static class Diagnosis
         : status.Missing is { } missing
             ? $"{missing} It takes no writes until it reaches enough of them. " + (status.Members.Any(static it => it.HasOtherDisk)
                 ? "If their former data folders are not mounted, mount them and restart those members. " : "")
+                + "If members were changed while this one was down, give it the present server lines and restart it. "
                 + $"If their data folders are lost for good: {LostMajority}."
         : status.Leader is null && status.Members.FirstOrDefault(static member => member.Mode is "leader") is { } leader
             ? $"This member does not follow the leader. Run quorate status on the machine of member {leader.Id}."

@@ -87,7 +87,9 @@ internal static class PeerFaults
         PeerFault.WrongCertificate => "If the myid of this server is wrong, correct it and restart. Otherwise run quorate members list on "
             + "that machine. If this server has moved from the host in that list, run quorate members add there with its new server "
             + "line; without a majority, correct that line on all members and restart them. Else give it a certificate for that host.",
-        PeerFault.NotListed => "If this server was removed, stop it. If it is to be a member, run on the machine of one: "
+        PeerFault.NotListed => "If this server is a member and has a leader, that one has missed changes of the members: give it the "
+            + "present server lines, and restart it. "
+            + "If this server was removed, stop it. If it is to be a member, run on the machine of one: "
             + "quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\". A new ensemble needs the same server lines on all.",
         PeerFault.Incomplete or PeerFault.UnexpectedTls => CompareTls,
         PeerFault.UnknownProtocol => $"Stop the program that has this port, or correct the line server.{member}. {CompareTls}",

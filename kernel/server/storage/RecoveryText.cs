@@ -36,6 +36,8 @@ internal static class RecoveryText
     public static string OtherId(ServerId owner, ServerId id) =>
         $"This data folder belongs to member {owner}, but this server has the id {id} (without server lines, it is always 1). If it is "
         + $"to be member {owner}, write {owner} into the file myid, and check that the configuration has the server lines of its ensemble. "
+        + $"If no other server has these data, as after it has served alone, it must stay member {owner}: give its machine the line "
+        + $"server.{owner} on all servers. "
         + "If two servers have each other's data, empty no folder: stop both, and exchange their data folders. Each myid must then "
         + "have the id of its machine's server line. Otherwise move everything but myid out of the folder. Then start the server again.";
 
