@@ -58,7 +58,9 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         {
             // After a move of all machines, the members must meet at their configured addresses to correct the list.
             if (address.Configured is { Host: { } host } configured && !ServerLine.IsAny(host)
-                && e.InnerException is SocketException { SocketErrorCode: SocketError.AddressNotAvailable or SocketError.HostNotFound })
+                && e.InnerException is SocketException { SocketErrorCode: var error }
+                && (error is SocketError.AddressNotAvailable or SocketError.HostNotFound
+                    || (error is SocketError.TryAgain or SocketError.NoData && host != address.Host)))
                 TryOpen(configured);
             Report(e);
             Move(address, mayBeSwapped: false);
