@@ -20,6 +20,8 @@ internal static class Diagnosis
     private const string EmptyThem =
         "Then move everything but myid out of their data folders, and start them with the server lines of all members.";
 
+    private static readonly TimeSpan CallIntervalMax = TimeSpan.FromSeconds(10);
+
     /// <summary>Returns a sentence or two for each problem. There is none only if every member has answered that it works.</summary>
     /// <param name="status">The state of the server.</param>
     /// <param name="joinObstacle">What keeps a server without an ensemble from those it is connected with.</param>
@@ -129,6 +131,15 @@ internal static class Diagnosis
         return rest.Length > 0 && status.Members.Any(it => !it.IsObserver && leaving.Contains(it.Id))
             && (elects || rest.Any(static it => it.Host?.IsStuck() == true)) && 2 * (most + added) <= rest.Length + added;
     }
+
+    /// <summary>Describes the servers that keep calling an ensemble that has only its founders, whose lines may be outdated.</summary>
+    /// <remarks>With TLS they get no link, so the kernel cannot learn whether they have the data of a former ensemble.</remarks>
+    public static IEnumerable<string> UnlistedProblems(IEnumerable<UnlistedCall> calls, MemberList? list, Instant now) =>
+        from call in calls
+        where list is { IsReconfigured: false } && now - call.At < CallIntervalMax && list.Members.All(it => it.Id != call.Id)
+        select $"Server {call.Id} calls from {call.From} with a trusted certificate, but is no member. Run quorate status on its machine. "
+            + "If it belongs to no ensemble yet, add it with quorate members add, or stop it. If it has data that you need, and the "
+            + $"members here have lost theirs, stop them: {LostMajority}. Otherwise correct its server lines, or stop it.";
 
     /// <summary>Describes the data folder of a member whose configuration names no other member.</summary>
     public static string LacksLines(string folder) =>

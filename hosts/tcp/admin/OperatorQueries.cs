@@ -153,6 +153,7 @@ internal sealed class OperatorQueries(
             .. Diagnosis.SetupProblems(status, options, list, linked?.HasRemote == false ? null : listeners.Peers, report.OfOtherEnsemble),
             .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
             .. status.Self is null && own.CannotWrite ? [$"This server {Diagnosis.CannotWrite}"] : Array.Empty<string>(),
+            .. Diagnosis.UnlistedProblems(links?.UnlistedCalls() ?? [], list, SystemClock.Instant()),
             .. ofRestart.OfType<string>(),
             .. SharedSettings.RefusedSecrets(status.Members),
             .. SharedSettings.Differences(status.Members),

@@ -59,6 +59,9 @@ internal sealed record LinkFailure(PeerAddress Address, string Why, string? Reme
 /// <summary>The last attempt of one member to reach another at an address. It has no failure if it succeeded, or is the first.</summary>
 internal sealed record ContactAttempt(int From, int To, PeerAddress Address, LinkFailure? Failure);
 
+/// <summary>A refused connection of a server that is not in the member list.</summary>
+internal sealed record UnlistedCall(ServerId Id, string From, Instant At);
+
 /// <summary>Log messages for each <see cref="PeerFault"/>, correct on both sides.</summary>
 internal static class PeerFaults
 {

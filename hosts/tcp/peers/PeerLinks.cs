@@ -140,6 +140,9 @@ internal sealed class PeerLinks : IDisposable
     /// <summary>Tries the addresses of a member at once, so that <see cref="Contacts"/> is up to date.</summary>
     public Task Confirm(ServerId id) => Task.WhenAll(SlotOf(id).Checks.Values.Select(static it => it.Confirm()));
 
+    /// <summary>Returns the last call of each server that was refused as no member.</summary>
+    public IEnumerable<UnlistedCall> UnlistedCalls() => _slots.Select(static slot => slot?.Unlisted).OfType<UnlistedCall>();
+
     public bool IsLinked(ServerId id) => SlotOf(id).LinkedAddress is not null;
 
     /// <summary>Returns why the last attempt to connect to a server failed; null if there was a link since.</summary>

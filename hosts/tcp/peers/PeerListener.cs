@@ -84,8 +84,11 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         if (tls is null && !isNear && !services.AcceptsRemote)
             return Refuse(caller, PeerFaults.Describe(await greeting.Refuse(PeerFault.NotAuthenticated)));
         if (tls is not null && !services.Tls!.IsFor(tls.Certificate!, slot.Addresses))
-            return Refuse(caller, PeerFaults.Describe(
-                await greeting.Refuse(slot.Addresses.Length == 0 ? PeerFault.NotListed : PeerFault.WrongCertificate)));
+        {
+            var isListed = slot.Addresses.Length > 0;
+            slot.Unlisted = isListed ? null : new(slot.Id, AddressOf(socket), SystemClock.Instant());
+            return Refuse(caller, PeerFaults.Describe(await greeting.Refuse(isListed ? PeerFault.WrongCertificate : PeerFault.NotListed)));
+        }
 
         var place = AddressOf(socket);
         (var link, fault) = await slot.Link(greeting.ProcessId, async () =>

@@ -36,6 +36,9 @@ internal sealed class PeerSlot(ServerId id)
     /// <summary>Why the last attempt to connect failed; null if there was a link since.</summary>
     public LinkFailure? Failure { get; set; }
 
+    /// <summary>From where and when a server with a trusted certificate was last refused, because no member has this id.</summary>
+    public UnlistedCall? Unlisted { get; set; }
+
     /// <summary>Whether the member has last answered a probe at another address than a loopback one.</summary>
     public bool IsRemote { get; set; }
 

@@ -384,6 +384,26 @@ public sealed class DisagreementTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task With_TLS_the_founders_lose_their_disks_and_their_lines_lack_a_newer_member()
+    {
+        using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
+        foreach (var machine in Three.Append(_operator[4]))
+        {
+            machine.Settings["sslQuorum"] = "true";
+            machine.Settings["ssl.quorum.keyStore.location"] = machine.Files.Write("key", Certificates.Pem(issuer.Issue("CN=member")));
+            machine.Settings["ssl.quorum.trustStore.location"] = machine.Files.Write("trust", issuer.Authority.ExportCertificatePem());
+        }
+        await _operator.SetUp();
+        await _operator[4].Start();
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[4].Line, "--wait", "120")).Code);
+        await _operator.Until(async () => await _operator[1].Status() is { Problems: [] });
+        foreach (var machine in Three)
+            await machine.Empty();
+        await _operator.StartThree();
+        await _operator.Reads(at: 1, "Server 4 calls from");
+    }
+
+    [Fact]
     public async Task The_new_certificates_come_together_with_the_removal_of_the_old_authority()
     {
         using Certificates old = new(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) },
