@@ -272,7 +272,8 @@ public sealed class OperatorCommandTests
         var (code, output) = await Run(member, "status");
         Assert.Equal(1, code);
         Assert.Contains("The changed line server.2 does not lead to that member", output, StringComparison.Ordinal);
-        Assert.DoesNotContain("The changed line", (await Run(member, "status", "--changing", "server.2")).Output, StringComparison.Ordinal);
+        var lines = (await Run(member, "status", "--changing", "server.2")).Output.Split('\n');
+        Assert.Matches("^exempt ", Assert.Single(lines, static line => line.Contains("The changed line", StringComparison.Ordinal)));
         await Change("localhost");
         await IsHealthy(trio, member);
 
@@ -301,7 +302,7 @@ public sealed class OperatorCommandTests
         (string Line, string Fault)[] changes =
         [
             ($"ssl.quorum.keyStore.location={foreign}", "is not from a trusted authority"),
-            ("quorate.peerSecret=the-secret-of-another-ensemble", "it has another secret"),
+            ("quorate.peerSecret=the-secret-of-another-ensemble", "only one side has a secret"),
             ("sslQuorum=false", "only one side uses TLS"),
         ];
         foreach (var (line, fault) in changes)
