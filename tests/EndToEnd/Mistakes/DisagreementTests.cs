@@ -423,7 +423,9 @@ public sealed class DisagreementTests : IAsyncDisposable
             machine.Reload();
             Assert.DoesNotContain(machine.Log.All, static line => line.Contains("refuses the new certificate", StringComparison.Ordinal));
         }
-        await _operator.Recovers(at: 1);
+        // The report of another member can still be from before its reload, so the operator only waits.
+        foreach (var machine in Three)
+            await _operator.Until(async () => await machine.Status() is { Problems: [], FailuresSurvived: 1 });
     }
 
     [Theory]
