@@ -57,21 +57,38 @@ internal static class Members
                 ServerSpec[] joining = [.. parsed.GetValue(lines)!.Select(Parse)];
                 if (joining.CountBy(static it => it.Member.Id.Value).FirstOrDefault(static it => it.Value > 1) is { Value: > 1 } repeated)
                     throw new ArgumentException($"Several lines are for server {repeated.Key}. Give each server one line, with its id.");
-                Attempt change = default;
-                return Repeat(
-                    async () =>
-                    {
-                        if (!change.IsDone)
-                            change = await TryAdd(member, joining, cancel);
-                        return change.IsDone ? await FindUnreached(member, joining, cancel) ?? change : change;
-                    },
-                    parsed.GetValue(wait), output, cancel);
+                return Add(member, joining, parsed.GetValue(wait), output, cancel);
             });
     }
 
-    private static async Task<Attempt> TryAdd(RunningMember member, ServerSpec[] joining, CancellationToken cancel)
+    private static async Task<int> Add(RunningMember member, ServerSpec[] joining, int seconds, DataOutput output, CancellationToken cancel)
     {
-        var status = await Changeable(member, cancel);
+        var (before, change) = (default(ServerStatus)!, default(Attempt));
+        var code = await Repeat(
+            async () =>
+            {
+                if (!change.IsDone)
+                    change = await TryAdd(member, before = await Changeable(member, cancel), joining, cancel);
+                return change.IsDone ? await FindUnreached(member, joining, cancel) ?? change : change;
+            },
+            seconds, output, cancel);
+        if (code == 0 || !change.IsDone)
+            return code;
+        // Only the change shows whether an address works. A wrong one must not stay, and cut the member off at its next restart.
+        var former = Diagnosis.LinesToRestore(before, joining);
+        var restored = former is [_, ..] && await TryChange(member, new() { Joining = [.. former.Select(LineOf)] }, int.MaxValue, cancel)
+            ? former : [];
+        return await OperatorCommand.Refuse(string.Join(' ', restored
+            .Select(static it => $"The member list has {LineOf(it)} again. To move that member to another machine, start it there first.")
+            .Concat(joining.ExceptBy(restored.Select(static it => it.Member.Id), static it => it.Member.Id)
+                .Select(static it => $"The member list has {LineOf(it)} now. Check that line before you restart a member."))));
+    }
+
+    private static EnsembleServer LineOf(ServerSpec it) =>
+        new(it.Member.Id.Value, $"{it.Member.PeerAddress}{(it.IsObserver ? ":observer" : "")};{it.Member.ClientAddress}");
+
+    private static async Task<Attempt> TryAdd(RunningMember member, ServerStatus status, ServerSpec[] joining, CancellationToken cancel)
+    {
         var roles = joining.ToLookup(static it => it.IsObserver, static it => (int)it.Member.Id.Value);
         if (Diagnosis.WouldStop(status, leaving: [.. roles[true]], joining: [.. roles[false]]))
             return new(TooFewVoters);
@@ -83,8 +100,9 @@ internal static class Members
                 throw new ArgumentException($"Members on other machines cannot use {server.PeerAddress}. Name the host at which they "
                     + $"reach the server: {Diagnosis.CommandToAdd(server.Id.Value, roles[true].Contains(server.Id.Value))}");
             if (listed is null && await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
-                return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. Check its line, and start it first. "
-                    + "It needs the server lines of all members. If it runs with them, run quorate status on its machine.");
+                return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. "
+                    + (why.Contains("quorate.peerSecret", StringComparison.Ordinal) ? PeerFaults.ShareSecret : "Check its line, and start "
+                        + "it first. It needs the server lines of all members. If it runs with them, run quorate status on its machine."));
             if (listed is null or { IsObserver: true } && roles[false].Contains(server.Id.Value)
                 && await member.IsStuck(server.Id.Value, cancel))
                 return new($"Server {server.Id} cannot become a voter: its disk is full or fails. Run quorate status on its machine.");
@@ -98,8 +116,7 @@ internal static class Members
                 return new($"Member {server.Id} runs, and another server with its id answers at {server.PeerAddress}. For a new member, "
                     + "write an unused id into its myid and its server line, and restart it. To replace the member, stop that first.");
         }
-        EnsembleServer[] lines = [.. joining.Select(static it => new EnsembleServer(
-            it.Member.Id.Value, $"{it.Member.PeerAddress}{(it.IsObserver ? ":observer" : "")};{it.Member.ClientAddress}"))];
+        var lines = Array.ConvertAll(joining, LineOf);
         // Where keys set the ports for clients, one in a server line contradicts them, or opens a port without TLS.
         var hasPortKeys = status.Self is { ClientAddress: "" } or { Host.Clients: null };
         var configured = lines.Select(line => hasPortKeys ? line with { Address = line.Address.Split(';')[0] } : line);
@@ -127,26 +144,25 @@ internal static class Members
     private static async Task<Attempt?> FindUnreached(RunningMember member, ServerSpec[] joining, CancellationToken cancel)
     {
         var status = await member.Status(cancel);
-        foreach (var (server, role) in joining.Select(static it => (it.Member, it.IsObserver ? "an observer" : "a voter")))
+        foreach (var server in joining.Select(static it => it.Member))
             if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
-                return new($"The member list has the line now: member {server.Id} is {role} with the client address {server.ClientAddress} "
-                    + $"and the address {server.PeerAddress}, but cannot be reached there: {why}. "
-                    + (status.Members.FirstOrDefault(it => it.Id == server.Id.Value)?.Host?.Problems is [_, ..] known
-                        ? string.Join(' ', known) : "If it is down, start it.") + " Check its line before you restart a member.");
+                return new($"Member {server.Id} cannot be reached at {server.PeerAddress}: {why}."
+                    + (status.Members.FirstOrDefault(it => it.Id == server.Id.Value)?.Host is { } host
+                        ? ReportOf(host) : " If it is down, start it."));
         foreach (var listed in status.Members.Where(it => Array.Exists(joining, server => server.Member.Id.Value == it.Id)))
             if (listed is { IsConnected: false } or { HasOtherDisk: true } or { HasOtherEnsemble: true } or { NotConnectedTo: [_, ..] }
                 or { NotReachedBy: [_, ..] })
-                return new($"The member list has the line of server {listed.Id} now, as {(listed.IsObserver ? "an observer" : "a voter")}. "
-                    + Diagnosis.ProblemOf(listed, status));
+                return new(Diagnosis.ProblemOf(listed, status) ?? $"Member {listed.Id} is not connected to all others.");
             else if (listed.Host?.IsStuck() == true)
                 return new($"Server {listed.Id} is a member now, but its disk is full or fails. See: quorate status");
         // The member itself tells where it listens: a firewall may close its client port to this machine.
         foreach (var server in joining.Select(static it => it.Member))
             if (status.Members.FirstOrDefault(listed => listed.Id == server.Id.Value)?.Host is { Clients: { } bound } host
                 && !MemberListPorts.IsBoundAt(bound, server.ClientAddress))
-                return new($"Member {server.Id} has the client address {server.ClientAddress} now, but does not listen there yet."
-                    + string.Concat((host.Problems ?? []).Select(static problem => $" {problem}")));
+                return new($"Member {server.Id} does not listen for clients at {server.ClientAddress}.{ReportOf(host)}");
         return null;
+
+        static string ReportOf(HostStatus host) => host.Problems is [_, ..] known ? $" It reports: {string.Join(' ', known)}" : "";
     }
 
     private static Command Remove()

@@ -132,6 +132,19 @@ internal static class Diagnosis
             && (elects || rest.Any(static it => it.Host?.IsStuck() == true)) && 2 * (most + added) <= rest.Length + added;
     }
 
+    /// <summary>Returns the lines of the members whose addresses worked before a change that gives them others.</summary>
+    public static ServerSpec[] LinesToRestore(ServerStatus before, IEnumerable<ServerSpec> joining) =>
+        [.. from next in joining
+            join it in before.Members on next.Member.Id.Value equals it.Id
+            where it is { HasOtherDisk: false, HasOtherEnsemble: false, NotReachedBy: [], Host: not null }
+            where it.Host!.Clients is null || MemberListPorts.IsBoundAt(it.Host.Clients, it.ClientAddress)
+            // Until the first reconfig, a line need not have a client port.
+            let clients = it.ClientAddress is not "" ? it.ClientAddress
+                : it.Host!.Clients?.Replace("*", "0.0.0.0", StringComparison.Ordinal) ?? next.Member.ClientAddress
+            let former = next.Member with { PeerAddress = it.PeerAddress, ClientAddress = clients }
+            where former != next.Member && clients is not ""
+            select new ServerSpec(former, it.IsObserver)];
+
     /// <summary>Describes the servers that keep calling an ensemble that has only its founders, whose lines may be outdated.</summary>
     /// <remarks>With TLS they get no link, so the kernel cannot learn whether they have the data of a former ensemble.</remarks>
     public static IEnumerable<string> UnlistedProblems(IEnumerable<UnlistedCall> calls, MemberList? list, Instant now) =>

@@ -65,9 +65,13 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
     }
 
     /// <summary>Tries once, as <see cref="FindProblem"/>. Another process than the linked one does not count as the member.</summary>
-    public async Task<LinkFailure?> FindProblemOrDuplicate() =>
-        await FindProblem() ?? (slot.LinkedProcess is { } linked && linked != _foundProcess
-            ? new LinkFailure(address, PeerFaults.Describe(PeerFault.DuplicateId), Remedy: null) : null);
+    public async Task<LinkFailure?> FindProblemOrDuplicate() => await FindProblem() ?? slot.LinkedProcess switch
+    {
+        { } linked when linked != _foundProcess => new(address, PeerFaults.Describe(PeerFault.DuplicateId), Remedy: null),
+        null when slot.WithWrongSecret == _foundProcess =>
+            new(address, PeerFaults.Describe(PeerFault.SecretMismatch), PeerFaults.ShareSecret),
+        _ => null,
+    };
 
     /// <summary>Tries the address. Returns why the member cannot be reached at the address; null if it can.</summary>
     public async Task<LinkFailure?> FindProblem()

@@ -69,6 +69,8 @@ internal static class PeerFaults
     public const string CompareTls = "The log of that server may say more. If one uses TLS, sslQuorum must be the same on all members, "
         + "and each needs a certificate for its host from a trusted authority. Also compare ssl.quorum.protocol, ciphersuites and crl.";
 
+    public const string ShareSecret = "Give all members the same secret (quorate.peerSecretFile), and restart those that had another one.";
+
     /// <summary>Comes before advice to change myid. Such members may serve, and would not start with another id than their data.</summary>
     public const string SwappedIds =
         "If members have each other's ids, change no myid: stop them, and exchange their data folders, with myid and a dataLogDir.";
@@ -82,8 +84,7 @@ internal static class PeerFaults
         PeerFault.WrongMember =>
             $"The server there has the id {found}. If that is the machine of member {found}, change no myid: correct the line "
             + $"server.{member}, or its host in DNS or /etc/hosts. {SwappedIds} Otherwise: Write {member} into its myid and restart it.",
-        PeerFault.SecretMissing or PeerFault.SecretMismatch =>
-            "Give all members the same secret (quorate.peerSecretFile), and restart those that had another one.",
+        PeerFault.SecretMissing or PeerFault.SecretMismatch => ShareSecret,
         PeerFault.AlreadyLinked => "If the myid of this server is wrong, correct it and restart. Run quorate status on that machine: if "
             + "it lists other members than this one, it is of another ensemble, so correct its line. Otherwise one of the two is a copy: "
             + "keep the one that runs at the address of their server line, and stop the other.",

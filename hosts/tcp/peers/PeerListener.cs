@@ -77,6 +77,8 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
             return null;
         if (greeting.Peer.Value > 0)
             caller = $"{caller}, which claims to be member {greeting.Peer}";
+        if (fault is PeerFault.None or PeerFault.SecretMismatch)
+            slots(greeting.Peer).WithWrongSecret = fault == PeerFault.None ? null : greeting.ProcessId;
         if (fault != PeerFault.None)
             return Refuse(caller, PeerFaults.Describe(fault));
 

@@ -39,6 +39,9 @@ internal sealed class PeerSlot(ServerId id)
     /// <summary>From where and when a server with a trusted certificate was last refused, because no member has this id.</summary>
     public UnlistedCall? Unlisted { get; set; }
 
+    /// <summary>The process whose last call had a wrong secret; null if there was a link since. A probe proves no secret.</summary>
+    public ulong? WithWrongSecret { get; set; }
+
     /// <summary>Whether the member has last answered a probe at another address than a loopback one.</summary>
     public bool IsRemote { get; set; }
 
@@ -67,7 +70,7 @@ internal sealed class PeerSlot(ServerId id)
                 await current.Ended;
             }
             var link = await connect();
-            (_link, Failure) = (link, null);
+            (_link, Failure, WithWrongSecret) = (link, null, null);
             if (_isClosed)
                 link.Abort();
             return (link, PeerFault.None);

@@ -145,13 +145,25 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData(1, "192.0.2.1:1:2", null), InlineData(3, "192.0.2.1:1:2:observer", null)]
+    [InlineData(1, "mistyped.invalid:1:2", null), InlineData(1, null, "192.0.2.1:3")]
+    public async Task A_working_member_keeps_its_line_if_the_new_one_fails(int at, string? peers, string? clients)
+    {
+        var member = _operator[3];
+        await _operator.Recovers(at);
+        var line = $"server.3={peers ?? member.Address};{clients ?? $"127.0.0.1:{member.ClientPort}"}";
+        await IsNotAdded(at, line, $"The member list has {member.Line} again.");
+        await _operator.Until(async () => await _operator[at].Status() is { Problems: [], FailuresSurvived: 1 });
+        Assert.Equal(member.Address, (await member.Status()).Self!.PeerAddress);
+    }
+
+    [Theory]
     [InlineData(1)]
     [InlineData(3)]
     public async Task A_running_member_gets_a_wrong_address(int at)
     {
         var line = $"server.3=192.0.2.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
-        await _operator.Until(async () => (await LiteralOperator.Run(_operator[at], "members", "add", line, "--wait", "0")).Errors
-            .Contains("cannot be reached there", StringComparison.Ordinal));
+        await _operator.Reconfigure(at, line);
         Assert.NotEmpty((await _operator[at].Status()).Problems);
         await _operator.Reads(at: 3, NotReached);
         Assert.Equal(0, (await LiteralOperator.Run(_operator[at], "members", "add", _operator[3].Line, "--wait", "120")).Code);
@@ -164,7 +176,8 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         var (cancel, port) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
-        await IsNotAdded(at: 1, $"server.3={_operator[3].Address};{taken.LocalEndpoint}", "is in use by another process");
+        await _operator.Reconfigure(at: 1, $"server.3={_operator[3].Address};{taken.LocalEndpoint}");
+        await _operator.Reads(at: 1, "is in use by another process");
         _operator[3].Settings["admin.serverPort"] = $"{port}";
         await _operator[3].Start();
         await _operator.Until(async () => await _operator[3].Status() is { FailuresSurvived: 0, Self.Mode.Length: > 0 });
@@ -182,7 +195,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
         var line = $"server.3={taken.LocalEndpoint}:2;127.0.0.1:{_operator[3].ClientPort}";
-        await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", line, "--wait", "0"))
+        await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", line, "--wait", "2"))
             .Contains("is in use by another process. Choose another port", StringComparison.Ordinal));
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[3].Line, "--wait", "120")).Code);
         await _operator.Recovers(at: 1);
@@ -194,8 +207,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     {
         string[] lines = [_operator[1].Line, _operator[2].Line, _operator[3].Line];
         string[] former = [.. lines.Select(static line => line.Replace("=127.0.0.1", "=192.0.2.200", StringComparison.Ordinal))];
-        await _operator.Until(async () => (await _operator.Refused(at: 1, ["members", "add", .. former, "--wait", "0"]))
-            .Contains("cannot be reached there", StringComparison.Ordinal));
+        await _operator.Reconfigure(at: 1, former);
         for (var id = 1; id <= 3; id++)
             await _operator.Reads(at: id, $"Correct server.{id} with quorate members add");
         for (var id = 1; id <= 3; id++)
@@ -251,7 +263,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator[3].Start();
         await _operator.Until(async () => await _operator[1].Status() is { Members: [_, _, { NotConnectedTo: [2] }] });
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", _operator[3].Line, "--wait", "0"))
-            .Contains("The member list has the line of server 3 now, as a voter.", StringComparison.Ordinal));
+            .Contains($"The member list has {_operator[3].Line} now.", StringComparison.Ordinal));
         // As the leader, member 2 or 3 would leave the other one without service.
         await _operator.Until(async () => (await _operator[1].Status()).Leader is { } leader
             && (await LiteralOperator.Run(_operator[1], "leader", "move", leader == 3 ? "2" : "3")).Errors
@@ -265,7 +277,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
         var line = $"server.3=127.0.0.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", line, "--wait", "0"))
-            .Contains("cannot be reached there", StringComparison.Ordinal));
+            .Contains($"The member list has {line} now.", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -274,7 +286,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator[3].Stop();
         var line = $"server.3={_operator[3].Address}:observer;127.0.0.1:1";
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", line, "--wait", "0"))
-            .Contains("now: member 3 is an observer with the client address 127.0.0.1:1 ", StringComparison.Ordinal));
+            .Contains($"The member list has {line} now.", StringComparison.Ordinal));
         var listed = await QuorateProcess.Run(TestContext.Current.CancellationToken, "members", "list", _operator[1].Config);
         Assert.Contains("not connected (observer)", listed.Output, StringComparison.Ordinal);
     }
@@ -293,7 +305,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     {
         var line = $"server.3={_operator[3].Address};192.0.2.1:{ServerProcess.FreePort()}";
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "members", "add", line, "--wait", "2")).Errors
-            .Contains("does not listen there yet. clientPortAddress=127.0.0.1 forbids 192.0.2.1", StringComparison.Ordinal));
+            .Contains("It reports: clientPortAddress=127.0.0.1 forbids 192.0.2.1", StringComparison.Ordinal));
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[3].Line, "--wait", "120")).Code);
         await _operator.Recovers(at: 1);
     }
@@ -307,8 +319,8 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await member.Stop();
         await member.Start();
         var line = $"server.3={member.Address};{port}";
-        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "members", "add", line, "--wait", "2")).Errors
-            .Contains("is in use by secureClientPort.", StringComparison.Ordinal));
+        await _operator.Reconfigure(at: 1, line);
+        await _operator.Reads(at: 3, "is in use by secureClientPort.");
         await member.Stop();
         await member.Start();
         Assert.Null(member.Refusal);
@@ -319,8 +331,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     public async Task A_member_with_a_wrong_address_is_restarted()
     {
         var line = $"server.3=192.0.2.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
-        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "members", "add", line, "--wait", "0")).Errors
-            .Contains("cannot be reached there", StringComparison.Ordinal));
+        await _operator.Reconfigure(1, line);
         await _operator[3].Stop();
         await _operator.Reads(at: 1, "Member 3 is not connected");
         await _operator[3].Start();
@@ -333,8 +344,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     public async Task A_wrong_address_is_reported_once_after_the_other_members_have_restarted()
     {
         var line = $"server.3=192.0.2.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
-        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "members", "add", line, "--wait", "0")).Errors
-            .Contains("cannot be reached there", StringComparison.Ordinal));
+        await _operator.Reconfigure(1, line);
         await _operator[1].Start();
         await _operator[2].Start();
         await _operator.Until(async () => await _operator[1].Status() is var status
@@ -347,8 +357,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     {
         _operator[4].Settings[Machine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[4].Start();
-        var message = await _operator.Refused(at: 1, "members", "add", _operator[4].Line, "--wait", "0");
-        Assert.Contains("Run quorate status on its machine", message, StringComparison.Ordinal);
+        await IsNotAdded(at: 1, _operator[4].Line, "different values of quorate.peerSecret. Give all members the same secret");
         await _operator.Recovers(at: 4, "same secret", "add");
     }
 

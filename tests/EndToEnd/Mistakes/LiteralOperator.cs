@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Quorate.Tests.Hosts;
 using Quorate.Tests.Processes;
@@ -94,6 +95,23 @@ internal sealed class LiteralOperator : IAsyncDisposable
         Assert.DoesNotContain(@"\u000a", errors, StringComparison.Ordinal);
         return errors;
     }
+
+    /// <summary>Changes server lines as a ZooKeeper client does, which tries no address.</summary>
+    public Task Reconfigure(int at, params string[] lines) => Until(async () =>
+    {
+        var control = new TcpTransport(this[at].Data, async (_, cancel) =>
+        {
+            var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+            await socket.ConnectAsync(new UnixDomainSocketEndPoint(Path.Combine(this[at].Data, "quorate.sock")), cancel);
+            await socket.SendAsync("client\n"u8.ToArray(), cancel);
+            await socket.ReceiveAsync(new byte["ready\n".Length], cancel);
+            return socket;
+        });
+        await using var client =
+            await ZooClient.ConnectAsync(new ZooClientOptions { ConnectionString = "localhost", Transport = control }, Cancel);
+        EnsembleServer[] joining = [.. lines.Select(static line => new EnsembleServer(line["server.".Length] - '0', line.Split('=')[1]))];
+        return await Record.ExceptionAsync(async () => await client.ReconfigAsync(new() { Joining = joining }, Cancel)) is null;
+    });
 
     /// <summary>Does what a message says. Fails if it says nothing that can be done.</summary>
     public async Task Follow(int at, string message) => Assert.True(await TryFollow(this[at], [message]), message);
