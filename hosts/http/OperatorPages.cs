@@ -112,6 +112,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         {
             DataDir = "",
             DataLogDir = null,
+            Notes = null,
             Members = [.. status.Members.Select(static member => member with
             {
                 Unreached = null,

@@ -70,6 +70,8 @@ internal static class Status
             output.Line($"journal   {journal}");
         if (status.Upgrade is { IsCommitted: false } upgrade)
             output.Line($"upgrade   {Upgrade.Summary(upgrade)} See: quorate upgrade status");
+        foreach (var note in status.Notes ?? [])
+            output.Line($"note      {note}");
         foreach (var problem in exempt)
             output.Line($"exempt    {problem}");
         if (status.Problems.Count == 0)

@@ -81,8 +81,9 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
                 _audit.Reported();
             if (count > 0)
                 Write(batch.WrittenSpan, count, audited);
-            if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
-                Write(Line(new(LogLevel.Error, default, $"Dropped {dropped} lines: the log could not be written.")), dropped);
+            if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped
+                && Write(Line(new(LogLevel.Error, default, $"Dropped {dropped} lines: the log could not be written.")), dropped))
+                _audit?.Dropped += dropped;
             if ((unsettled = audited ?? unsettled) is { } last && Volatile.Read(ref _dropped) == 0 && _audit!.Notice is null)
             {
                 _audit.Written(last);

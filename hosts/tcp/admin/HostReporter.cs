@@ -23,6 +23,9 @@ internal sealed class HostReporter(
     /// <summary>The socket for the commands of operators; null if the server has none.</summary>
     public string? ControlPath { get; set; }
 
+    public string? Note => options.AuditsRequests && audit.Dropped > 0 ? $"The log has dropped {audit.Dropped} lines since the start of "
+        + "this server, so the audit log may have gaps. Search it for: Dropped" : null;
+
     /// <summary>Parses the report of another member; null if there is none, or it is malformed.</summary>
     public static HostStatus? Parse(ReadOnlySpan<byte> report)
     {

@@ -33,6 +33,9 @@ internal sealed class AuditCursor : IDisposable
     /// <summary>The last line that was made.</summary>
     public AuditPosition Last { get; private set; }
 
+    /// <summary>The number of lines that the log has reported as dropped since the start.</summary>
+    public long Dropped { get; set; }
+
     /// <summary>Says what to do if the log has taken no line for some seconds; otherwise null.</summary>
     public string? Problem => _file is not null && Volatile.Read(ref _triedAt) is > 0 and var at && Environment.TickCount64 - at > StallMax
         ? "The audit log cannot be written, so lines wait or are dropped. Check the device or the program that gets the standard error "

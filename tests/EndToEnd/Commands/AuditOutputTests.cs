@@ -96,6 +96,8 @@ public sealed class AuditOutputTests : IDisposable
 
             var (written, dropped) = Count(lines);
             Assert.Equal((2 + multis * Operations, overflows), (written + dropped, dropped > 0));
+            var (_, status, _) = await QuorateProcess.Run(cancel, "status", _folder["data"]);
+            Assert.Equal(overflows, status.Contains($"The log has dropped {dropped} lines", StringComparison.Ordinal));
         });
     }
 

@@ -65,6 +65,17 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_line_of_a_new_member_is_forgotten()
+    {
+        Assert.Empty((await _operator[1].Status()).Notes!);
+        await _operator[4].Start();
+        await _operator.Recovers(at: 4, "add");
+        var (_, output, _) = await QuorateProcess.Run(TestContext.Current.CancellationToken, "status", _operator[1].Config);
+        Assert.Matches(@"\nnote +The server lines differ .* server\.4 is missing in", output);
+        Assert.Empty((await _operator[4].Status()).Notes!);
+    }
+
+    [Fact]
     public async Task A_new_server_cannot_create_its_next_file()
     {
         await _operator[4].Start();
