@@ -79,7 +79,7 @@ internal sealed class DigestMd5Exchange(
         // The client may ask to act as another user (authzid). As in ZooKeeper, it gets its own identity.
         return isKnown && proof is not null
             ? new(Encoding.Latin1.GetBytes("rspauth=" + proof), user)
-            : SaslAnswer.Failed($"the user {AuditLine.Quote(user)} does not exist or has another password");
+            : SaslAnswer.Failed($"the user {AuditLine.Quote(user)} does not exist or has another password") with { Claimed = user };
     }
 
     private static string Decode(string latin1) =>

@@ -13,6 +13,9 @@ internal interface ISaslExchange
 /// <param name="Fault">Why the exchange has failed, for the log; null if it has not.</param>
 internal readonly record struct SaslAnswer(byte[] Token, string? Identity = null, string? Fault = null)
 {
+    /// <summary>The user that a failed exchange has named, for the audit log; null if it has named none.</summary>
+    public string? Claimed { get; init; }
+
     /// <summary>Creates the result of an exchange that has failed.</summary>
     public static SaslAnswer Failed(string fault) => new([], null, fault);
 }

@@ -43,7 +43,7 @@ internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mai
         _turns.Release();
         var step = new Arena(256);
         if (answer.Fault is { } fault)
-            SaslStep.WriteFailure(step, xid, Encoding.UTF8.GetBytes(fault));
+            SaslStep.WriteFailure(step, xid, Encoding.UTF8.GetBytes(fault), Encoding.UTF8.GetBytes(answer.Claimed ?? ""));
         else
             SaslStep.Write(step, xid, answer.Token, Encoding.UTF8.GetBytes(answer.Identity ?? ""));
         var buffer = ReceiveBuffers.Rent(step.Length);

@@ -76,6 +76,18 @@ internal sealed class AuditTrail(ITrace trace)
             Report(AuthorOf(connection, identities), OpCode.Auth, scheme.IndexOf(":"u8) is > 0 and var at ? scheme[..at] : scheme, error);
     }
 
+    /// <summary>Reports a SASL exchange that has failed, with the user that it has named, if any.</summary>
+    public void SaslFailed(Connection connection, ReadOnlySpan<byte> claimed)
+    {
+        if (!trace.SeesRequests)
+            return;
+        var author = AuthorOf(connection, connection.Identities);
+        var user = new StringBuilder(author.User);
+        if (!claimed.IsEmpty)
+            Append(user, "unverified"u8, claimed, UnverifiedLength);
+        Report(author with { User = user.ToString().TrimStart(',') }, OpCode.Auth, Schemes.Sasl, ErrorCode.AuthFailed);
+    }
+
     private void Written(in Command command, in Outcome outcome, ReadOnlySpan<byte> reply)
     {
         // An entry from before a restart has no connection.

@@ -176,10 +176,10 @@ internal sealed class Authentication(
         var fault = step.Fault.IsEmpty ? "the client has begun another exchange" : Encoding.UTF8.GetString(step.Fault);
         if (!_toleratesFailedSasl || connection.IsSaslOver)   // a second failure is not tolerated: kazoo would go on without end
         {
-            RefuseSasl(connection, step.Xid, $"SASL failed: {fault}", effects);
+            RefuseSasl(connection, step.Xid, $"SASL failed: {fault}", effects, step.Identity);
             return;
         }
-        audit.Authenticated(connection, connection.Identities, Schemes.Sasl, ErrorCode.AuthFailed);
+        audit.SaslFailed(connection, step.Identity);
         var client = Encoding.UTF8.GetString(connection.Endpoint);
         connections.Report(connection, $"SASL failed for {client}, which is served all the same (allowSaslFailedClients): {fault}.");
         ReplyToken(connection, step.Xid, ErrorCode.Ok, default, effects);
@@ -196,9 +196,9 @@ internal sealed class Authentication(
         connections.Reply(connection, start, effects);
     }
 
-    private void RefuseSasl(Connection connection, int xid, string fault, Effects effects)
+    private void RefuseSasl(Connection connection, int xid, string fault, Effects effects, ReadOnlySpan<byte> claimed = default)
     {
-        audit.Authenticated(connection, connection.Identities, Schemes.Sasl, ErrorCode.AuthFailed);
+        audit.SaslFailed(connection, claimed);
         ReplyToken(connection, xid, _requiresSasl ? ErrorCode.SessionClosedRequireSaslAuth : ErrorCode.AuthFailed, default, effects);
         connections.Refuse(connection, fault, effects);
     }

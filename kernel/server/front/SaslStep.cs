@@ -11,7 +11,7 @@ internal readonly ref struct SaslStep
     internal int Xid { get; private init; }
     /// <summary>The server's token for the client; empty for none.</summary>
     internal ReadOnlySpan<byte> Token { get; private init; }
-    /// <summary>The identity that the exchange has proven; empty if it goes on or has failed.</summary>
+    /// <summary>The identity that the exchange has proven, or after a fault only claimed; empty if it goes on.</summary>
     internal ReadOnlySpan<byte> Identity { get; private init; }
     /// <summary>Why the exchange has failed, for the log; empty if it has not.</summary>
     internal ReadOnlySpan<byte> Fault { get; private init; }
@@ -28,7 +28,9 @@ internal readonly ref struct SaslStep
     /// <param name="into">Receives the step.</param>
     /// <param name="xid">The xid of the packet.</param>
     /// <param name="fault">The reason for the log, as in "its token is too long".</param>
-    public static void WriteFailure(Arena into, int xid, ReadOnlySpan<byte> fault) => Write(into, xid, default, default, fault);
+    /// <param name="claimed">The user that the client has named; empty for none.</param>
+    public static void WriteFailure(Arena into, int xid, ReadOnlySpan<byte> fault, ReadOnlySpan<byte> claimed = default) =>
+        Write(into, xid, default, claimed, fault.IsEmpty ? "unknown"u8 : fault);
 
     internal static SaslStep Read(ReadOnlySpan<byte> bytes)
     {

@@ -106,6 +106,28 @@ public sealed class AuditLogTests : IDisposable
         Assert.Equal(2, Audited.Count());
     }
 
+    [Theory]
+    [InlineData("bob", "bob", false), InlineData("x,super", "x%2Csuper", false), InlineData("super", "super", true)]
+    public async Task A_wrong_SASL_password_has_a_line_with_the_unverified_user(string user, string shown, bool isServed)
+    {
+        var jaas = _folder.Write("jaas", """Server { Digest required user_bob="pw" user_super="secret"; };""");
+        await using var server = await RunningServer.Start(_folder["data"], Cancel, options => options with
+        {
+            AuditsRequests = true,
+            Sasl = new() { JaasFile = jaas },
+            Settings = options.Settings with { ServesAfterFailedSasl = isServed },
+        }, _log);
+        using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+        var challenge = Encoding.UTF8.GetString((await client.Call(102, new JuteBytes().Text(""), Cancel)).Frame);
+        await client.Post(102, new JuteBytes().Text($"username=\"{user}\",{Regex.Match(challenge, "nonce=\".*?\"")},nc=00000001,cnonce=c,"
+            + "digest-uri=\"zookeeper/zk-sasl-md5\",response=0"), Cancel);
+        if (isServed)
+            await client.Post(1, new JuteBytes().Text("/n").Text("").Acl().Int(0), Cancel);
+        Assert.Contains($" user=unverified:{shown} ", await _log.Has("znode=sasl result=failure", Cancel), StringComparison.Ordinal);
+        if (isServed)
+            Assert.Contains(" user=anonymous ", await _log.Has("znode=/n", Cancel), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_path_cannot_forge_a_result_or_a_line()
     {
