@@ -14,7 +14,7 @@ internal sealed partial class JaasFile(string text)
 {
     private int _at;
     private string _token = "";
-    private bool _isQuoted;
+    private bool _isQuoted, _isWanted;
 
     /// <summary>Returns the modules of a section; null if there is no such section.</summary>
     /// <exception cref="FormatException">The text is not a JAAS file. The message names the line, and no values.</exception>
@@ -25,9 +25,9 @@ internal sealed partial class JaasFile(string text)
         IReadOnlyList<JaasModule>? found = null;
         while (file._token.Length > 0 || file._isQuoted)
         {
-            var section = file.Word("the name of a section");
+            file._isWanted = file.Word("the name of a section") == name;
             var modules = file.Modules();
-            if (section == name)
+            if (file._isWanted)
                 found = found is null ? modules : throw new FormatException($"there are two sections {name}. Merge them, or remove one");
         }
         return found;
@@ -69,7 +69,7 @@ internal sealed partial class JaasFile(string text)
     {
         if (!_isQuoted && _token is "" or "{" or "}" or ";" or "=")
             throw Fault($"{what} is missing");
-        if (_isQuoted && Regex.IsMatch(_token, @"\$\{(?!\{).*\}"))   // Java keeps ${ without an end, and ${{
+        if (_isWanted && _isQuoted && Regex.IsMatch(_token, @"\$\{(?!\{).*\}"))   // Java keeps ${ without an end, and ${{
             throw Fault("variables such as ${user.home} are not supported; write the value");
         if (!_isQuoted && _token.StartsWith('\''))
             throw Fault("a value needs double quotation marks");
@@ -92,7 +92,7 @@ internal sealed partial class JaasFile(string text)
 
     private string Unescape(Match escape) => escape.Value[1] switch
     {
-        >= '0' and <= '7' => throw Fault("octal escapes are not supported; write the character"),
+        >= '0' and <= '7' when _isWanted => throw Fault("octal escapes are not supported; write the character"),
         'n' => "\n",
         't' => "\t",
         'r' => "\r",

@@ -15,7 +15,7 @@ public sealed class SaslAccountsTests : IDisposable
         var accounts = Read("""
             /* ZooKeeper's own form, with a section
                for clients */
-            Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="bob" password="no"; };
+            Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="${user.name}" password="n\157"; };
             Server {
                 org.apache.zookeeper.server.auth.DigestLoginModule required// the only module
                 user_super="admin secret"
