@@ -68,6 +68,8 @@ tests:
       - { series: 'connection_rejected{instance="b"}', values: '10x20' }
       - { series: 'quorate_certificate_expiry_timestamp_seconds{instance="a"}', values: '864000x20' }
       - { series: 'quorate_certificate_expiry_timestamp_seconds{instance="b"}', values: '8640000x20' }
+      - { series: 'quorate_refused_reloads{instance="a"}', values: '1x20' }
+      - { series: 'quorate_refused_reloads{instance="b"}', values: '0x20' }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 15m
@@ -78,5 +80,6 @@ tests:
           - { labels: '{alertname="QuorateMemberBehind", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateMembersNotConnected", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateRefusesConnections", instance="a"}', value: 1 }
+          - { labels: '{alertname="QuorateReloadRefused", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateSlowDisk", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateVoterMissing", instance="a"}', value: 1 }

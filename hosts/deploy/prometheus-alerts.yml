@@ -103,3 +103,12 @@ groups:
         annotations:
           summary: A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
           description: Replace its file. The server reads it again within a few seconds.
+
+      - alert: QuorateReloadRefused
+        expr: quorate_refused_reloads > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} does not use a changed certificate, secret or list of users.'
+          description: A restart may fail, or cut the member off. Run quorate status on its machine first.

@@ -54,7 +54,10 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
             text.Gauge("quorate_disk_free_bytes", "Free space on the fuller disk of journal and snapshots.", free);
             text.Gauge("quorate_disk_size_bytes", "Size of that disk.", size);
         }
-        if (server.CertificateExpiry is { } expiry)
+        text.Gauge(
+            "quorate_refused_reloads", "Certificates, secrets and lists of users whose changed files are not in use.",
+            server.Files?.Values.Count(static value => value.Problem is not null) ?? 0);
+        if (server.Files?.FirstExpiry is { } expiry)
             text.Gauge(
                 "quorate_certificate_expiry_timestamp_seconds", "When the first certificate of the server expires, in seconds since 1970.",
                 expiry.ToUnixTimeSeconds());

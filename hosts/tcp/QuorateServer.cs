@@ -32,7 +32,6 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     private PeerLinks? _links;
     private BackupRequests? _backups;
     private ControlSocket? _control;
-    private FileReloader? _files;
     private RecordingWriter? _recording;
 
     /// <summary>The endpoints for clients after the start: plain, then TLS.</summary>
@@ -59,8 +58,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// <summary>What operators ask for; null before the start.</summary>
     internal OperatorQueries? Operators { get; private set; }
 
-    /// <summary>When the first certificate of the server expires; null if it has none.</summary>
-    internal DateTimeOffset? CertificateExpiry => _files?.FirstExpiry;
+    /// <summary>Its certificates, secrets and lists of users; null before the start.</summary>
+    internal FileReloader? Files { get; private set; }
 
     /// <summary>The position of the audit log.</summary>
     internal AuditCursor Audit { get; } = new();
@@ -69,10 +68,10 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     internal LeaderHistory Leaders { get; } = new();
 
     /// <summary>Reads the certificates and secrets whose files have changed. The server also does that within a few seconds.</summary>
-    public void ReloadFiles() => _files?.Reload();
+    public void ReloadFiles() => Files?.Reload();
 
     /// <inheritdoc cref="FileReloader.RequestReload"/>
-    internal void RequestReload() => _files?.RequestReload();
+    internal void RequestReload() => Files?.RequestReload();
 
     /// <inheritdoc cref="ServerListeners.TryBind"/>
     internal string? TryBind() => _listeners!.TryBind();
@@ -112,7 +111,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _links?.Configure(settings.Ensemble);
         var sasl = options.Sasl is null ? null : new SaslExchanges(options.Sasl, options.Limits.SaslExchanges, _mailbox, _clientLog);
         var digests = options.DigestFile is null ? null : DigestFile.Read(options.DigestFile, settings.DigestAlgorithm);
-        _files = new([.. ((Reloadable?[])[tls?.Certificates, sasl?.Accounts, digests]).OfType<Reloadable>(), .. _links?.Files ?? []], log);
+        Files = new([.. ((Reloadable?[])[tls?.Certificates, sasl?.Accounts, digests]).OfType<Reloadable>(), .. _links?.Files ?? []], log);
         var services = new ClientServices(_mailbox, _budget, options.Limits.FrameBytes, _clientLog)
         {
             IsListedDigest = digests is null ? null : id => digests.Current.Contains(id),
@@ -151,16 +150,16 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             throw new StartRefusedException(await _kernel.Ended ?? "The server stopped while it was starting.");
         }
         await TakePorts(runner, cancellationToken);
-        var host = new HostReporter(_folder, files, _files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners,
+        var host = new HostReporter(_folder, files, Files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners,
             _connectionLimiter, Audit);
         _ = host.Run(_kernel.Ended);
-        Operators = new(Queries, _mailbox, _folder, host, options, _listeners, _links, _files);
+        Operators = new(Queries, _mailbox, _folder, host, options, _listeners, _links, Files);
         _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);
         host.ControlPath = _control?.Path;
         _listeners.AcceptPeers();
         _links?.Start();
         _listeners.AcceptClients();
-        _files.Start();
+        Files.Start();
         _ = Watch(_kernel);
     }
 
@@ -213,7 +212,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _listeners?.Dispose();
         _links?.Dispose();
         _control?.Dispose();
-        _files?.Dispose();
+        Files?.Dispose();
         _backups?.Dispose();
         _recording?.Dispose();
         _meters.Dispose();

@@ -100,6 +100,7 @@ public sealed partial class AlertTests
             await File.WriteAllBytesAsync(Path.Combine(server.Data, "ballast"), new byte[19 << 20], cancel);
             using var prometheus = new PrometheusProcess("quorate", [OpenMetrics(server)], Rules);
             await server.Start(cancel);
+            files.Write("key.pem", "no key");
             using var client = await RawClient.Connect(server, 60_000, cancel);
             var silent = Names().Matches(Rules).Select(static name => name.Groups[1].Value).Except(OfEnsembles).ToHashSet();
             for (var waited = Stopwatch.StartNew(); silent.Count > 0; await Task.Delay(100, cancel))

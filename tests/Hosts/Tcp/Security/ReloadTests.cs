@@ -89,7 +89,7 @@ public sealed class ReloadTests : IDisposable
         };
         await using var server = await RunningServer.Start(
             _folder["data"], Cancel, options => options with { SecureClients = new("127.0.0.1", 0, "secureClientPort"), Tls = tls }, _log);
-        Assert.Equal(_authority.Authority.NotAfter, server.Server.CertificateExpiry);
+        Assert.Equal(_authority.Authority.NotAfter, server.Server.Files!.FirstExpiry);
         Assert.Contains(
             (await server.Server.Operators!.Status()).Problems,
             static problem => problem.Contains("its authority CN=Test Authority expires on ", StringComparison.Ordinal));
