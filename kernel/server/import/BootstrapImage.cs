@@ -34,11 +34,7 @@ internal sealed class BootstrapImage
     /// <summary>The error that prevents writing, or null.</summary>
     public string? Failure => _snapshot.Failure ?? _superblock.Failure;
 
-    public void Begin(Effects effects)
-    {
-        _snapshot.Begin(number: 1, _chain, effects);
-        Continue(effects);
-    }
+    public void Begin(Effects effects) => _snapshot.Begin(number: 1, _chain, effects);
 
     /// <summary>Handles a completed disk request, and continues.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
@@ -47,11 +43,6 @@ internal sealed class BootstrapImage
             _superblock.Completed(ticket, outcome, effects);
         else
             _snapshot.Completed(ticket, outcome, effects);
-        Continue(effects);
-    }
-
-    private void Continue(Effects effects)
-    {
         if (!_snapshot.IsFinished || _isPointed)
             return;
         _isPointed = true;

@@ -56,20 +56,14 @@ internal sealed class ZooKeeperFolder
             ".snappy" when !isLog => SnapshotCompression.Snappy,
             _ => (SnapshotCompression?)null,
         };
-        if (packing is null || !TryParseZxid(dot < 0 ? number : number[..dot], out var zxid))
+        var hex = dot < 0 ? number : number[..dot];
+        if (packing is null || !long.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var zxid) || zxid < 0)
             return false;
-        file = new(name, isLog, zxid, packing.Value);
+        file = new(name, isLog, new(zxid), packing.Value);
         return true;
     }
 
     /// <summary>Parses the decimal text of <c>acceptedEpoch</c>, <c>currentEpoch</c> or <c>myid</c>.</summary>
     public static bool TryParseNumber(ReadOnlySpan<byte> text, out long number) =>
         long.TryParse(Encoding.UTF8.GetString(text).AsSpan().Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out number);
-
-    private static bool TryParseZxid(ReadOnlySpan<char> hex, out Zxid zxid)
-    {
-        var good = long.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value);
-        zxid = new(value);
-        return good && value >= 0;
-    }
 }

@@ -13,7 +13,7 @@ internal sealed class ZooKeeperImport
     private readonly ZooKeeperFolder _folder;
     private readonly ImportOptions _options;
     private readonly List<string> _notes = [];
-    private readonly Queue<ZooKeeperFile> _queue = new();
+    private Queue<ZooKeeperFile> _queue;
     private ZooKeeperState? _state;
     private Zxid _seen;
     private Zxid _snapshotZxid;
@@ -23,8 +23,7 @@ internal sealed class ZooKeeperImport
     public ZooKeeperImport(ZooKeeperFolder folder, ImportOptions options)
     {
         (_folder, _options) = (folder, options);
-        foreach (var snapshot in folder.Snapshots)
-            _queue.Enqueue(snapshot);
+        _queue = new(folder.Snapshots);
         if (_queue.Count == 0)
             WithoutSnapshot();
         Advance();
@@ -37,7 +36,7 @@ internal sealed class ZooKeeperImport
     public ImportError? Error { get; private set; }
 
     /// <summary>The imported state, when no more files are wanted and there is no error.</summary>
-    public ZooKeeperState? State { get; private set; }
+    public ZooKeeperState? State => Wanted is null && Error is null ? _state : null;
 
     /// <summary>The reader for the transactions after the imported ones.</summary>
     public ZooKeeperTail Tail() => new(State!.LastZxid, _lastRecord, LargestEntry);
@@ -111,9 +110,7 @@ internal sealed class ZooKeeperImport
         Snapshot = file.Name;
         _snapshotZxid = file.Zxid;
         _state!.Require(_seen);
-        _queue.Clear();
-        foreach (var log in _folder.LogsAfter(file.Zxid))
-            _queue.Enqueue(log);
+        _queue = new(_folder.LogsAfter(file.Zxid));
         if (_firstError is null)
             return;
         _state.RequireEveryTransaction();
@@ -164,17 +161,13 @@ internal sealed class ZooKeeperImport
                 "Restore a snapshot; or, if the server was new when the logs started, "
                 + "accept an empty start with --trust-empty.");
         else
-            ReplayOnEmpty();
+        {
+            _state = new(null, Zxid.Zero, _options.IgnoreDigests);
+            _queue = new(_folder.Logs);
+        }
     }
 
     private static ImportError Missing(string what, string remedy) => new("", null, what, remedy);
-
-    private void ReplayOnEmpty()
-    {
-        _state = new(null, Zxid.Zero, _options.IgnoreDigests);
-        foreach (var log in _folder.Logs)
-            _queue.Enqueue(log);
-    }
 
     /// <summary>Selects the next file, or ends the import.</summary>
     private void Advance()
@@ -187,7 +180,7 @@ internal sealed class ZooKeeperImport
         else if (_state is null)
             Error = _firstError;
         else
-            Finish(_state);
+            Error = _state.Finish(_notes);
     }
 
     private void Want(ZooKeeperFile next)
@@ -198,12 +191,5 @@ internal sealed class ZooKeeperImport
                 "Set snapshot.compression.method to gz, restart ZooKeeper so that it writes a new snapshot, stop it, and import again.");
         else
             Wanted = next;
-    }
-
-    private void Finish(ZooKeeperState state)
-    {
-        Error = state.Finish(_notes);
-        if (Error is null)
-            State = state;
     }
 }

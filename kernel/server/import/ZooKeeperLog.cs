@@ -71,7 +71,7 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
         // If a server stopped directly after creating the file, it is empty, truncated, or all zeros.
         if (_bytes.Length < FileHeaderLength || !_bytes.ContainsAnyExcept((byte)0))
         {
-            Torn(0);
+            Torn();
             return false;
         }
         var reader = new JuteReader(_bytes);
@@ -93,18 +93,13 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
         if (!rest.ContainsAnyExcept((byte)0))
             return false;
         _number++;
-        if (rest.Length < FrameLength)
+        if (rest.Length < FrameLength || !rest[..FrameLength].ContainsAnyExcept((byte)0))
         {
-            Torn(_at);
+            Torn();
             return false;
         }
         var checksum = BinaryPrimitives.ReadInt64BigEndian(rest);
         var length = BinaryPrimitives.ReadInt32BigEndian(rest[sizeof(long)..]);
-        if (checksum == 0 && length == 0)
-        {
-            Torn(_at);
-            return false;
-        }
         if (length <= 0 || length >= rest.Length - FrameLength || rest[FrameLength + length] != EndMark)
         {
             Unfinished(rest, checksum, length);
@@ -115,14 +110,10 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
 
     private bool ReadEntry(ReadOnlySpan<byte> entry, long checksum, ReadOnlySpan<byte> behind)
     {
-        if (checksum != Adler32.Of(entry))
+        var isIntact = checksum == Adler32.Of(entry);
+        if (!isIntact || entry.Length < TxnHeader.Length)
         {
-            Damaged("its checksum does not match", behind);
-            return false;
-        }
-        if (entry.Length < TxnHeader.Length)
-        {
-            Damaged("it is too short for a transaction", behind);
+            Damaged(isIntact ? "it is too short for a transaction" : "its checksum does not match", behind);
             return false;
         }
         Current = new() { File = file, Offset = start + _at, Number = _number, Header = TxnHeader.Of(entry), Transaction = entry };
@@ -139,7 +130,7 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
         else if (behind.ContainsAnyExcept((byte)0))
             Damaged("it does not end where its length says", behind);
         else
-            Torn(_at);
+            Torn();
     }
 
     /// <summary>Whether the checksum matches the bytes up to another end mark. Then only the length of the record is wrong.</summary>
@@ -157,12 +148,12 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
         return false;
     }
 
-    private void Torn(int at)
+    private void Torn()
     {
-        if (HoldsRecord(_bytes[at..]))
-            Damaged("it is empty or cut off, although complete records follow", _bytes[at..]);
+        if (HoldsRecord(_bytes[_at..]))
+            Damaged("it is empty or cut off, although complete records follow", _bytes[_at..]);
         else
-            Note = Invariantly($"{file} ends at byte {at} with an incomplete record. It was never acknowledged and is not imported.");
+            Note = Invariantly($"{file} ends at byte {_at} with an incomplete record. It was never acknowledged and is not imported.");
     }
 
     private void Damaged(string how, ReadOnlySpan<byte> behind)
