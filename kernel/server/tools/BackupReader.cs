@@ -48,26 +48,18 @@ internal sealed class BackupReader
     public void Give(ReadOnlySpan<byte> bytes)
     {
         Invariant.Holds(Wanted > 0 && bytes.Length <= Wanted);
-        switch (_part)
-        {
-            case Part.Header:
-                TakeHeader(bytes);
-                break;
-            case Part.End when bytes.IsEmpty:
-                Conclude();
-                break;
-            case Part.End:
-                Refuse("there is more data after the end of the backup");
-                break;
-            default:
-                if (bytes.Length < Wanted)
-                    Refuse($"chunk {_checks!.Next} is incomplete: the file ends within it");
-                else if (_part == Part.ChunkHeader)
-                    TakeChunkHeader(bytes);
-                else
-                    TakePayload(bytes);
-                break;
-        }
+        if (_part == Part.Header)
+            TakeHeader(bytes);
+        else if (_part == Part.End && bytes.IsEmpty)
+            Conclude();
+        else if (_part == Part.End)
+            Refuse("there is more data after the end of the backup");
+        else if (bytes.Length < Wanted)
+            Refuse($"chunk {_checks!.Next} is incomplete: the file ends within it");
+        else if (_part == Part.ChunkHeader)
+            TakeChunkHeader(bytes);
+        else
+            TakePayload(bytes);
     }
 
     private void TakeHeader(ReadOnlySpan<byte> bytes)

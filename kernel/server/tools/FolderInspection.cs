@@ -43,7 +43,6 @@ internal sealed class FolderInspection : IRecoverySink
     private readonly ZnodeHistory? _history;
     private readonly Changes _changes = new();
     private readonly Arena _reply = new();
-    private Machine _machine = NewMachine();
     private Effects _asked = new();
     private Effects _spare = new();
     private bool _isWhole = true;   // false while the machine is partly loaded
@@ -74,8 +73,8 @@ internal sealed class FolderInspection : IRecoverySink
 
     /// <summary>The newest state that can be rebuilt; null if there is none.</summary>
     public StateReport? State => !HasState ? null : new(
-        _machine.AppliedIndex, _machine.AppliedTerm, _machine.Zxid, _machine.Digest, _machine.Tree.Count, _machine.Tree.EphemeralCount,
-        _machine.Sessions.Count, _machine.Tree.Bytes);
+        Machine.AppliedIndex, Machine.AppliedTerm, Machine.Zxid, Machine.Digest, Machine.Tree.Count, Machine.Tree.EphemeralCount,
+        Machine.Sessions.Count, Machine.Tree.Bytes);
 
     private bool HasState => _isWhole && (_hasContent || _recovery.Result is RecoveryResult.Recovered or RecoveryResult.Damaged);
 
@@ -98,10 +97,10 @@ internal sealed class FolderInspection : IRecoverySink
         get
         {
             var reports = new List<SessionReport>();
-            for (var row = 0; HasState && row < _machine.Sessions.Rows; row++)
-                if (_machine.Sessions[row] is var session && session.Id != SessionId.None)
+            for (var row = 0; HasState && row < Machine.Sessions.Rows; row++)
+                if (Machine.Sessions[row] is var session && session.Id != SessionId.None)
                     reports.Add(new(
-                        session.Id, session.TimeoutMilliseconds, session.Attachment, _machine.Tree.EphemeralCountOf(session.Id)));
+                        session.Id, session.TimeoutMilliseconds, session.Attachment, Machine.Tree.EphemeralCountOf(session.Id)));
             return reports;
         }
     }
@@ -111,7 +110,7 @@ internal sealed class FolderInspection : IRecoverySink
     {
         get
         {
-            var (tree, reports) = (_machine.Tree, new List<ZnodeReport>());
+            var (tree, reports) = (Machine.Tree, new List<ZnodeReport>());
             for (var slot = HasState ? Tree.Root : Tree.None; slot != Tree.None; slot = tree.NextInSubtree(slot, Tree.Root))
                 reports.Add(new(
                     Encoding.UTF8.GetString(tree.PathOf(slot)), tree.StatOf(slot), tree.OwnerOf(slot) == EphemeralType.Container,
@@ -132,7 +131,7 @@ internal sealed class FolderInspection : IRecoverySink
     /// <summary>Whether the member belongs to an ensemble and therefore has a journal.</summary>
     public bool HasJournal => _superblock.Ensemble != 0;
 
-    internal Machine Machine => _machine;
+    internal Machine Machine { get; private set; } = NewMachine();
 
     /// <summary>The chained checksum after the last entry.</summary>
     internal ulong Chain { get; private set; }
@@ -151,11 +150,11 @@ internal sealed class FolderInspection : IRecoverySink
             LacksAcknowledged = _superblock.IsOutdated || !_superblock.RepairTarget.IsNone || _recovery.Damage is not null,
             Snapshot = snapshot,
             SnapshotBytes = bytes,
-            Zxid = _machine.Zxid,
+            Zxid = Machine.Zxid,
             Digest = digest,
-            Znodes = _machine.Tree.Count,
-            Ephemerals = _machine.Tree.EphemeralCount,
-            Sessions = _machine.Sessions.Count,
+            Znodes = Machine.Tree.Count,
+            Ephemerals = Machine.Tree.EphemeralCount,
+            Sessions = Machine.Sessions.Count,
             Membership = EncodedMembers.ToArray(),
         };
     }
@@ -165,7 +164,7 @@ internal sealed class FolderInspection : IRecoverySink
         _superblock.Ensemble == 0 || membership.IsAlone(self, _superblock.Birth);
 
     private ReadOnlySpan<byte> EncodedMembers =>
-        _machine.MembershipIn(_superblock.Ensemble) is { IsEmpty: false } kept ? kept : _superblock.Membership;
+        Machine.MembershipIn(_superblock.Ensemble) is { IsEmpty: false } kept ? kept : _superblock.Membership;
 
     /// <summary>Returns the members of the ensemble, and the id of the folder's own member; 0 if unknown.</summary>
     private Membership Members(out ServerId self)
@@ -198,20 +197,20 @@ internal sealed class FolderInspection : IRecoverySink
         Chain = SnapshotFraming.ReadHeader(header);
     }
 
-    void ISnapshotContent.SnapshotRecord(ReadOnlySpan<byte> record) => _machine.Load(record);
+    void ISnapshotContent.SnapshotRecord(ReadOnlySpan<byte> record) => Machine.Load(record);
 
     bool ISnapshotContent.SnapshotTrailer(ReadOnlySpan<byte> trailer)
     {
-        _machine.FinishLoad();
-        _isWhole = _hasContent = _machine.Digest == SnapshotFraming.ReadTrailer(trailer);
+        Machine.FinishLoad();
+        _isWhole = _hasContent = Machine.Digest == SnapshotFraming.ReadTrailer(trailer);
         if (_isWhole)
-            _history?.Begin(_machine);
+            _history?.Begin(Machine);
         return _isWhole;
     }
 
     void IRecoverySink.SnapshotLost()
     {
-        _machine = NewMachine();
+        Machine = NewMachine();
         _isWhole = _hasContent = false;
         Chain = Storage.Chain.Start;
         _history?.Clear();
@@ -223,8 +222,8 @@ internal sealed class FolderInspection : IRecoverySink
         Chain = entry.Chain;
         _reply.Clear();
         var command = CommandCodec.Read(body);
-        _machine.Apply(new(entry.Index, entry.Term, entry.Time), command, _changes, new(_reply));
-        _history?.Applied(_machine, command, _changes);
+        Machine.Apply(new(entry.Index, entry.Term, entry.Time), command, _changes, new(_reply));
+        _history?.Applied(Machine, command, _changes);
     }
 
     private static Machine NewMachine() => new(hashKey: 0x1D5BEC7);
