@@ -65,7 +65,7 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
             case "mntr": AdminMetrics.Write(settings.Version, view, text); text.Add(argument); break;
             case "conf": Lines(settings.ConfLinesIn(view.Mode), text); break;
             case "envi": Environment(text); break;
-            case "cons": Connections(view, text); break;
+            case "cons": Connections(view, text, ConnectionForm.Full); break;
             case "dump": Dump(view, text, maySee); break;
             case "dirs": Directories(view, text); break;
             case "wchs": WatchSummary(view, text); break;
@@ -121,23 +121,17 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
         text.Add("Rounds: "u8).Add((long)ensemble.Rounds).Line();
     }
 
-    private void Clients(IAdminView view, AdminText text, bool lists)
+    private void Connections(IAdminView view, AdminText text, ConnectionForm form, bool lists = true)
     {
-        text.Add("Clients:"u8).Line();
-        var listing = new AdminListing(view.Now, limits, ConnectionForm.Short);
+        var listing = new AdminListing(view.Now, limits, form);
         if (lists)
             view.ListConnections(listing);
         listing.WriteLines(text);
         text.Line();
     }
 
-    private void Connections(IAdminView view, AdminText text)
-    {
-        var listing = new AdminListing(view.Now, limits);
-        view.ListConnections(listing);
-        listing.WriteLines(text);
-        text.Line();
-    }
+    private void Clients(IAdminView view, AdminText text, bool lists) =>
+        Connections(view, text.Add("Clients:"u8).Line(), ConnectionForm.Short, lists);
 
     private void Dump(IAdminView view, AdminText text, Predicate<ReadOnlySpan<byte>>? maySee)
     {

@@ -61,7 +61,7 @@ internal static class Metrics
             "leader_uptime", "quorate.leader.uptime", "Time since the leader was elected.",
             ensemble => Milliseconds(ensemble.LeaderUptime), "ms", onlyLeader: true),
 
-        Latency("latency", "quorate.requests", "Requests, from arrival to reply.", all => all.Requests),
+        Summary("latency", "quorate.requests", "Requests, from arrival to reply.", all => all.Requests, MetricKind.Latency),
         Counter("packets_received", "quorate.packets.received", "Frames received from clients.", all => ref all.PacketsReceived),
         Counter("packets_sent", "quorate.packets.sent", "Frames sent to clients.", all => ref all.PacketsSent),
         Counter(
@@ -138,14 +138,9 @@ internal static class Metrics
             MetricKind.Sizes, name, instrument, description, "By",
             view => Applies(view, onlyLeader) ? new(Sizes: field(view.Statistics)) : null, all => field(all) = default);
 
-    private static Metric Latency(string name, string instrument, string description, Func<ServerStatistics, Latencies> latencies) =>
-        Timed(MetricKind.Latency, name, instrument, description, latencies);
-
-    private static Metric Summary(string name, string instrument, string description, Func<ServerStatistics, Latencies> latencies) =>
-        Timed(MetricKind.Summary, name, instrument, description, latencies);
-
-    private static Metric Timed(
-        MetricKind kind, string name, string instrument, string description, Func<ServerStatistics, Latencies> latencies) =>
+    private static Metric Summary(
+        string name, string instrument, string description, Func<ServerStatistics, Latencies> latencies,
+        MetricKind kind = MetricKind.Summary) =>
         new(
             kind, name, instrument, description, "ms",
             view => new(Latency: latencies(view.Statistics).Summary()), all => latencies(all).Reset());

@@ -23,7 +23,11 @@ internal static class MultiReads
         while (MultiHeader.Read(ref reader) is { Done: false } header && !reader.Failed)
         {
             if (header.Op is OpCode.GetData or OpCode.GetChildren)
-                reads += SkipRead(ref reader);
+            {
+                if (ReadRequest.Read(ref reader).PathIsNull)
+                    return MultiReadKind.Malformed;
+                reads++;
+            }
             else if (WriteRecords.Skip(header.Op, ref reader) is OperationFault.Malformed or OperationFault.NullAcl)
                 return MultiReadKind.Malformed;
             else
@@ -32,12 +36,5 @@ internal static class MultiReads
         if (reader.Failed || (reads > 0 && writes > 0))
             return MultiReadKind.Malformed;
         return writes > 0 ? MultiReadKind.Writes : MultiReadKind.Reads;
-    }
-
-    private static int SkipRead(ref JuteReader reader)
-    {
-        if (ReadRequest.Read(ref reader).PathIsNull)
-            reader.Fail();
-        return 1;
     }
 }

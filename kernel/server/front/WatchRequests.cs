@@ -41,7 +41,7 @@ internal sealed class WatchRequests(WatchManager watches, WatchTable table, Watc
     {
         var reader = new JuteReader(record);
         var request = PathIntRequest.Read(ref reader);
-        if (reader.Failed || !TryKinds(request.Value, out var kinds))
+        if (reader.Failed || KindsOf(request.Value) is not { } kinds)
             return ErrorCode.MarshallingError;
         if (request.PathIsNull)
             return ErrorCode.NoWatcher;
@@ -64,17 +64,13 @@ internal sealed class WatchRequests(WatchManager watches, WatchTable table, Watc
     }
 
     /// <summary>Converts a watcher type of the protocol as ZooKeeper 3.9 does: 1 and 2 are the one-shot kinds only.</summary>
-    private static bool TryKinds(int type, out WatchKinds kinds)
+    private static WatchKinds? KindsOf(int type) => type switch
     {
-        kinds = type switch
-        {
-            1 => WatchKinds.Child,
-            2 => WatchKinds.Data,
-            3 => WatchKinds.All,
-            4 => WatchKinds.Persistent,
-            5 => WatchKinds.Recursive,
-            _ => WatchKinds.None,
-        };
-        return kinds != WatchKinds.None;
-    }
+        1 => WatchKinds.Child,
+        2 => WatchKinds.Data,
+        3 => WatchKinds.All,
+        4 => WatchKinds.Persistent,
+        5 => WatchKinds.Recursive,
+        _ => null,
+    };
 }
