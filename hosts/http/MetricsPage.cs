@@ -134,18 +134,11 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
     }
 
     /// <summary>Returns the free space and the size of the fuller disk; nothing if the system does not tell them.</summary>
-    private static long[] SpaceOf(ServerOptions options)
+    private static long[] SpaceOf(ServerOptions options) => DiskErrors.ReadOr<long[]>([], () =>
     {
-        try
-        {
-            var drive = ((string[])[options.DataLogDir ?? options.DataDir, options.DataDir])
-                .Select(static folder => new DriveInfo(Path.GetFullPath(folder)))
-                .MinBy(static drive => (double)drive.AvailableFreeSpace / drive.TotalSize)!;
-            return [drive.AvailableFreeSpace, drive.TotalSize];
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return [];
-        }
-    }
+        var drive = ((string[])[options.DataLogDir ?? options.DataDir, options.DataDir])
+            .Select(static folder => new DriveInfo(Path.GetFullPath(folder)))
+            .MinBy(static drive => (double)drive.AvailableFreeSpace / drive.TotalSize)!;
+        return [drive.AvailableFreeSpace, drive.TotalSize];
+    });
 }

@@ -127,16 +127,8 @@ internal sealed class ProcessTree
         while (parents.Count > 0 && (until is null || JobLink.Now < until));
     }
 
-    private static List<int> ChildrenOf(int process)
-    {
-        try
-        {
-            return [.. Directory.GetDirectories($"/proc/{process}/task")
-                .SelectMany(static thread => UnixProcess.ReadOrEmpty($"{thread}/children").Split(' ')[..^1]).Select(JobLink.Number)];
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return [];   // it has ended, or is hidden
-        }
-    }
+    private static List<int> ChildrenOf(int process) => DiskErrors.ReadOr<List<int>>(
+        fallback: [],   // it has ended, or is hidden
+        () => [.. Directory.GetDirectories($"/proc/{process}/task")
+            .SelectMany(static thread => UnixProcess.ReadOrEmpty($"{thread}/children").Split(' ')[..^1]).Select(JobLink.Number)]);
 }

@@ -41,17 +41,7 @@ internal static unsafe partial class UnixProcess
             : 0;
 
     /// <summary>Reads a file of /proc or /sys; empty if it is gone or hidden.</summary>
-    public static string ReadOrEmpty(string path)
-    {
-        try
-        {
-            return Encoding.Latin1.GetString(File.ReadAllBytes(path));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return "";
-        }
-    }
+    public static string ReadOrEmpty(string path) => DiskErrors.ReadOr("", () => Encoding.Latin1.GetString(File.ReadAllBytes(path)));
 
     /// <summary>Starts a program as execvp(3) does: from the PATH, and as a script of /bin/sh if it has no known format.</summary>
     /// <param name="command">The program and its arguments, raw.</param>

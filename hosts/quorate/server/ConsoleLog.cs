@@ -137,21 +137,14 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     }
 
     /// <summary>Whether the stream is a file that ends within a line, as after an earlier process on a full disk.</summary>
-    private static bool EndsWithinLine()
+    private static bool EndsWithinLine() => DiskErrors.ReadOr(false, static () =>
     {
         const string Own = "/proc/self/fd/2";
-        try
-        {
-            using var file = FileStatus.Of(Own) is { IsRegular: true, Length: > 0 }
-                ? new FileStream(Own, FileMode.Open, FileAccess.Read, FileShare.ReadWrite) : null;
-            file?.Seek(-1, SeekOrigin.End);
-            return file?.ReadByte() is >= 0 and not '\n';
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return false;
-        }
-    }
+        using var file = FileStatus.Of(Own) is { IsRegular: true, Length: > 0 }
+            ? new FileStream(Own, FileMode.Open, FileAccess.Read, FileShare.ReadWrite) : null;
+        file?.Seek(-1, SeekOrigin.End);
+        return file?.ReadByte() is >= 0 and not '\n';
+    });
 
     private byte[] Line(LogMessage message) =>
         Encoding.UTF8.GetBytes(PrintableText.Escape(message.In(_format), keepsLines: true) + Environment.NewLine);

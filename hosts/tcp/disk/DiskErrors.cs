@@ -42,6 +42,19 @@ internal static class DiskErrors
     public static bool IsFileError(Exception e) =>
         e is IOException or UnauthorizedAccessException or ObjectDisposedException || IsTooLarge(e);
 
+    /// <summary>Returns the result of a read, or a fallback if its file is missing, forbidden or unreadable.</summary>
+    public static T ReadOr<T>(T fallback, Func<T> read)
+    {
+        try
+        {
+            return read();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return fallback;
+        }
+    }
+
     /// <summary>Returns the text of an error for the log.</summary>
     public static string Describe(Exception problem) =>
         IsTooLarge(problem) ? "The file would exceed the limit of the file system or of the process on file sizes."

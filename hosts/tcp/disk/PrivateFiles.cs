@@ -138,18 +138,10 @@ internal static class PrivateFiles
     }
 
     /// <summary>Whether all users of this machine can read a file. A device or a folder does not count: others need it.</summary>
-    public static bool IsPublic(string path)
-    {
-        try
-        {
-            return !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(UnixFileMode.OtherRead)
-                && FileStatus.Of(path) is not { IsRegular: false };
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return false;   // the code that reads the file reports the error
-        }
-    }
+    public static bool IsPublic(string path) => DiskErrors.ReadOr(
+        fallback: false,   // the code that reads the file reports the error
+        () => !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(UnixFileMode.OtherRead)
+            && FileStatus.Of(path) is not { IsRegular: false });
 
     [UnsupportedOSPlatform("windows")]
     private static bool Tighten(string path, UnixFileMode others)

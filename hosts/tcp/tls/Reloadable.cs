@@ -109,15 +109,6 @@ internal sealed class Reloadable<T>((string Key, string? Path)[] files, bool isW
     /// Returns a digest of the content of a file. Its time is not enough: secrets of Kubernetes are links to folders that are
     /// replaced. A file that cannot be read has an empty one; the code that reads the value reports the error.
     /// </summary>
-    private static string DigestOf((string Key, string? Path) file)
-    {
-        try
-        {
-            return file.Path is null ? "" : Convert.ToHexString(SHA256.HashData(ConfigValue.ReadBytes(file.Path)));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return "";
-        }
-    }
+    private static string DigestOf((string Key, string? Path) file) =>
+        file.Path is { } path ? DiskErrors.ReadOr("", () => Convert.ToHexString(SHA256.HashData(ConfigValue.ReadBytes(path)))) : "";
 }
