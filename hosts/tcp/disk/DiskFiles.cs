@@ -191,14 +191,14 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
 
     /// <summary>Returns the path of an open file that another program has deleted or moved; null if there is none.</summary>
     /// <remarks>Writes to such a file succeed. <see cref="Drop"/> forgets a handle before it deletes, so that is checked last.</remarks>
-    public string? FindLost() => _open
-        .Where(it => !it.Key.IsSetAside && !File.Exists(PathOf(it.Key)) && _open.GetValueOrDefault(it.Key) == it.Value)
-        .Select(it => PathOf(it.Key)).Max(StringComparer.Ordinal);
+    public string? FindLost() => FindOpen((file, _) => !File.Exists(PathOf(file)));
 
     /// <summary>As <see cref="FindLost"/>, for a file that another one has replaced. The copy of a snapshot is as good as it.</summary>
-    public string? FindReplaced() => _open
-        .Where(it => !it.Key.IsSetAside && it.Key.Kind != DiskFileKind.Snapshot
-            && FileStatus.IsReplaced(PathOf(it.Key), it.Value.DangerousGetHandle()) && _open.GetValueOrDefault(it.Key) == it.Value)
+    public string? FindReplaced() =>
+        FindOpen((file, handle) => file.Kind != DiskFileKind.Snapshot && FileStatus.IsReplaced(PathOf(file), handle.DangerousGetHandle()));
+
+    private string? FindOpen(Func<DiskFile, SafeFileHandle, bool> matches) => _open
+        .Where(it => !it.Key.IsSetAside && matches(it.Key, it.Value) && _open.GetValueOrDefault(it.Key) == it.Value)
         .Select(it => PathOf(it.Key)).Max(StringComparer.Ordinal);
 
     /// <summary>Returns the file with a name; null if it is not a file of a member.</summary>

@@ -34,16 +34,12 @@ internal sealed class ZooKeeperDataDir
         var part = Path.Combine(_snapshots, $"part.{export.SnapshotName}");
         try
         {
-            using (var file = PrivateFiles.Open(part, FileMode.CreateNew, FileShare.Read).SafeFileHandle)
+            using (var file = PrivateFiles.Open(part, FileMode.CreateNew, FileShare.Read))
             {
                 FolderAccess.Inherit(part);
-                var length = 0L;
                 for (var portion = export.Next(); !portion.IsEmpty; portion = export.Next())
-                {
-                    RandomAccess.Write(file, portion, length);
-                    length += portion.Length;
-                }
-                FileSync.Flush(file, part);
+                    file.Write(portion);
+                FileSync.Flush(file.SafeFileHandle, part);
             }
             FileSync.Rename(part, Path.Combine(_snapshots, export.SnapshotName), replaces: false);
         }

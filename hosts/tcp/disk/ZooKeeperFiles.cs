@@ -65,7 +65,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
 
     /// <summary>Reads the newest epoch that the server has accepted; 0 if it was never in an ensemble.</summary>
     public uint AcceptedEpoch() => EpochNames.Select(name => Path.Combine(_snapshots, name)).Max(static path =>
-        File.Exists(path) && uint.TryParse(Bytes(path, SnapshotCompression.None), CultureInfo.InvariantCulture, out var epoch) ? epoch : 0);
+        File.Exists(path) && uint.TryParse(Bytes(path), CultureInfo.InvariantCulture, out var epoch) ? epoch : 0);
 
     /// <summary>Reads a part of a log. It is shorter at the end of the file, and empty if the file is gone.</summary>
     public ReadOnlySpan<byte> ReadLog(string name, long offset, int length)
@@ -98,9 +98,9 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     {
         var history = new ZooKeeperHistory(DataDir, Names(_snapshots), Names(_logs));
         if (Path.Combine(_snapshots, CurrentEpoch) is var epoch && File.Exists(epoch))
-            history.AddEpoch(Bytes(epoch, SnapshotCompression.None));
+            history.AddEpoch(Bytes(epoch));
         foreach (var file in history.Logs.Where(log => log.Zxid > after))
-            history.AddLog(file, Bytes(Path.Combine(_logs, file.Name), SnapshotCompression.None));
+            history.AddLog(file, Bytes(Path.Combine(_logs, file.Name)));
         return history;
     }
 
@@ -111,7 +111,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
         var import = new FolderImport(Names(_snapshots), Names(_logs), options);
         foreach (var name in EpochNames)
             if (Path.Combine(_snapshots, name) is var path && File.Exists(path))
-                import.AddEpoch(name, Bytes(path, SnapshotCompression.None));
+                import.AddEpoch(name, Bytes(path));
         while (import.Wanted is { } file)
             import.Give(Bytes(Path.Combine(file.IsLog ? _logs : _snapshots, file.Name), file.Compression));
         return import;
@@ -140,7 +140,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
         }
     }
 
-    private static byte[] Bytes(string path, SnapshotCompression packing)
+    private static byte[] Bytes(string path, SnapshotCompression packing = SnapshotCompression.None)
     {
         PrivateFiles.RefuseLink(path);
         try
