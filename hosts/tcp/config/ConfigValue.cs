@@ -24,11 +24,8 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
     /// <summary>Reads a number of bytes, decimal or hexadecimal with 0x, as Java reads system properties.</summary>
     public int Bytes(int min, int max)
     {
-        var text = Value.StartsWith("0x", StringComparison.OrdinalIgnoreCase) ? Value.AsSpan(2) : default;
-        var parsed = text.IsEmpty
-            ? int.TryParse(Value, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            : int.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out number);
-        return parsed && number >= min && number <= max
+        var (digits, style) = Value is ['0', 'x' or 'X', .. var hex] ? (hex, NumberStyles.AllowHexSpecifier) : (Value, NumberStyles.None);
+        return int.TryParse(digits, style, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max
             ? number
             : throw Refused(string.Create(
                 CultureInfo.InvariantCulture, $"a number of bytes from {min} to {max}, also hexadecimal as 0x…"));

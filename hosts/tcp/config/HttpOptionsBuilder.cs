@@ -24,7 +24,9 @@ internal sealed class HttpOptionsBuilder
     /// <summary>Builds the options; null if none of the ports is wanted.</summary>
     public HttpOptions? Build(Action<LogLevel, string> note)
     {
-        var admin = IsAdminWanted && IsPlainAllowed(note)
+        if (IsAdminWanted && ForceHttps is { } https)
+            note(LogLevel.Warning, $"{https.Origin}: {https.Key}=true: the port admin.serverPort stays closed, because it has no TLS.");
+        var admin = IsAdminWanted && ForceHttps is null
             ? Address(ServerPort ?? AdminPortDefault, ServerAddress, "admin.serverPort", "admin.serverAddress", note)
             : null;
         var metrics = IsPrometheus(note)
@@ -44,16 +46,6 @@ internal sealed class HttpOptionsBuilder
                 $"{key}={port} without an address: only this machine can connect. ZooKeeper would listen on every address; "
                 + $"for that, set {hostKey}=0.0.0.0. The port has neither TLS nor authentication.");
         return new(host ?? Loopback, port, key) { HostKey = hostKey };
-    }
-
-    private bool IsPlainAllowed(Action<LogLevel, string> note)
-    {
-        if (ForceHttps is null)
-            return true;
-        note(
-            LogLevel.Warning,
-            $"{ForceHttps.Origin}: {ForceHttps.Key}=true: the port admin.serverPort stays closed, because it has no TLS.");
-        return false;
     }
 
     private bool IsPrometheus(Action<LogLevel, string> note)

@@ -46,11 +46,8 @@ internal sealed record ServerLine(
         if (line.Value.Contains('|', StringComparison.Ordinal))
             throw line.Refused("use one address for each member; several addresses joined by | are not supported");
         var parts = line.Value.Split(';', StringSplitOptions.TrimEntries);
-        if (parts.Length > 2)
-            throw line.Refused(Form);
-
         var fields = Fields(parts[0]);
-        if (fields.Count is < 3 or > 4 || fields[0].Length == 0)
+        if (parts.Length > 2 || fields.Count is < 3 or > 4 || fields[0].Length == 0)
             throw line.Refused(Form);
         var isObserver = fields.Count == 4 && (fields[3].ToUpperInvariant() switch
         {
