@@ -17,7 +17,6 @@ internal sealed class RecordingWriter : IDisposable
     private readonly object _gate = new();
     private readonly RecordingOptions _options;
     private readonly RecordingRing _ring;
-    private readonly string _folder;
     private readonly Thread _thread;
     private BlockBuffer _inputs = new(), _taken = new();
     private NextFile? _nextFile;
@@ -37,7 +36,6 @@ internal sealed class RecordingWriter : IDisposable
     public RecordingWriter(RecordingOptions options, ServerId member, ulong run)
     {
         _options = options;
-        _folder = options.Folder;
         _ring = new(options, member, run, () => FolderAccess.FreeBytes(options.Folder) ?? long.MaxValue, Rest);
         _thread = new(Run) { IsBackground = true, Name = "quorate recording" };
         _thread.Start();
@@ -122,7 +120,8 @@ internal sealed class RecordingWriter : IDisposable
                 if (isNeeded)
                     lock (_gate)
                         (_wantedMemory, _problem) = (0, e is UnauthorizedAccessException && !OperatingSystem.IsWindows()
-                            ? FolderAccess.FindUnreachable(_folder) ?? $"{e.Message} Run as root: {FolderAccess.CommandToOwn(_folder)}"
+                            ? FolderAccess.FindUnreachable(_options.Folder)
+                                ?? $"{e.Message} Run as root: {FolderAccess.CommandToOwn(_options.Folder)}"
                             : e.Message);
             }
             _taken.Clear();

@@ -39,13 +39,8 @@ internal sealed class StateReader(BinaryReader input)
         if (number != _objects.Count + 1)
             throw Damaged();
         var type = ReadType();
-        if (type.Type == typeof(string))
-        {
-            var text = input.ReadString();
-            _objects.Add(text);
-            return text;
-        }
-        var value = type.Collection is { } collection ? collection.Create(ReadSize())
+        var value = type.Type == typeof(string) ? input.ReadString()
+            : type.Collection is { } collection ? collection.Create(ReadSize())
             : type.Type.IsArray ? Array.CreateInstanceFromArrayType(type.Type, ReadSize())
             : RuntimeHelpers.GetUninitializedObject(type.Type);
         _objects.Add(value);

@@ -57,19 +57,14 @@ internal sealed class StateWriter(ImageBuffer output, Instant deadline)
         CheckTime();
         value = Portable(value);
         var type = WriteType(value.GetType());
-        switch (value)
-        {
-            case string text:
-                output.WriteText(text);
-                return;
-            case Array array:
-                output.WriteNumber((ulong)array.Length);
-                break;
-            case var _ when type.Collection is { } collection:
-                output.WriteNumber((ulong)collection.CapacityOf(value));
-                break;
-        }
-        _unwritten.Enqueue(value);
+        if (value is string text)
+            output.WriteText(text);
+        else if (value is Array array)
+            output.WriteNumber((ulong)array.Length);
+        else if (type.Collection is { } collection)
+            output.WriteNumber((ulong)collection.CapacityOf(value));
+        if (value is not string)
+            _unwritten.Enqueue(value);
     }
 
     /// <summary>
