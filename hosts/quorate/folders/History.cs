@@ -90,10 +90,8 @@ internal static class History
 
     private static void Print(DataOutput output, List<HistoryEvent> events, DateTimeOffset? until)
     {
-        foreach (var change in events)
+        foreach (var change in events.Where(it => until is not { } time || it.Time.Milliseconds <= time.ToUnixTimeMilliseconds()))
         {
-            if (until is { } time && change.Time.Milliseconds > time.ToUnixTimeMilliseconds())
-                continue;
             var text = $"{ReportRows.Time(change.Time.Milliseconds)}  {change.Zxid,-16} {NameOf(change.Kind),-9}{change.Path}"
                 + $"{CauseOf(change)}{(change.Data.Length == 0 ? "" : $"  ({Text(change.Data)})")}";
             output.Result(text, json =>

@@ -101,20 +101,16 @@ internal static class Import
     private static ZooKeeperFiles Newest(ZooKeeperFiles[] members)
     {
         var histories = Array.ConvertAll(members, static member => member.History());
-        var newest = 0;
-        for (var i = 1; i < members.Length; i++)
-            if (histories[i].IsNewerThan(histories[newest]))
-                newest = i;
+        var newest = histories.Aggregate(static (best, next) => next.IsNewerThan(best) ? next : best);
         foreach (var history in histories)
         {
-            if (histories[newest].FirstConflict(history) is { } zxid)
+            if (newest.FirstConflict(history) is { } zxid)
                 throw new StartRefusedException(
-                    $"{histories[newest].Name} and {history.Name} have different transactions under zxid {zxid}: "
+                    $"{newest.Name} and {history.Name} have different transactions under zxid {zxid}: "
                     + "they are not members of one ensemble. Import the folder whose data you want by itself.");
-            ReportRows.Write(
-                history == histories[newest] ? "newest" : "older", $"{history.Name}, epoch {history.Epoch}, last zxid {history.Last}");
+            ReportRows.Write(history == newest ? "newest" : "older", $"{history.Name}, epoch {history.Epoch}, last zxid {history.Last}");
         }
-        return members[newest];
+        return members[Array.IndexOf(histories, newest)];
     }
 
     /// <summary>Prints what the operator should know about the data.</summary>
