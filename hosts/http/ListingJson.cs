@@ -25,8 +25,8 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
         json.WriteString("remote_socket_address", connection.Endpoint);
         json.WriteNumber("interest_ops", connection.IsHeld ? 0 : 1);
         json.WriteNumber("outstanding_requests", connection.Outstanding);
-        json.WriteNumber("packets_received", connection.PacketsReceived);
-        json.WriteNumber("packets_sent", connection.PacketsSent);
+        json.WriteNumber("packets_received", connection.Statistics.Received);
+        json.WriteNumber("packets_sent", connection.Statistics.Sent);
         if (!isShort && connection.Session != SessionId.None)
             Session(connection);
         json.WriteEndObject();
@@ -35,16 +35,16 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
     private void Session(in ConnectionView connection)
     {
         json.WriteString("session_id", Text(connection.Session.Value));
-        json.WriteString("last_operation", Operations.Of(connection.LastOperation).ShortName);
+        json.WriteString("last_operation", Operations.Of(connection.Statistics.LastOp).ShortName);
         json.WriteNumber("established", connection.Established.Milliseconds);
         json.WriteNumber("session_timeout", connection.TimeoutMilliseconds);
-        json.WriteNumber("last_cxid", connection.LastXid);
-        json.WriteString("last_zxid", Text(connection.LastZxid.Value));
-        json.WriteNumber("last_response_time", connection.LastResponse.Ticks / TimeSpan.TicksPerMillisecond);
-        json.WriteNumber("last_latency", connection.LastLatency);
-        json.WriteNumber("min_latency", connection.MinLatency);
-        json.WriteNumber("avg_latency", connection.AverageLatency);
-        json.WriteNumber("max_latency", connection.MaxLatency);
+        json.WriteNumber("last_cxid", connection.Statistics.LastCxid);
+        json.WriteString("last_zxid", Text(connection.Statistics.LastZxid.Value));
+        json.WriteNumber("last_response_time", connection.Statistics.LastResponse.Ticks / TimeSpan.TicksPerMillisecond);
+        json.WriteNumber("last_latency", connection.Statistics.LastLatency);
+        json.WriteNumber("min_latency", connection.Statistics.MinLatency);
+        json.WriteNumber("avg_latency", connection.Statistics.AverageLatency);
+        json.WriteNumber("max_latency", connection.Statistics.MaxLatency);
     }
 
     public void Session(SessionId session, Instant deadline)

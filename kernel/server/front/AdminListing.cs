@@ -27,7 +27,7 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
         if (form == ConnectionForm.Owner && connection.Deadline == Instant.Never)
             return;
         var start = _lines.Length;
-        ConnectionText.Write(new(_lines), connection, form, now);
+        ConnectionText.Write(new(_lines), connection, form);
         Collect(form == ConnectionForm.Owner ? SecondOf(connection.Deadline) : 0, connection.Id.Value, start);
     }
 

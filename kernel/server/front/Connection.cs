@@ -177,20 +177,11 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
         Endpoint = Endpoint,
         IsHeld = Held != HoldReasons.None,
         Outstanding = Unanswered,
-        PacketsReceived = Statistics.Received,
-        PacketsSent = Statistics.Sent,
+        Statistics = Statistics,
         Deadline = deadline,
         Session = Row == Sessions.None ? SessionId.None : Session,
         TimeoutMilliseconds = TimeoutMilliseconds,
         Established = Established,
-        LastOperation = Statistics.LastOp,
-        LastXid = Statistics.LastCxid,
-        LastZxid = Statistics.LastZxid,
-        LastResponse = Statistics.LastResponse,
-        LastLatency = Statistics.LastLatency,
-        MinLatency = Statistics.MinLatency,
-        AverageLatency = Statistics.Served == 0 ? 0 : Statistics.TotalLatency / Statistics.Served,
-        MaxLatency = Statistics.MaxLatency,
     };
 }
 
@@ -227,11 +218,17 @@ internal struct ConnectionStatistics
     public static readonly ConnectionStatistics Fresh = new() { LastCxid = -1, LastZxid = new(-1) };
 
     public long Received, Sent;
+    /// <summary>The operation of the last reply; <see cref="OpCode.Notification"/> before the first.</summary>
     public OpCode LastOp;
+    /// <summary>The xid of the last request; negative ones are not shown.</summary>
     public int LastCxid;
+    /// <summary>The zxid of the last reply; −1 before the first.</summary>
     public Zxid LastZxid;
+    /// <summary>The time of the last reply.</summary>
     public Instant LastResponse;
     public long LastLatency, MinLatency, MaxLatency, TotalLatency, Served;
+
+    public readonly long AverageLatency => Served == 0 ? 0 : TotalLatency / Served;
 
     /// <summary>Counts an answered request.</summary>
     public void Count(OpCode op, int cxid, Zxid zxid, Instant at, long latency)

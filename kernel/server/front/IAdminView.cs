@@ -107,8 +107,7 @@ internal readonly ref struct ConnectionView
     public required bool IsHeld { get; init; }
     /// <summary>The number of unanswered requests.</summary>
     public required int Outstanding { get; init; }
-    public required long PacketsReceived { get; init; }
-    public required long PacketsSent { get; init; }
+    public required ConnectionStatistics Statistics { get; init; }
     /// <summary>
     /// The deadline of the handshake, or the expiry time of the session; <see cref="Instant.Never"/> on a member that has no session
     /// timers.
@@ -118,16 +117,4 @@ internal readonly ref struct ConnectionView
     public required SessionId Session { get; init; }
     public int TimeoutMilliseconds { get; init; }
     public WallTime Established { get; init; }
-    /// <summary>The operation of the last reply; <see cref="OpCode.Notification"/> before the first.</summary>
-    public OpCode LastOperation { get; init; }
-    /// <summary>The xid of the last request; negative ones are not shown.</summary>
-    public int LastXid { get; init; }
-    /// <summary>The zxid of the last reply; −1 before the first.</summary>
-    public Zxid LastZxid { get; init; }
-    /// <summary>The time of the last reply.</summary>
-    public Instant LastResponse { get; init; }
-    public long LastLatency { get; init; }
-    public long MinLatency { get; init; }
-    public long AverageLatency { get; init; }
-    public long MaxLatency { get; init; }
 }
