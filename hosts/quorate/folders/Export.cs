@@ -76,9 +76,9 @@ internal static class Export
             wait.Print(cutover, hasAllSessions: export.IsFinal && summary.IsComplete);
             return 0;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (DiskErrors.IsFileError(e))
         {
-            return CommandLines.Fail($"the export could not be written: {e.Message}", Failed);
+            return CommandLines.Fail($"the export could not be written: {DiskErrors.Describe(e)}", Failed);
         }
     }
 

@@ -62,9 +62,9 @@ internal static class Snapshot
             ReportRows.Write("restore it", $"quorate restore {name} --to NEWDIR{consent}");
             return 0;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (DiskErrors.IsFileError(e))
         {
-            return CommandLines.Fail($"the backup could not be written: {e.Message.TrimEnd('.')}. "
+            return CommandLines.Fail($"the backup could not be written: {DiskErrors.Describe(e).TrimEnd('.')}. "
                 + $"Check --to, and for a pipe also the folder for its draft, {Path.GetTempPath()} (TMPDIR).", Failed);
         }
     }

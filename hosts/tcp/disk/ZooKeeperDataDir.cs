@@ -43,7 +43,7 @@ internal sealed class ZooKeeperDataDir
             }
             FileSync.Rename(part, Path.Combine(_snapshots, export.SnapshotName), replaces: false);
         }
-        catch (IOException)
+        catch (Exception e) when (DiskErrors.IsFileError(e))
         {
             Array.ForEach([part, Path.Combine(_snapshots, export.SnapshotName)], SafePaths.Delete);
             SafePaths.InFolder(_snapshots, Directory.Delete);

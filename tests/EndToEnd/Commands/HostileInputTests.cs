@@ -441,6 +441,20 @@ public sealed class HostileInputTests : IDisposable
         Assert.DoesNotContain("start the server", errors, StringComparison.Ordinal);
     }
 
+    [Theory(Timeout = 300_000)]
+    [InlineData("snapshot"), InlineData("export")]
+    public async Task A_copy_above_the_limit_on_file_sizes_can_be_repeated(string verb)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using (var server = await RunningServer.Start(_folder["data"], cancel))
+        using (var client = await RawClient.Connect(server.Port, 40_000, cancel))
+            await client.Create("/n", new byte[10_000], 0, cancel);
+        string[] line = [verb, _folder["data"], "--to", _folder["copy"]];
+        using var shell = Shell($"ulimit -f 1; trap '' XFSZ; DOTNET_EnableWriteXorExecute=0 \"$@\" {string.Join(' ', line)}");
+        Assert.Contains("could not be written: The file would exceed", await shell.StandardError.ReadToEndAsync(cancel));
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, line)).Code);
+    }
+
     [Fact(Timeout = 300_000)]
     public async Task Without_keyTab_the_server_reads_the_file_in_the_environment()
     {
