@@ -7,8 +7,14 @@ namespace Quorate.Tests;
 internal sealed class QuorateProcess(IReadOnlyDictionary<string, string> settings, IPAddress? address = null, string? space = null)
     : ServerProcess(settings, address)
 {
+    /// <summary>The native build that NATIVE_QUORATE names, or else <see cref="CommandFile"/>, which compiles at each start.</summary>
+    public static string DefaultProgram => Environment.GetEnvironmentVariable("NATIVE_QUORATE") ?? CommandFile();
+
+    /// <summary>The words that start <see cref="DefaultProgram"/>.</summary>
+    public static string[] Words => Tools.CommandLine(DefaultProgram);
+
     /// <summary>The program: the command of this repository, or that of another version. It is a .dll or a native program.</summary>
-    public string Program { get => field ??= CommandFile(); set; }
+    public string Program { get => field ??= DefaultProgram; set; }
 
     protected override ProcessStartInfo Command
     {
@@ -22,7 +28,7 @@ internal sealed class QuorateProcess(IReadOnlyDictionary<string, string> setting
     /// <summary>Runs another command to its end. Returns its exit code and its output.</summary>
     public static async Task<(int Code, string Output, string Errors)> Run(CancellationToken cancel, params string[] arguments)
     {
-        using var process = Process.Start(Tools.StartOf(CommandFile(), arguments))!;
+        using var process = Process.Start(Tools.StartOf(DefaultProgram, arguments))!;
         var output = process.StandardOutput.ReadToEndAsync(cancel);
         var errors = process.StandardError.ReadToEndAsync(cancel);
         await process.WaitForExitAsync(cancel);

@@ -176,7 +176,7 @@ internal sealed partial class Course : IAsyncDisposable
         public override bool IsZooKeeper => !IsQuorate;
 
         protected override ProcessStartInfo Command => IsQuorate
-            ? new(Tools.Dotnet, [QuorateProcess.CommandFile(), "serve", Config])
+            ? Tools.StartOf(QuorateProcess.DefaultProgram, "serve", Config)
             : new(Tools.Java!, [
                 .. Application.JavaOptions, "-cp", $"{Tools.ZooKeeper39Folder}/*", "org.apache.zookeeper.server.quorum.QuorumPeerMain",
                 Config]);

@@ -476,7 +476,7 @@ public sealed class HostileInputTests : IDisposable
 
     /// <summary>Starts a shell in which "$@" is the command quorate.</summary>
     internal static Process Shell(string line) => Process.Start(
-        new ProcessStartInfo("sh", ["-c", line, "sh", Tools.Dotnet, QuorateProcess.CommandFile()])
+        new ProcessStartInfo("sh", ["-c", line, "sh", .. QuorateProcess.Words])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

@@ -46,7 +46,7 @@ public sealed class JobShell : IAsyncLifetime
         Tools.NeedShell("bash");
         Tools.NeedFlock();
         using var folder = new TempFolder();
-        var (quorate, job) = ($"{Tools.Dotnet} {QuorateProcess.CommandFile()}", $"/{Guid.NewGuid():N}");
+        var (quorate, job) = (string.Join(' ', QuorateProcess.Words), $"/{Guid.NewGuid():N}");
         // .NET ignores SIGPIPE, and a script cannot undo that.
         var start = new ProcessStartInfo("env", ["--default-signal", "bash", "-c", Prelude + script])
         {

@@ -97,6 +97,6 @@ internal sealed class FaultyEnsemble(FaultOptions options, RecordedHistory histo
         ? new ZooKeeperProcess(_settings, Links?.AddressOf(i), Links?.NamespaceOf(i))
         : new QuorateProcess(_settings, Links?.AddressOf(i), Links?.NamespaceOf(i))
         {
-            Program = options.Server ?? QuorateProcess.CommandFile(),
+            Program = options.Server ?? QuorateProcess.DefaultProgram,
         };
 }

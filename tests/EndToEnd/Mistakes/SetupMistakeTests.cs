@@ -203,6 +203,6 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     {
         protected override ProcessStartInfo Command => new("setpriv", [
             .. Environment.IsPrivilegedProcess ? ["--bounding-set=-all", "--inh-caps=-all"] : (string[])["--no-new-privs"],
-            Tools.Dotnet, QuorateProcess.CommandFile(), "serve", Config]);
+            .. QuorateProcess.Words, "serve", Config]);
     }
 }

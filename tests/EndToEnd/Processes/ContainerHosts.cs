@@ -137,7 +137,7 @@ internal sealed class ContainerHost(IPAddress address, string space, string host
         var start = new ProcessStartInfo("ip") { RedirectStandardOutput = true, RedirectStandardError = true };
         foreach (var argument in (string[])[
             "netns", "exec", space, "unshare", "--uts", "sh", "-c", "hostname \"$0\" && exec \"$@\"", hostName,
-            Tools.Dotnet, QuorateProcess.CommandFile(), .. command])
+            .. QuorateProcess.Words, .. command])
             start.ArgumentList.Add(argument);
         foreach (var (name, value) in Variables)
             start.Environment[name] = value;

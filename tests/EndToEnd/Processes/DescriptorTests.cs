@@ -124,6 +124,7 @@ public sealed class DescriptorTests
         Assert.SkipUnless(OperatingSystem.IsLinux(), "prlimit sets the limit");
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(new Dictionary<string, string>(Settings) { ["quorate.reservedDescriptors"] = "436" });
+        server.Program = QuorateProcess.CommandFile();   // its open assemblies take the remaining 64 descriptors
         await server.Start(cancel);
         Assert.Equal(0, (await QuorateProcess.Run(cancel, "status", "--dir", server.Config)).Item1);
         await Limit(server, 500, cancel);

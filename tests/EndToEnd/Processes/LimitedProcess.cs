@@ -13,7 +13,7 @@ internal sealed class LimitedProcess(IReadOnlyDictionary<string, string> setting
         {
             var limit = descriptors is { } most ? string.Create(CultureInfo.InvariantCulture, $"ulimit -n {most}; ") : "";
             var start = new ProcessStartInfo(
-                "bash", ["-c", limit + "exec \"$@\"", "bash", Tools.Dotnet, QuorateProcess.CommandFile(), "serve", Config]);
+                "bash", ["-c", limit + "exec \"$@\"", "bash", .. QuorateProcess.Words, "serve", Config]);
             if (heap is { } bytes)
                 start.Environment["DOTNET_GCHeapHardLimit"] = bytes.ToString("x", CultureInfo.InvariantCulture);   // in hexadecimal
             return start;

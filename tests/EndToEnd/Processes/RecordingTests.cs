@@ -77,7 +77,9 @@ public sealed class RecordingTests
         Assert.All(["SetData", "VoteAnswer, granted", "member 3"], text => Assert.Contains(text, run, StringComparison.Ordinal));
         Assert.DoesNotContain("/a", run, StringComparison.Ordinal);
 
-        using var stopped = new CommandProcess("simulate", "--replay", Recording(leader), "--until", "2020-01-01T00:00:00Z");
+        // A native program takes no debugger.
+        using var stopped = new CommandProcess(
+            Tools.StartOf(QuorateProcess.CommandFile(), "simulate", "--replay", Recording(leader), "--until", "2020-01-01T00:00:00Z"));
         await trio.Until(
             () => stopped.Output.Contains("Attach a debugger to process", StringComparison.Ordinal), "the replay has stopped", cancel);
 
