@@ -100,6 +100,7 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
     }
 
     private string? WarningOf(Reloadable value) =>
-        Hangs(value) ? $"{value.Source}: a read of the files hangs, so changes do not count. Repair their file system before a restart."
+        Hangs(value) ? $"{value.Source}: a read of the files hangs or is slow, and changes count only when it ends. If that lasts, check "
+            + "their file system before a restart. A key store with many iterations is slow, too."
         : (value as Reloadable<TlsCertificates>)?.Current.FindWarning(DateTimeOffset.UtcNow);
 }

@@ -61,7 +61,7 @@ internal static partial class TlsFiles
             throw new FormatException("some blocks have spaces in their Base64, as from an indentation, so ZooKeeper would not trust them. "
                 + "Remove the spaces, or those blocks");
         X509Certificate2Collection all = [.. blocks.Where(static block => block.Label.EndsWith("CERTIFICATE", StringComparison.Ordinal))
-            .Select(static block => X509CertificateLoader.LoadCertificate(FromBase64(block.Body)))];
+            .Select(block => LoadCertificate(FromBase64(block.Body), isAuthority: !wantsKey))];
         var (label, body) = blocks.FirstOrDefault(static block => block.Label.EndsWith("PRIVATE KEY", StringComparison.Ordinal));
         if (!wantsKey || label is null || all.Count == 0)
             return all;
@@ -80,6 +80,21 @@ internal static partial class TlsFiles
         if (isEncrypted && FaultOfProtection(secret, "key in the file", "pkcs8 -topk8 -provider legacy -provider default") is { } fault)
             throw new FormatException(fault);
         return WithKey(all, PemEncoding.WriteString(label, secret), isEncrypted ? password : null, key);
+    }
+
+    /// <summary>OpenSSL can append the purposes for which a certificate is trusted, and then those for which it is rejected.</summary>
+    private static X509Certificate2 LoadCertificate(byte[] bytes, bool isAuthority)
+    {
+        var certificate = X509CertificateLoader.LoadCertificate(bytes);
+        if (!isAuthority || bytes.AsMemory(Math.Min(bytes.Length, certificate.RawData.Length)) is not { Span: [0x30, ..] } appended)
+            return certificate;
+        var marks = new AsnReader(appended, AsnEncodingRules.BER).ReadSequence();
+        return ListsClients(Asn1Tag.Sequence) != false && ListsClients(new(TagClass.ContextSpecific, 0, true)) != true ? certificate
+            : throw new FormatException($"{certificate.Subject} is marked as not trusted for clients, and such marks do not count here. "
+                + "Remove its block. To trust it, replace the block by its output of: openssl x509");
+
+        bool? ListsClients(Asn1Tag tag) => !marks.HasData || marks.PeekTag() != tag ? null
+            : Regex.IsMatch(Convert.ToHexString(marks.ReadEncodedValue().Span), "06082B06010505070302|0604551D2500");   // clientAuth, any
     }
 
     /// <summary>.NET decodes these fields late, where a failure would be blamed on the key or on the other store.</summary>

@@ -207,6 +207,22 @@ public sealed class KeyFileTests : IDisposable
         Assert.Contains($"trustStore.location={file}: the certificate CN=server has", refusal.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("300CA00A06082B06010505070302", false)]   // openssl x509 -addreject clientAuth
+    [InlineData("300C300A06082B06010505070304", false)]   // -addtrust emailProtection
+    [InlineData("3008A0060604551D2500", false)]   // -addreject anyExtendedKeyUsage
+    [InlineData("300C300A06082B06010505070302", true)]   // -addtrust clientAuth
+    [InlineData("30040C026361", true)]   // -setalias ca
+    public void An_authority_that_OpenSSL_has_marked_as_rejected_is_not_trusted(string marks, bool isTrusted)
+    {
+        var file = _folder.Write(
+            "store", PemEncoding.WriteString("TRUSTED CERTIFICATE", [.. _authority.Authority.RawData, .. Convert.FromHexString(marks)]));
+        if (isTrusted)
+            Assert.Single(TlsFiles.Trusted(file, null, Key));
+        else
+            Assert.Contains("marked as not trusted", Assert.Throws<StartRefusedException>(() => TlsFiles.Trusted(file, null, Key)).Message);
+    }
+
     [Fact]
     public void An_algorithm_that_is_missing_is_not_reported_as_a_wrong_password()
     {
