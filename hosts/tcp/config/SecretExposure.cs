@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Finds secrets in the configuration that other users of this machine can read.</summary>
+/// <summary>Finds secrets in the configuration that other users of this machine can read, and credentials that they can change.</summary>
 internal static class SecretExposure
 {
     /// <summary>Returns a note if other users can read a value, or the file that it names; otherwise null.</summary>
@@ -14,6 +14,10 @@ internal static class SecretExposure
             && PrivateFiles.IsPublic(config))
             return new(LogLevel.Warning,
                 $"{value.Origin}: {value.Key} is a secret, and every user of this machine can read the file. {Remedy(config)}");
+        if ((value.NamesSecretFile || value.Key.EndsWith("trustStore.location", StringComparison.Ordinal)) && value.FilePath.Length > 0
+            && PrivateFiles.IsPublic(value.FilePath, UnixFileMode.OtherWrite))
+            return new(LogLevel.Warning, $"{value.Origin}: {value.Key}={value.Value}: every user of this machine can change this file, and "
+                + $"so decide who is admitted. Check its content. {Remedy(value.FilePath)}");
         if (value.NamesSecretFile && value.FilePath.Length > 0 && PrivateFiles.IsPublic(value.FilePath))
             return new(LogLevel.Warning,
                 $"{value.Origin}: {value.Key}={value.Value}: every user of this machine can read this file. {Remedy(value.FilePath)}");

@@ -137,10 +137,10 @@ internal static class PrivateFiles
         }
     }
 
-    /// <summary>Whether all users of this machine can read a file. A device or a folder does not count: others need it.</summary>
-    public static bool IsPublic(string path) => DiskErrors.ReadOr(
+    /// <summary>Whether all local users have a permission on a file. A device or a folder does not count: others need it.</summary>
+    public static bool IsPublic(string path, UnixFileMode permission = UnixFileMode.OtherRead) => DiskErrors.ReadOr(
         fallback: false,   // the code that reads the file reports the error
-        () => !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(UnixFileMode.OtherRead)
+        () => !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(permission)
             && FileStatus.Of(path) is not { IsRegular: false });
 
     [UnsupportedOSPlatform("windows")]

@@ -19,6 +19,15 @@ public sealed class PrivateFilesTests : IDisposable
         [.. Directory.EnumerateFileSystemEntries(folder, "*", SearchOption.AllDirectories).Append(folder)
             .Where(static path => !OperatingSystem.IsWindows() && (File.GetUnixFileMode(path) & Others) != 0)];
 
+    [Theory]
+    [InlineData("ssl.trustStore.location"), InlineData("ssl.quorum.trustStore.location"), InlineData("quorate.digestFile")]
+    public void Credentials_that_every_user_can_change_get_a_warning(string key)
+    {
+        var file = _folder.Write("file", "");
+        SetMode(file, UnixFileMode.UserRead | UnixFileMode.OtherWrite);
+        Assert.Contains("can change this file", SecretExposure.Check(new(key, file, "zoo.cfg:1"))?.Text, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_server_creates_private_folders_and_files()
     {
