@@ -151,7 +151,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         }
         await TakePorts(runner, cancellationToken);
         var host = new HostReporter(_folder, files, Files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners,
-            _connectionLimiter, Audit);
+            _connectionLimiter, Audit, Queries);
         _ = host.Run(_kernel.Ended);
         Operators = new(Queries, _mailbox, _folder, host, options, _listeners, _links, Files);
         _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);

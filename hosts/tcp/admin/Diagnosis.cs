@@ -20,8 +20,6 @@ internal static class Diagnosis
     private const string EmptyThem =
         "Then move everything but myid out of their data folders, and start them with the server lines of all members.";
 
-    private static readonly TimeSpan CallIntervalMax = TimeSpan.FromSeconds(10);
-
     /// <summary>Returns a sentence or two for each problem. There is none only if every member has answered that it works.</summary>
     /// <param name="status">The state of the server.</param>
     /// <param name="joinObstacle">What keeps a server without an ensemble from those it is connected with.</param>
@@ -145,14 +143,24 @@ internal static class Diagnosis
             where former != next.Member && clients is not ""
             select new ServerSpec(former, it.IsObserver)];
 
-    /// <summary>Describes the servers that keep calling an ensemble that has only its founders, whose lines may be outdated.</summary>
+    /// <summary>Describes the servers that keep calling a member whose list may be outdated: it has only founders, or no leader.</summary>
     /// <remarks>With TLS they get no link, so the kernel cannot learn whether they have the data of a former ensemble.</remarks>
-    public static IEnumerable<string> UnlistedProblems(IEnumerable<UnlistedCall> calls, MemberList? list, Instant now) =>
+    public static IEnumerable<string> UnlistedProblems(IEnumerable<UnlistedCall> calls, MemberList? list, bool hasMajority) =>
         from call in calls
-        where list is { IsReconfigured: false } && now - call.At < CallIntervalMax && list.Members.All(it => it.Id != call.Id)
-        select $"Server {call.Id} calls from {call.From} with a trusted certificate, but is no member. Run quorate status on its machine. "
-            + "If it belongs to no ensemble yet, add it with quorate members add, or stop it. If it has data that you need, and the "
-            + $"members here have lost theirs, stop them: {LostMajority}. Otherwise correct its server lines, or stop it.";
+        where list is not null && !(list.IsReconfigured && hasMajority) && list.Members.All(it => it.Id != call.Id)
+        select $"Server {call.Id} calls from {call.From} with a trusted certificate, but is not in the member list here. Run quorate "
+            + "status on its machine. " + (hasMajority
+                ? "If it belongs to no ensemble yet, add it with quorate members add, or stop it. If it has data that you need, and the "
+                    + "members here have lost theirs, stop them, and do what its status says. Otherwise correct its lines, or stop it."
+                : "If that lists both servers, this one has missed changes of the members: give it those server lines, and restart it.");
+
+    /// <summary>Describes the servers that call other members, and for which <paramref name="known"/> has no problem yet.</summary>
+    public static IEnumerable<string> StrangerProblems(ServerStatus status, MemberList? list, IEnumerable<ServerId> known) =>
+        from member in status.Members
+        from id in (member.Host?.Foreign ?? []).Concat(list is { IsReconfigured: false } ? member.Host?.Unlisted ?? [] : [])
+        where status.Members.All(it => it.Id != id) && known.All(it => it.Value != id)
+        select $"Member {member.Id} is called by server {id}, which is no member, and may have the data of another ensemble. "
+            + $"Run quorate status on the machine of member {member.Id}.";
 
     /// <summary>Describes the data folder of a member whose configuration names no other member.</summary>
     public static string LacksLines(string folder) =>

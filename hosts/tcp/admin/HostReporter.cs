@@ -6,7 +6,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Reports on the disks, certificates and ports of this server. The kernel passes that on to members that ask.</summary>
 internal sealed class HostReporter(
     DataFolder folder, DiskFiles disk, FileReloader files, RebindableListener[] ports, PeerLinks? links, Mailbox<QueuedInput> mailbox,
-    ServerOptions options, ServerListeners listeners, ConnectionLimiter clients, AuditCursor audit)
+    ServerOptions options, ServerListeners listeners, ConnectionLimiter clients, AuditCursor audit, KernelQueries queries)
 {
     private const long MiB = 1 << 20;
     private const int RoundsPerWrite = 3, RoundsPerLookup = 10;
@@ -110,7 +110,7 @@ internal sealed class HostReporter(
                 _cannotWrite = true;
                 Describe(status = status is null ? null : status with { CannotWrite = true });
             }
-            status = await work;
+            status = await work is { } examined ? await WithStrangers(examined) : null;
         }
 
         HostStatus? ExamineMember() => links is null ? null : Examine();
@@ -118,6 +118,23 @@ internal sealed class HostReporter(
 
     /// <summary>Rounds to whole MiB, so that the report seldom changes.</summary>
     private static long? FreeBytes(DataFolder folder) => new[] { folder.Path, folder.LogPath }.Min(FolderAccess.FreeBytes) / MiB * MiB;
+
+    /// <summary>Adds the servers that call this one and are no members. They may call no other member.</summary>
+    private async Task<HostStatus?> WithStrangers(HostStatus status)
+    {
+        try
+        {
+            return status with
+            {
+                Foreign = await queries.Ask(static server => server.ReportEnsemble().OfOtherEnsemble.Select(id => (int)id.Value).ToArray()),
+                Unlisted = [.. links!.UnlistedCalls().Select(static call => call.Id.Value)],
+            };
+        }
+        catch (ServerEndedException)
+        {
+            return null;
+        }
+    }
 
     private void Describe(HostStatus? status)
     {

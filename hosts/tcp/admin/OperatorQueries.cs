@@ -148,12 +148,14 @@ internal sealed class OperatorQueries(
         // The change of a member that is cut off may be its repair.
         var linked = status.Members.Any(it => it.Id != status.Id && it.IsConnected) ? links : null;
         var (next, ofRestart) = await CheckRestart(own.Problems!, list, linked);
+        UnlistedCall[] calls = [.. links?.UnlistedCalls() ?? []];
         string[] problems =
         [
             .. Diagnosis.SetupProblems(status, options, list, linked?.HasRemote == false ? null : listeners.Peers, report.OfOtherEnsemble),
             .. Diagnosis.Problems(status, report.JoinObstacle, awaited),
             .. status.Self is null && own.CannotWrite ? [$"This server {Diagnosis.CannotWrite}"] : Array.Empty<string>(),
-            .. Diagnosis.UnlistedProblems(links?.UnlistedCalls() ?? [], list, SystemClock.Instant()),
+            .. Diagnosis.UnlistedProblems(calls, list, hasMajority: report.Missing is null),
+            .. Diagnosis.StrangerProblems(status, list, [.. report.OfOtherEnsemble, .. calls.Select(static call => call.Id)]),
             .. ofRestart.OfType<string>(),
             .. SharedSettings.RefusedSecrets(status.Members),
             .. SharedSettings.Differences(status.Members),

@@ -151,11 +151,13 @@ internal sealed record MemberStatus
 /// <param name="Contacts">Its <see cref="PeerLinks.Contacts"/>. A report from before a reconfig or a restart lacks the new one.</param>
 /// <param name="Limits">The limits that it would set as a leader.</param>
 /// <param name="Attempts">Its <see cref="PeerLinks.Attempts"/>.</param>
+/// <param name="Foreign">Its <see cref="EnsembleReport.OfOtherEnsemble"/>.</param>
+/// <param name="Unlisted">Its <see cref="PeerLinks.UnlistedCalls"/>.</param>
 internal sealed record HostStatus(
     long? FreeBytes, DateTimeOffset? CertificateExpires, IReadOnlyList<string>? Problems, int Priority = 0,
     Dictionary<string, string>? Settings = null, string? Clients = null, bool CannotWrite = false, string? SecureClients = null,
     bool CannotCreate = false, IReadOnlyList<string>? Contacts = null, StateSize? Limits = null,
-    IReadOnlyList<ContactAttempt>? Attempts = null)
+    IReadOnlyList<ContactAttempt>? Attempts = null, IReadOnlyList<int>? Foreign = null, IReadOnlyList<int>? Unlisted = null)
 {
     /// <summary>Whether the server must not count for a majority because of its disk.</summary>
     public bool IsStuck() => CannotWrite || CannotCreate;

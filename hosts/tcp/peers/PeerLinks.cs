@@ -17,7 +17,7 @@ internal sealed class PeerLinks : IDisposable
     private static readonly TimeSpan DialDelay = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan RepeatedLineInterval = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan SilenceMin = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SilenceMin = TimeSpan.FromSeconds(2), CallIntervalMax = TimeSpan.FromSeconds(10);
 
     private readonly object _gate = new();
     private readonly PeerServices _services;
@@ -140,8 +140,9 @@ internal sealed class PeerLinks : IDisposable
     /// <summary>Tries the addresses of a member at once, so that <see cref="Contacts"/> is up to date.</summary>
     public Task Confirm(ServerId id) => Task.WhenAll(SlotOf(id).Checks.Values.Select(static it => it.Confirm()));
 
-    /// <summary>Returns the last call of each server that was refused as no member.</summary>
-    public IEnumerable<UnlistedCall> UnlistedCalls() => _slots.Select(static slot => slot?.Unlisted).OfType<UnlistedCall>();
+    /// <summary>Returns the last call of each server that was lately refused as no member.</summary>
+    public IEnumerable<UnlistedCall> UnlistedCalls() => _slots.Select(static slot => slot?.Unlisted).OfType<UnlistedCall>()
+        .Where(static call => SystemClock.Instant() - call.At < CallIntervalMax);
 
     public bool IsLinked(ServerId id) => SlotOf(id).LinkedAddress is not null;
 

@@ -46,8 +46,8 @@ internal sealed class OperatorNotes(ServerContext context)
         _missingFor *= 2;
         context.Trace.Note(NoteLevel.Warning, 0,
             $"A majority is missing: {MissingMembers()} Writes and elections are impossible until enough of them are back. "
-            + "If their disks are lost for good, stop this member and run quorate snapshot DATADIR --to FILE, then "
-            + "quorate restore FILE --to NEWDIR --unconfirmed (hosts/docs/operating/recovery.md, Lost majority).");
+            + "Run quorate status: the members may have changed while this one was down. If they have not, and those disks are lost for "
+            + "good: hosts/docs/operating/recovery.md, Lost majority.");
     }
 
     private string MissingMembers()
