@@ -69,7 +69,7 @@ internal static class Members
             {
                 if (!change.IsDone)
                     change = await TryAdd(member, before = await Changeable(member, cancel), joining, cancel);
-                return change.IsDone ? await FindUnreached(member, joining, cancel) ?? change : change;
+                return change.IsDone ? await Verify(member, before, joining, cancel) : change;
             },
             seconds, output, cancel);
         if (code == 0 || !change.IsDone)
@@ -103,9 +103,12 @@ internal static class Members
                 return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. "
                     + (why.Contains("quorate.peerSecret", StringComparison.Ordinal) ? PeerFaults.ShareSecret : "Check its line, and start "
                         + "it first. It needs the server lines of all members. If it runs with them, run quorate status on its machine."));
-            if (listed is null or { IsObserver: true } && roles[false].Contains(server.Id.Value)
-                && await member.IsStuck(server.Id.Value, cancel))
+            var fitness = listed is null or { IsObserver: true } ? await member.Examine(server.Id.Value, cancel) : null;
+            if (fitness is { IsStuck: true } && roles[false].Contains(server.Id.Value))
                 return new($"Server {server.Id} cannot become a voter: its disk is full or fails. Run quorate status on its machine.");
+            if (listed is null && fitness?.OtherAccess is { } key)
+                return new($"Server {server.Id} differs from this member in {key}, so it would admit other clients. Give it the same "
+                    + "setting, and restart it.");
             var found = listed is null ? null : await member.Probe(server.Id.Value, server.PeerAddress, cancel);
             if (found == PeerFaults.Describe(PeerFault.WrongMember) && status.Members.All(it => it.PeerAddress != server.PeerAddress))
                 return new($"Server {server.Id} is a member, and a server with another id answers at {server.PeerAddress}. "
@@ -116,20 +119,9 @@ internal static class Members
                 return new($"Member {server.Id} runs, and another server with its id answers at {server.PeerAddress}. For a new member, "
                     + "write an unused id into its myid and its server line, and restart it. To replace the member, stop that first.");
         }
-        var lines = Array.ConvertAll(joining, LineOf);
-        // Where keys set the ports for clients, one in a server line contradicts them, or opens a port without TLS.
-        var hasPortKeys = status.Self is { ClientAddress: "" } or { Host.Clients: null };
-        var configured = lines.Select(line => hasPortKeys ? line with { Address = line.Address.Split(';')[0] } : line);
-        var done = configured.Zip(joining, (line, server) =>
-            $"Server {line.Id} is a member. Put {line} into the configuration of all members."
-            + (hasPortKeys && status.Self?.Host?.Clients is not null && PeerAddress.TryParse(server.Member.ClientAddress, out var address)
-                ? $" That server needs clientPort={address.Port}." : hasPortKeys ? "" : " If that server sets clientPort or "
-                    + "clientPortAddress, make them match the line. Run quorate status there before you restart it.")
-            + (HostName.IsLoopback(HostName.Of(server.Member.ClientAddress)) && !HostName.IsLoopback(HostName.Of(server.Member.PeerAddress))
-                ? $" Clients on other machines cannot use {server.Member.ClientAddress}: for them, add it again with only the port." : ""));
         var voters = VotersBut(status, joining.Select(static it => (int)it.Member.Id.Value)) + joining.Count(static it => !it.IsObserver);
-        return await TryChange(member, new() { Joining = lines }, voters, cancel)
-            ? new(string.Join('\n', done), IsDone: true)
+        return await TryChange(member, new() { Joining = [.. joining.Select(LineOf)] }, voters, cancel)
+            ? new("", IsDone: true)
             : status.Members.FirstOrDefault(it => it is { IsObserver: true, IsConnected: false }
                 && joining.Any(server => !server.IsObserver && server.Member.Id.Value == it.Id)) is { } absent
             ? new($"Only an observer that runs can become a voter. {Diagnosis.ProblemOf(absent, status)}")
@@ -141,14 +133,13 @@ internal static class Members
     }
 
     /// <summary>Checks the members after the change, because only then does a running member open a new address.</summary>
-    private static async Task<Attempt?> FindUnreached(RunningMember member, ServerSpec[] joining, CancellationToken cancel)
+    private static async Task<Attempt> Verify(RunningMember member, ServerStatus before, ServerSpec[] joining, CancellationToken cancel)
     {
         var status = await member.Status(cancel);
         foreach (var server in joining.Select(static it => it.Member))
             if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
                 return new($"Member {server.Id} cannot be reached at {server.PeerAddress}: {why}."
-                    + (status.Members.FirstOrDefault(it => it.Id == server.Id.Value)?.Host is { } host
-                        ? ReportOf(host) : " If it is down, start it."));
+                    + (HostOf(server) is { } host ? ReportOf(host) : " If it is down, start it."));
         foreach (var listed in status.Members.Where(it => Array.Exists(joining, server => server.Member.Id.Value == it.Id)))
             if (listed is { IsConnected: false } or { HasOtherDisk: true } or { HasOtherEnsemble: true } or { NotConnectedTo: [_, ..] }
                 or { NotReachedBy: [_, ..] })
@@ -157,12 +148,33 @@ internal static class Members
                 return new($"Server {listed.Id} is a member now, but its disk is full or fails. See: quorate status");
         // The member itself tells where it listens: a firewall may close its client port to this machine.
         foreach (var server in joining.Select(static it => it.Member))
-            if (status.Members.FirstOrDefault(listed => listed.Id == server.Id.Value)?.Host is { Clients: { } bound } host
-                && !MemberListPorts.IsBoundAt(bound, server.ClientAddress))
+            if (HostOf(server) is var host && host is null && status.Upgrade is { IsMixed: false })
+                return new($"Member {server.Id} has not reported on its disks and ports. Run quorate status on its machine.");
+            else if (host?.Clients is { } bound && !MemberListPorts.IsBoundAt(bound, server.ClientAddress))
                 return new($"Member {server.Id} does not listen for clients at {server.ClientAddress}.{ReportOf(host)}");
-        return null;
+            else if (host is { Clients: null, SecureClients: { } secure } && secure.Split(':')[^1] != server.ClientAddress.Split(':')[^1])
+                return new($"Member {server.Id} listens for clients only at {secure}, with TLS. Name that port.{ReportOf(host)}");
+        // Where keys set the ports for clients, one in a server line contradicts them, or opens a port without TLS.
+        var hasPortKeys = before.Self is { ClientAddress: "" } or { Host.Clients: null };
+        return new(string.Join('\n', joining.Select(it => Added(it, hasPortKeys, isOnlySecure: HostOf(it.Member) is { Clients: null }))
+            .Concat(status.Problems.Where(SharedSettings.IsDifference))), IsDone: true);
+
+        HostStatus? HostOf(Member server) => status.Members.FirstOrDefault(it => it.Id == server.Id.Value)?.Host;
 
         static string ReportOf(HostStatus host) => host.Problems is [_, ..] known ? $" It reports: {string.Join(' ', known)}" : "";
+    }
+
+    /// <summary>Says what is left to do for a new member.</summary>
+    private static string Added(ServerSpec server, bool hasPortKeys, bool isOnlySecure)
+    {
+        var (line, clients) = ($"{LineOf(server)}", server.Member.ClientAddress);
+        return $"Server {server.Member.Id} is a member. Put {(hasPortKeys || isOnlySecure ? line.Split(';')[0] : line)} into the "
+            + "configuration of all members." + (isOnlySecure ? ""
+                : hasPortKeys ? $" That server needs clientPort={clients.Split(':')[^1]}."
+                : " If that server sets clientPort or clientPortAddress, make them match the line. Run quorate status there before you "
+                    + "restart it.")
+            + (HostName.IsLoopback(HostName.Of(clients)) && !HostName.IsLoopback(HostName.Of(server.Member.PeerAddress))
+                ? $" Clients on other machines cannot use {clients}: for them, add it again with only the port." : "");
     }
 
     private static Command Remove()

@@ -33,8 +33,9 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
         await Call($"probe {id} {address}", cancel) switch
         { Ready => null, Diagnosis.RunsAlone => throw new ArgumentException(Diagnosis.RunsAlone), var why => why };
 
-    /// <summary>Returns whether a server that is connected with this one says that its disk is full or fails.</summary>
-    public async Task<bool> IsStuck(int id, CancellationToken cancel) => await Call($"disk {id}", cancel) != Ready;
+    /// <summary>Returns what speaks against a server as a new member, if it is connected with this one.</summary>
+    public async Task<CandidateStatus> Examine(int id, CancellationToken cancel) =>
+        JsonSerializer.Deserialize(await Call($"examine {id}", cancel), ControlJson.Default.CandidateStatus)!;
 
     /// <summary>Reads how many requests the clients of the server send, each second.</summary>
     /// <exception cref="StartRefusedException">The server does not answer, or has stopped. The message says why.</exception>

@@ -13,6 +13,7 @@ namespace Quorate.Hosts.Tcp;
 /// <para><c>status</c>: the reply is a <see cref="ServerStatus"/> as JSON. <c>top</c>: each second a <see cref="TrafficSample"/>.</para>
 /// <para><c>move ID</c>: leadership is transferred to this member, or with 0 to the most advanced one. The reply is <c>ready</c>.</para>
 /// <para><c>probe ID ADDRESS</c>: the reply is <c>ready</c> if that server answers at the peer address, otherwise the reason.</para>
+/// <para><c>examine ID</c>: the reply is a <see cref="CandidateStatus"/> as JSON.</para>
 /// <para><c>commit-upgrade</c>: the upgrade is committed if the last status had no obstacles. The reply is <c>ready</c>.</para>
 /// <para><c>stop-writes</c>: the reply is <c>ready</c> if the ensemble has stopped all writes, otherwise <c>pending</c>.</para>
 /// <para><c>log-level NAME</c>: the log has messages of this level and above. The reply is <c>ready</c>.</para>
@@ -145,7 +146,8 @@ internal sealed class ControlSocket : IDisposable
         ["status"] => JsonSerializer.Serialize(await _queries.Status(), ControlJson.Default.ServerStatus),
         ["move", var id] when byte.TryParse(id, out var to) => Request(OperatorRequest.MoveLeadership, to),
         ["probe", var id, var address] when byte.TryParse(id, out var of) => await _queries.Probe(new(of), address) ?? "ready",
-        ["disk", var id] when byte.TryParse(id, out var of) => await _queries.IsStuck(new(of)) ? "stuck" : "ready",
+        ["examine", var id] when byte.TryParse(id, out var of) =>
+            JsonSerializer.Serialize(await _queries.Examine(new(of)), ControlJson.Default.CandidateStatus),
         ["stop-writes"] => await _queries.StopWrites() ? "ready" : "pending",
         ["commit-upgrade"] => Request(OperatorRequest.CommitUpgrade),
         ["log-level", var name] when LogThreshold.TrySet(name) => "ready",

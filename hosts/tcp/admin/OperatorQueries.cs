@@ -34,11 +34,12 @@ internal sealed class OperatorQueries(
         : links.Probe(id, it) is var probe && await EndsIn(LookupTimeout, probe) ? (await probe)?.Why
         : "it or its name server is silent";
 
-    /// <summary>Returns whether a connected server says that its disk is full or fails. It need not be a member.</summary>
-    public async Task<bool> IsStuck(ServerId id)
+    /// <summary>Asks a connected server for its disks and settings. It need not be a member.</summary>
+    public async Task<CandidateStatus> Examine(ServerId id)
     {
         await Ask(id, server => links?.IsLinked(id) != true || server.HostReportOf(id) is not null);
-        return HostReporter.Parse(await queries.Ask(server => server.HostReportOf(id)))?.IsStuck() == true;
+        var report = HostReporter.Parse(await queries.Ask(server => server.HostReportOf(id)));
+        return new(report?.IsStuck() == true, SharedSettings.FindOtherAccess(SharedSettings.Of(options, [], []), report?.Settings));
     }
 
     /// <summary>Requests the end of all writes. Returns whether this member has applied it.</summary>

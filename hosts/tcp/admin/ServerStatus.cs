@@ -163,6 +163,11 @@ internal sealed record HostStatus(
     public bool IsStuck() => CannotWrite || CannotCreate;
 }
 
+/// <summary>What speaks against a server as a new member.</summary>
+/// <param name="IsStuck">Whether it says that its disk is full or fails.</param>
+/// <param name="OtherAccess">A setting by which it admits other clients than this server; null for none.</param>
+internal sealed record CandidateStatus(bool IsStuck, string? OtherAccess);
+
 /// <summary>The requests of a server's clients in a short time.</summary>
 /// <remarks>It lists the clients and the znodes with the most requests. For znodes, requests in transactions do not count.</remarks>
 internal sealed record TrafficSample(
@@ -183,5 +188,6 @@ internal sealed record RequestCount(string Name, long Count);
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(ServerStatus))]
 [JsonSerializable(typeof(HostStatus))]
+[JsonSerializable(typeof(CandidateStatus))]
 [JsonSerializable(typeof(TrafficSample))]
 internal sealed partial class ControlJson : JsonSerializerContext;

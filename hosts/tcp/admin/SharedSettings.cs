@@ -11,6 +11,8 @@ internal static class SharedSettings
     private const string SecretsKey = "quorate.peerSecretFile", OwnSecretKey = "the first line of " + SecretsKey;
     private const string ClientHostKey =
         "clientPortAddress or the host for clients in the server line (after a reconfig, only quorate members add changes that line)";
+    private const string SchemesKey =
+        "enforce.auth.schemes, enforce.auth.enabled, sessionRequireClientSASLAuth, quorate.closed or java.security.auth.login.config";
     private const string AuthorityKey = "the authority of their certificates (ssl.quorum.keyStore.location)";
     private const string ClientAuthorityKey = $"the authority of their certificates for clients ({TlsCertificates.KeyStoreKey})";
 
@@ -35,8 +37,7 @@ internal static class SharedSettings
             ["clientPort"] = options.Clients is null ? "closed" : "open",
             ["secureClientPort"] = options.SecureClients is null ? "closed" : "open",
             ["java.security.auth.login.config"] = null,
-            ["enforce.auth.schemes, enforce.auth.enabled, sessionRequireClientSASLAuth, quorate.closed or "
-                + "java.security.auth.login.config"] = List(own.RequiredSchemes),
+            [SchemesKey] = List(own.RequiredSchemes),
             ["4lw.commands.whitelist"] = List(own.FourLetterWordsAllowed.Except(["isro"])),
             ["audit.enable"] = options.AuditsRequests,
             ["skipACL"] = own.SkipAcl ? "yes" : "no",
@@ -108,6 +109,13 @@ internal static class SharedSettings
             + "off at the next restart or change. Make it the same on all members. A member reads a changed file itself, and a changed key "
             + "at a restart. While you restart one after the other for that: quorate status --changing KEY";
 
+    /// <summary>Returns a key that decides whether clients need an identity, and in which two servers differ; null for none.</summary>
+    public static string? FindOtherAccess(Dictionary<string, string> own, Dictionary<string, string>? other) =>
+        own.Keys.Where(static key => key is "quorate.closed" or "skipACL" or "ssl.clientAuth" or SchemesKey)
+            .FirstOrDefault(key => other?.GetValueOrDefault(key) is { } value && value != own[key]);
+
+    public static bool IsDifference(string problem) => problem.StartsWith(Differ, StringComparison.Ordinal);
+
     /// <summary>Describes the first member whose secret another does not accept. No step of a planned change has that.</summary>
     public static IEnumerable<string> RefusedSecrets(IEnumerable<MemberStatus> members) => (
         from member in members
@@ -118,7 +126,7 @@ internal static class SharedSettings
             + $"same {SecretsKey}. hosts/docs/operating/security.md has the steps for a change of all members.").Take(1);
 
     /// <summary>Whether a problem is that the members differ in one of some keys, or one that a restart with its new value ends.</summary>
-    public static bool IsAbout(string problem, string[] keys) => problem.StartsWith(Differ, StringComparison.Ordinal)
+    public static bool IsAbout(string problem, string[] keys) => IsDifference(problem)
         ? problem[Differ.Length..].Split(':')[0].Split(' ', ',', '(', ')').Any(word => word.Length > 0 && keys.Contains(word))
         : keys.Any(key => problem.EndsWith($"--changing {key}", StringComparison.Ordinal)
             // A member that has moved is not at its former address, which the others try until their restart.

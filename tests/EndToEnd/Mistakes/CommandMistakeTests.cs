@@ -83,9 +83,32 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         var pid = Path.Combine(_operator[4].Data, "quorate.pid");
         File.Delete(pid);
         Directory.CreateDirectory(pid);
-        await _operator.Until(() => _operator[1].Queries.IsStuck(new(4)));
+        await _operator.Until(async () => (await _operator[1].Queries.Examine(new(4))).IsStuck);
         Assert.Contains("its disk is full or fails", await _operator.Refused(at: 1, "members", "add", _operator[4].Line, "--wait", "0"));
         Assert.Equal(3, (await _operator[1].Status()).Members.Count);
+    }
+
+    [Fact]
+    public async Task A_new_server_would_admit_other_clients()
+    {
+        _operator[4].Settings["skipACL"] = "yes";
+        await _operator[4].Start();
+        await _operator.Until(async () => (await _operator[1].Queries.Examine(new(4))).OtherAccess is not null);
+        await IsNotAdded(at: 1, _operator[4].Line, "differs from this member in skipACL");
+        Assert.Equal(3, (await _operator[1].Status()).Members.Count);
+    }
+
+    [Fact]
+    public async Task Only_the_new_server_has_no_port_without_TLS()
+    {
+        var added = _operator[4];
+        (added.PortKey, added.Settings["ssl.clientAuth"]) = ("secureClientPort", "none");
+        added.Settings["ssl.keyStore.location"] = added.Files.Write("key.pem", Hosts.Certificates.SelfSignedPem(days: 100));
+        await added.Start();
+        await IsNotAdded(at: 1, $"{added.Line};1", "with TLS. Name that port");
+        var (_, output, _) = await QuorateProcess.Run(TestContext.Current.CancellationToken,
+            "members", "add", $"{added.Line};{added.ClientPort}", "--wait", "120", "--dir", _operator[1].Config);
+        Assert.Contains($"Put {added.Line} into the configuration of all members.\nThe members differ in", output.ReplaceLineEndings("\n"));
     }
 
     [Fact]
