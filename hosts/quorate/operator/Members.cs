@@ -150,7 +150,7 @@ internal static class Members
         foreach (var server in joining.Select(static it => it.Member))
             if (HostOf(server) is var host && host is null && status.Upgrade is { IsMixed: false })
                 return new($"Member {server.Id} has not reported on its disks and ports. Run quorate status on its machine.");
-            else if (host?.Clients is { } bound && !MemberListPorts.IsBoundAt(bound, server.ClientAddress))
+            else if (host?.ListensAt(server.ClientAddress) == false)
                 return new($"Member {server.Id} does not listen for clients at {server.ClientAddress}.{ReportOf(host)}");
             else if (host is { Clients: null, SecureClients: { } secure } && secure.Split(':')[^1] != server.ClientAddress.Split(':')[^1])
                 return new($"Member {server.Id} listens for clients only at {secure}, with TLS. Name that port.{ReportOf(host)}");
@@ -240,7 +240,9 @@ internal static class Members
             return !isAccepted || !replaced.IsConnected
                 ? new($"Waiting for the new server {id}. Start it with an empty data folder, and with the server lines of all members. "
                     + $"If it runs, check that its myid is {id}, and read its log.")
-                : replaced is { Mode.Length: > 0, HasOtherDisk: false, IsBehind: false } ? new($"Member {id} takes part again.", true)
+                : replaced is { Mode.Length: > 0, HasOtherDisk: false, IsBehind: false }
+                ? Diagnosis.ProblemOf(replaced, status) is { } rest ? new($"The new server is accepted. {rest}")
+                    : new($"Member {id} takes part again.", true)
                 : new($"Waiting for server {id} to copy the data. It must have begun with an empty data folder, not a restored one. "
                     + "If that lasts, run quorate status on its machine.");
         };

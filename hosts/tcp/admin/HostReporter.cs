@@ -68,6 +68,7 @@ internal sealed class HostReporter(
                 + "a move to another file system, lacks the newer writes: treat it as a lost disk."], CannotCreate: true);
         try
         {
+            var applied = listeners.AppliedClients;   // first, so that the rest of the report is not older
             _free = FreeBytes(folder);
             if (FileDescriptors.AreUsedUp(options.Limits.ReservedDescriptors))
                 clients.NoteShortage();
@@ -79,7 +80,7 @@ internal sealed class HostReporter(
             return new(_free, files.FirstExpiry, [.. unusable.OfType<string>(), .. setAside, .. files.Warnings()],
                 options.Settings.Priority, SharedSettings.Of(options, files.Values, links?.HasRemote == true ? listeners.Clients : []),
                 listeners.BoundClients, _cannotWrite, listeners.BoundSecureClients,
-                obstacle is not null || _free < options.Settings.SegmentBytes, Limits: LimitsOf(options));
+                obstacle is not null || _free < options.Settings.SegmentBytes, Limits: LimitsOf(options), AppliedClients: applied);
         }
         catch (Exception e)   // otherwise the reports would end, and other members would see the last one for ever
         {

@@ -168,7 +168,7 @@ internal sealed class OperatorQueries(
             Members = [.. status.Members.Select(static it =>
                 it with { Host = it.Host is null ? null : it.Host with { Settings = null, Contacts = null, Attempts = null } })],
             Problems = [.. problems.Distinct()],
-            Notes = [.. ((string?[])[links is null || list is null ? null : MemberListPorts.Disagreement(next, list), host.Note])
+            Notes = [.. ((string?[])[next.Peers is null || list is null ? null : MemberListPorts.Disagreement(next, list), host.Note])
                 .OfType<string>()],
         };
     }

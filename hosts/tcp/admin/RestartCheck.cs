@@ -77,7 +77,7 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         var (held, wanted) = (MemberListPorts.All(now, list), MemberListPorts.All(next, list));
         ListenAddress.RefuseShared(wanted);
         // Each name once, and all at the same time: behind a dead name server, a lookup takes half of the time that this check has.
-        var lookups = Task.WhenAll(wanted.Where(it => !held.Any(it.IsSameAs))
+        var lookups = Task.WhenAll(wanted.Where(it => !held.Any(open => it.IsSameAs(open) && it.Restriction == open.Restriction))
             .Select(static it => HostConnector.OnOwnThread(() => it with { Found = it.LookUp() })));
         if (Diagnosis.FindWrongId(next) is var (mistake, _))
             throw new StartRefusedException(mistake);

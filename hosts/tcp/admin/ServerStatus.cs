@@ -153,12 +153,18 @@ internal sealed record MemberStatus
 /// <param name="Attempts">Its <see cref="PeerLinks.Attempts"/>.</param>
 /// <param name="Foreign">Its <see cref="EnsembleReport.OfOtherEnsemble"/>.</param>
 /// <param name="Unlisted">Its <see cref="PeerLinks.UnlistedCalls"/>.</param>
+/// <param name="AppliedClients">Its <see cref="ServerListeners.AppliedClients"/>.</param>
 internal sealed record HostStatus(
     long? FreeBytes, DateTimeOffset? CertificateExpires, IReadOnlyList<string>? Problems, int Priority = 0,
     Dictionary<string, string>? Settings = null, string? Clients = null, bool CannotWrite = false, string? SecureClients = null,
     bool CannotCreate = false, IReadOnlyList<string>? Contacts = null, StateSize? Limits = null,
-    IReadOnlyList<ContactAttempt>? Attempts = null, IReadOnlyList<int>? Foreign = null, IReadOnlyList<int>? Unlisted = null)
+    IReadOnlyList<ContactAttempt>? Attempts = null, IReadOnlyList<int>? Foreign = null, IReadOnlyList<int>? Unlisted = null,
+    string? AppliedClients = null)
 {
+    /// <summary>Whether its port without TLS, if it has one, is open at the client address of its line in the member list.</summary>
+    public bool ListensAt(string listed) =>
+        Clients is null || ((AppliedClients ?? listed) == listed && MemberListPorts.IsBoundAt(Clients, listed));
+
     /// <summary>Whether the server must not count for a majority because of its disk.</summary>
     public bool IsStuck() => CannotWrite || CannotCreate;
 }

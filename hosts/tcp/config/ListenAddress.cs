@@ -20,6 +20,9 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <summary>The address of the configuration that this one from the member list replaces.</summary>
     internal ListenAddress? Configured { get; init; }
 
+    /// <summary>Whether the member list has this configured address too, and would overrule a change of the configuration.</summary>
+    internal bool IsAlsoListed { get; init; }
+
     /// <summary>The key that gives this port from the member list another use in the same server; null for none.</summary>
     internal string? UsedFor { get; init; }
 
@@ -73,7 +76,8 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         var addresses = Resolve();
         if (Restriction is { } only && only != Host && (this with { Host = only }).Resolve() is var allowed
             && (addresses = Array.FindAll(addresses, it => IPAddress.IsLoopback(it) || allowed.Contains(it))) is [])
-            throw new StartRefusedException($"clientPortAddress={only} forbids {Host}. {AnotherHost}, or remove that key and restart.");
+            throw new StartRefusedException($"clientPortAddress={only} forbids {Host}. {AnotherHost}: a line with only the client port "
+                + "fits each value of that key. Or remove the key, and restart a server that runs with it.");
         return addresses;
     }
 
@@ -142,13 +146,15 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     private string LateName => Line is null || IPAddress.TryParse(Host, out _) ? ""
         : " If the name is right, wait until DNS leads it to its machine, or correct DNS or /etc/hosts: a running member tries again.";
 
-    private string AnotherPort => Line is null
-        ? $"--{Key} PORT, or {Key}=PORT in the configuration"
-        : IsListed ? $"{Name}, with quorate members add" : $"{Name}, in the configuration of every member";
+    private string AnotherPort => IsListed ? $"{Name}, with quorate members add"
+        : IsAlsoListed ? $"{Name}, first with quorate members add on a running member, and then in the configuration"
+        : Line is null ? $"--{Key} PORT, or {Key}=PORT in the configuration" : $"{Name}, in the configuration of every member";
 
-    private string AnotherHost => Line is null
-        ? $"Set {HostKey} to an address of this machine, or to 0.0.0.0 to listen on all"
+    private string AnotherHost => Line is null || (IsListed && Host == Restriction)
+        ? $"Set {(IsListed ? "clientPortAddress" : HostKey)} to an address of this machine, or to 0.0.0.0 to listen on all"
         : IsListed ? $"Correct {Line} with quorate members add"
+        : IsAlsoListed ? $"Correct {Line} in the configuration, start the server, and give that line to quorate members add"
+            + (Key != "peer port" ? "" : "; if only other machines use this address, set quorumListenOnAllIPs=true instead")
         : Key != "peer port" ? $"Correct {Line}, or remove the host from its address for clients"
         : $"Correct {Line}; if only other machines use this address, set quorumListenOnAllIPs=true";
 

@@ -48,7 +48,7 @@ internal static partial class FolderAccess
                 + $"server has had data, name their folder. Otherwise set {key}={own}, and run as root: {CommandToOwn(own)}");
         throw new StartRefusedException($"{key}={folder} is not writable for this user: {UserName} may not change {path}. "
             + (path == folder ? "If it should be on a volume that is not mounted, mount that. " : "")
-            + (other is null ? "" : $"If a folder in it, such as {other}, is another program's, first move it elsewhere. ")
+            + (other is null ? "" : $"If a folder in it, such as {other}, is another program's and no dataLogDir, first move it away. ")
             + (names.Contains("version-2") || ZooKeeperFiles.AreIn(folder)
                 ? "If ZooKeeper may need it again, run this command as the user of ZooKeeper. Otherwise" : "If the folder is right")
             + $", run as root: {CommandToOwn(folder)}");

@@ -101,7 +101,8 @@ internal static class MemberListPorts
             host = any;
         var other = Array.Find([options.SecureClients, options.Http?.Admin, options.Http?.Metrics], it => it?.Port == port);
         var listed = new ListenAddress(host, port, configured.Key) { Restriction = configured.Restriction, UsedFor = other?.Key };
-        return listed.IsSameAs(configured) ? configured : listed with { Line = $"server.{own.Id}", Configured = configured };
+        return listed.IsSameAs(configured) ? configured with { IsAlsoListed = true }
+            : listed with { Line = $"server.{own.Id}", Configured = configured };
     }
 
     private static bool IsSame(string host, string other) => string.Equals(host, other, StringComparison.OrdinalIgnoreCase);

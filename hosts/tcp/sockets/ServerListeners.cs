@@ -36,6 +36,12 @@ internal sealed class ServerListeners(
     /// <summary>The same for the port with TLS.</summary>
     public string? BoundSecureClients => _secureClients?.Bound;
 
+    /// <summary>This server's client address in the member list, if its port is where that asks for; otherwise empty.</summary>
+    /// <remarks>Others cannot tell that from the port, because clientPortAddress narrows a line without a host.</remarks>
+    public string AppliedClients => Volatile.Read(ref _list) is { } list
+        && string.Equals(BoundClients, MemberListPorts.Clients(options, list)?.ToString(), StringComparison.OrdinalIgnoreCase)
+        ? list.Members.FirstOrDefault(it => it.Id == options.Settings.Id)?.ClientAddress ?? "" : "";
+
     public IEnumerable<RebindableListener> All => new[] { _peers, _clients, _secureClients }.OfType<RebindableListener>();
 
     /// <summary>Binds all ports. If a reconfig has changed the member list, the ports from the list are used.</summary>

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
 
 namespace Quorate.Tests.Mistakes;
 
@@ -221,6 +222,45 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         Assert.Contains("\nquorate_serving 0\n", await client.GetStringAsync(new Uri("/metrics", UriKind.Relative), cancel));
         taken.Stop();
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 1);
+    }
+
+    [Fact]
+    public void A_changed_clientPortAddress_would_forbid_the_host_in_the_member_list()
+    {
+        var member = _operator[3];
+        var listed = new MemberList([new(new(3), member.Address, "192.0.2.1:2181", false)], IsReconfigured: true);
+        var next = new ZooConfig().AddFile(member.Config).Build();
+        var now = next with { Clients = next.Clients! with { Restriction = null } };
+        var refusal = Assert.Throws<StartRefusedException>(() => new RestartCheck(now, next, listed).Verify(null));
+        Assert.Contains("clientPortAddress=127.0.0.1 forbids 192.0.2.1", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_client_port_is_to_be_opened_on_all_addresses_and_one_of_them_is_taken()
+    {
+        var member = _operator[3];
+        member.RestrictsClients = false;
+        await member.Start();
+        await _operator.Until(async () => await _operator[1].Status() is { Problems: [] });
+        using var taken = new TcpListener(IPAddress.Parse("127.0.0.2"), member.ClientPort);
+        taken.Start();
+        await IsNotAdded(at: 1, $"server.3={member.Address};{member.ClientPort}", "does not listen for clients at 0.0.0.0");
+    }
+
+    [Fact]
+    public async Task After_a_reconfig_the_configured_client_port_is_in_use()
+    {
+        var member = _operator[3];
+        await _operator.Reconfigure(at: 3, member.Line);
+        await member.Stop();
+        using var taken = new TcpListener(IPAddress.Loopback, member.ClientPort);
+        taken.Start();
+        await member.Start();
+        Assert.Contains("first with quorate members add on a running member, and then in the configuration", member.Refusal);
+        member.ClientPort = ServerProcess.FreePort();
+        await IsNotAdded(at: 1, member.Line, $"The member list has {member.Line} now");
+        await member.Start();
+        await _operator.Until(async () => await _operator[1].Status() is { Problems: [], FailuresSurvived: 1 });
     }
 
     [Fact]

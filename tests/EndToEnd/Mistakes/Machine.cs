@@ -28,7 +28,10 @@ internal sealed class Machine : IAsyncDisposable
 
     public string Data { get; set; }
 
-    public int ClientPort { get; } = ServerProcess.FreePort();
+    public int ClientPort { get; set; } = ServerProcess.FreePort();
+
+    /// <summary>Whether a key keeps its port for clients on 127.0.0.1, also if the member list has no host.</summary>
+    public bool RestrictsClients { get; set; } = true;
 
     public string Address => $"127.0.0.1:{_peerPort}:{_electionPort}";
 
@@ -92,7 +95,7 @@ internal sealed class Machine : IAsyncDisposable
         await Stop();
         var port = PortKey ?? "clientPort";
         File.WriteAllLines(Config, [
-            $"dataDir={Data}", $"{port}={ClientPort}", $"{port}Address=127.0.0.1", "preAllocSize=64",
+            $"dataDir={Data}", $"{port}={ClientPort}", RestrictsClients ? $"{port}Address=127.0.0.1" : "", "preAllocSize=64",
             .. Settings.Select(static setting => $"{setting.Key}={setting.Value}"), .. Lines.Select(LineOf)]);
         try
         {
