@@ -79,7 +79,8 @@ internal static class Members
         var restored = former is [_, ..] && await TryChange(member, new() { Joining = [.. former.Select(LineOf)] }, int.MaxValue, cancel)
             ? former : [];
         return await OperatorCommand.Refuse(string.Join(' ', restored
-            .Select(static it => $"The member list has {LineOf(it)} again. To move that member to another machine, start it there first.")
+            .Select(static it => $"The member list has {LineOf(it)} again. To move that member to another machine, first stop it, and "
+                + "start it there with its data folder and its new line.")
             .Concat(joining.ExceptBy(restored.Select(static it => it.Member.Id), static it => it.Member.Id)
                 .Select(static it => $"The member list has {LineOf(it)} now. Check that line before you restart a member."))));
     }

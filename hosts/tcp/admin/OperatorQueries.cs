@@ -149,6 +149,9 @@ internal sealed class OperatorQueries(
         // The change of a member that is cut off may be its repair.
         var linked = status.Members.Any(it => it.Id != status.Id && it.IsConnected) ? links : null;
         var (next, ofRestart) = await CheckRestart(own.Problems!, list, linked);
+        // With a problem on this machine, the configuration may not have been read again.
+        var outdated = next.Peers is null || list is null || ofRestart.Any(static it => it is not null) ? null
+            : MemberListPorts.Disagreement(next, list);
         UnlistedCall[] calls = [.. links?.UnlistedCalls() ?? []];
         string[] problems =
         [
@@ -168,8 +171,7 @@ internal sealed class OperatorQueries(
             Members = [.. status.Members.Select(static it =>
                 it with { Host = it.Host is null ? null : it.Host with { Settings = null, Contacts = null, Attempts = null } })],
             Problems = [.. problems.Distinct()],
-            Notes = [.. ((string?[])[next.Peers is null || list is null ? null : MemberListPorts.Disagreement(next, list), host.Note])
-                .OfType<string>()],
+            Notes = [.. new[] { outdated, host.Note }.OfType<string>()],
         };
     }
 
