@@ -49,7 +49,7 @@ internal static class JournalLocation
     /// <exception cref="StartRefusedException">It is a dataLogDir.</exception>
     public static string NoJournalFolder(string folder) =>
         File.Exists(Path.Combine(folder, IdFile)) && !File.Exists(Path.Combine(folder, LocationFile)) && !HasSuperblock(folder)
-        && File.Exists(Path.Combine(folder, "tailmark"))
+        && (File.Exists(Path.Combine(folder, "tailmark")) || Directory.EnumerateFiles(folder, "journal-*").Any())
             ? throw new StartRefusedException($"{folder} holds only a journal, so it is the dataLogDir of a server. Name its dataDir.")
             : folder;
 
