@@ -14,6 +14,7 @@ public sealed class HttpPortLoadTests
         {
             [isOpen ? "admin.serverPort" : "tickTime"] = $"{ServerProcess.FreePort()}",
         });
+        server.Program = QuorateProcess.CommandFile();   // a native program loads no assemblies
         await server.Start(cancel);
         var loaded = await File.ReadAllTextAsync($"/proc/{server.Id}/maps", cancel);
         Assert.Equal(isOpen, loaded.Contains("Kestrel", StringComparison.Ordinal));
