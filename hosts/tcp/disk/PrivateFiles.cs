@@ -78,8 +78,9 @@ internal static class PrivateFiles
     {
         if (new FileInfo(path).LinkTarget is { } target)
             throw new StartRefusedException(
-                $"{path} is a link to {target}. Quorate does not follow it, since another user may have put it there. Remove the link, or "
-                + "move its target to its place.");
+                $"{path} is a link to {target}. Quorate does not follow it, since another user may have put it there. If the target is a "
+                + "file of this server, move it to the place of the link: without it, data can be lost. To use another disk, set dataDir "
+                + "or dataLogDir. Remove the link only if its target never belonged there.");
         if (FileStatus.Of(path) is { IsRegular: false, IsFolder: false })
             throw new StartRefusedException($"{path} is a pipe or a device, and not a file. Remove it.");
         // Files that are set aside have two names as well, but they belong to the owner of the folder or to its group.

@@ -77,6 +77,25 @@ public sealed class JournalFolderTests
             Assert.Contains("is the dataLogDir of a server", (await QuorateProcess.Run(cancel, command)).Errors, StringComparison.Ordinal);
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task Files_of_a_journal_that_are_linked_from_another_disk_are_to_be_moved_back()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "links need a privilege");
+        using var folder = new TempFolder();
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(new Dictionary<string, string>());
+        await Write(server, "/a");
+        await server.Kill();
+        var segment = Directory.GetFiles(server.Data, "journal-*").Min()!;
+        File.Move(segment, folder["moved"]);
+        File.CreateSymbolicLink(segment, folder["moved"]);
+        var (_, _, errors) = await QuorateProcess.Run(cancel, "serve", server.Config);
+        Assert.Matches("a file of this server, move it to the place of the link.* Remove the link only if", errors);
+        File.Move(folder["moved"], segment, overwrite: true);
+        await server.Start(cancel);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "get", "/a", "--dir", server.Data)).Code);
+    }
+
     private static async Task Write(QuorateProcess server, string path)
     {
         await server.Start(Cancel);
