@@ -74,7 +74,7 @@ internal static class Members
             seconds, output, cancel);
         if (code == 0 || !change.IsDone)
             return code;
-        // Only the change shows whether an address works. A wrong one must not stay, and cut the member off at its next restart.
+        // Only the change shows whether an address works. A wrong one that stayed would cut the member off at its next restart.
         var former = Diagnosis.LinesToRestore(before, joining);
         var restored = former is [_, ..] && await TryChange(member, new() { Joining = [.. former.Select(LineOf)] }, int.MaxValue, cancel)
             ? former : [];

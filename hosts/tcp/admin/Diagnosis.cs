@@ -143,7 +143,7 @@ internal static class Diagnosis
             where former != next.Member && clients is not ""
             select new ServerSpec(former, it.IsObserver)];
 
-    /// <summary>Describes the servers that keep calling a member whose list may be outdated: it has only founders, or no leader.</summary>
+    /// <summary>Describes the callers of a member whose list may be outdated: it has only founders, or lacks a majority.</summary>
     /// <remarks>With TLS they get no link, so the kernel cannot learn whether they have the data of a former ensemble.</remarks>
     public static IEnumerable<string> UnlistedProblems(IEnumerable<UnlistedCall> calls, MemberList? list, bool hasMajority) =>
         from call in calls
@@ -154,7 +154,7 @@ internal static class Diagnosis
                     + "members here have lost theirs, stop them, and do what its status says. Otherwise correct its lines, or stop it."
                 : "If that lists both servers, this one has missed changes of the members: give it those server lines, and restart it.");
 
-    /// <summary>Describes the servers that call other members, and for which <paramref name="known"/> has no problem yet.</summary>
+    /// <summary>Describes the servers that call other members, except the <paramref name="known"/> ones, which call this one.</summary>
     public static IEnumerable<string> StrangerProblems(ServerStatus status, MemberList? list, IEnumerable<ServerId> known) =>
         from member in status.Members
         from id in (member.Host?.Foreign ?? []).Concat(list is { IsReconfigured: false } ? member.Host?.Unlisted ?? [] : [])

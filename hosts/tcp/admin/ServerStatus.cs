@@ -47,7 +47,7 @@ internal sealed record ServerStatus
     /// <summary>What is wrong, and what to do.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 
-    /// <summary>What an operator should know about this server, and what forbids no restart; null from an older release.</summary>
+    /// <summary>Remarks about this server that do not change the exit code of status; null from an older release.</summary>
     public IReadOnlyList<string>? Notes { get; init; }
 
     /// <summary>Whether its own server line has the role observer.</summary>

@@ -64,7 +64,7 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
             Reached = 0;
     }
 
-    /// <summary>Tries once, as <see cref="FindProblem"/>. Another process than the linked one does not count as the member.</summary>
+    /// <summary>Tries once, as <see cref="FindProblem"/>. Also reports a second process with this id, or a wrong secret.</summary>
     public async Task<LinkFailure?> FindProblemOrDuplicate() => await FindProblem() ?? slot.LinkedProcess switch
     {
         { } linked when linked != _foundProcess => new(address, PeerFaults.Describe(PeerFault.DuplicateId), Remedy: null),
