@@ -96,6 +96,14 @@ internal sealed class LiteralOperator : IAsyncDisposable
         return errors;
     }
 
+    /// <summary>Repeats members add until its error has some words. Fails if the command succeeds.</summary>
+    public Task IsNotAdded(int at, string line, string words) => Until(async () =>
+    {
+        var (code, errors) = await Run(this[at], "members", "add", line, "--wait", "0");
+        Assert.NotEqual(0, code);
+        return errors.Contains(words, StringComparison.Ordinal);
+    });
+
     /// <summary>Changes server lines as a ZooKeeper client does, which tries no address.</summary>
     public Task Reconfigure(int at, params string[] lines) => Until(async () =>
     {

@@ -1,0 +1,91 @@
+using System.Text.RegularExpressions;
+using Quorate.Hosts.Tcp;
+using Quorate.Tests.Hosts;
+using Quorate.Tests.Processes;
+
+namespace Quorate.Tests.Mistakes;
+
+/// <summary>Mistakes in an ensemble whose members use TLS. Each status says so until it is corrected.</summary>
+[Slow]
+public sealed class MemberTlsMistakeTests : IAsyncDisposable
+{
+    private readonly LiteralOperator _operator = new();
+
+    private IEnumerable<Machine> Three => Enumerable.Range(1, 3).Select(id => _operator[id]);
+
+    public ValueTask DisposeAsync() => _operator.DisposeAsync();
+
+    [Fact]
+    public async Task With_TLS_the_founders_lose_their_disks_and_their_lines_lack_a_newer_member()
+    {
+        UseTls();
+        await _operator.SetUp();
+        await _operator[4].Start();
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[4].Line, "--wait", "120")).Code);
+        await _operator.Until(async () => await _operator[1].Status() is { Problems: [] });
+        foreach (var machine in Three)
+            await machine.Empty();
+        await _operator.StartThree();
+        await _operator.Reads(at: 1, "Server 4 calls from");
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task A_server_of_the_former_ensemble_calls_only_some_members(bool usesTls)
+    {
+        if (usesTls)
+            UseTls();
+        await _operator.SetUp();
+        await _operator[4].Start();
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[2], "members", "add", _operator[4].Line, "--wait", "120")).Code);
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[4], "members", "remove", "1", "--wait", "120")).Code);
+        await _operator[4].Stop();
+        foreach (var machine in Three)
+            await machine.Empty();
+        await _operator.SetUp();
+        _operator[4].Lines = [2, 3, 4];
+        await _operator[4].Start();
+        await _operator.Reads(at: 1, "Member 3 is called by server 4");
+    }
+
+    [Fact]
+    public async Task With_TLS_a_member_is_called_only_by_one_whose_addition_it_has_missed()
+    {
+        UseTls();
+        await _operator.SetUp();
+        await _operator.Reconfigure(at: 3, _operator[3].Line);
+        await _operator[3].Stop();
+        await _operator[4].Start();
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "members", "add", _operator[4].Line)).Code == 0);
+        await _operator[1].Stop();
+        await _operator[2].Stop();
+        await _operator[3].Start();
+        await _operator.Reads(at: 3, "If that lists both servers, this one has missed changes");
+        Assert.DoesNotContain("restore", await _operator[3].Log.Has("A majority is missing", TestContext.Current.CancellationToken));
+    }
+
+    private MemberStatus Member(int id, string lines, params Reloadable[] files)
+    {
+        var options = new ZooConfig().AddFile(_operator[id].Files.Write("zoo.cfg", $"""
+            dataDir=data
+            clientPort=2181
+            secureClientPort=2182
+            ssl.keyStore.location=key
+            ssl.trustStore.location=trust
+            java.security.auth.login.config=jaas
+            {lines}
+            """)).Build();
+        return new() { Id = id, PeerAddress = "", ClientAddress = "", Host = new(0, null, null, 0, SharedSettings.Of(options, files, [])) };
+    }
+
+    private void UseTls()
+    {
+        using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
+        foreach (var machine in Three.Append(_operator[4]))
+        {
+            machine.Settings["sslQuorum"] = "true";
+            machine.Settings["ssl.quorum.keyStore.location"] = machine.Files.Write("key", Certificates.Pem(issuer.Issue("CN=member")));
+            machine.Settings["ssl.quorum.trustStore.location"] = machine.Files.Write("trust", issuer.Authority.ExportCertificatePem());
+        }
+    }
+}
