@@ -65,7 +65,7 @@ internal static class Restore
         BackupReport.Write(summary);
         ReportRows.WriteOwner(to);
         ReportRows.Write("serve it", $"quorate serve --dataDir {DataFolder.Quoted(to)}");
-        ReportRows.Write("", "with server lines, start this member on this folder and all others on empty ones");
+        ReportRows.Write("", "with server lines, start this member with this folder as its dataDir, and all others on empty ones");
         Console.WriteLine("This folder starts a new ensemble, which refuses members of the former one. "
             + "Before you start it, stop those members and move everything but myid out of their data folders.");
     }

@@ -57,7 +57,10 @@ internal sealed class DataFolder : IDisposable
             foreach (var (path, key) in folders)
                 Lock(path, key);
             if (!isImport)
+            {
+                RefuseMisplacedData();
                 JournalLocation.CheckAndRemember(Path, LogPath);
+            }
             Notes = [.. folders.Select(static it => PrivateFiles.Tighten(it.Path, it.Key)).OfType<ConfigNote>()];
         }
         catch
@@ -173,6 +176,21 @@ internal sealed class DataFolder : IDisposable
                 + (DiskErrors.IsFull(e) ? MakeRoom : File.Exists(path) ? "It is a file. Name a folder."
                     : "If it should be on a volume that is not mounted, mount that. Otherwise choose a folder this user may write to."), e);
         }
+    }
+
+    /// <summary>Refuses to begin with an empty tree if a restore, a copy or a mount has put the data a level too deep or high.</summary>
+    private void RefuseMisplacedData()
+    {
+        var near = Directory.EnumerateDirectories(Path).Except([LogPath, .. DiskFiles.SetAsideFolders(Path, Path)])
+            .Append(System.IO.Path.GetFullPath($"{Path}/.."));
+        if (!File.Exists($"{Path}/superblock") && near.FirstOrDefault(HasData) is { } other)
+            throw new StartRefusedException($"dataDir={Path} has no superblock, but {other} has one. If the data there are meant for this "
+                + "server, move the files from there into dataDir. If it is to begin without them, move them further away, or choose "
+                + "another dataDir.");
+
+        // In a shared folder such as /tmp, a stranger could otherwise prevent the start.
+        bool HasData(string folder) => File.Exists($"{folder}/superblock")
+            && FileStatus.Of($"{folder}/superblock", followsLink: false)?.IsForeign(Path) != true;
     }
 
     /// <summary>Refuses a folder with ZooKeeper's data, which must not be served as an empty tree, unless it has a superblock.</summary>

@@ -25,6 +25,20 @@ public sealed class SingleServerMistakeTests : IDisposable
     }
 
     [Theory]
+    [InlineData("volume/data/data", "volume/data"), InlineData("volume", "volume/data")]
+    [InlineData("volume/data/old", "volume/old"), InlineData("volume", "elsewhere")]
+    public void The_data_are_one_folder_too_deep_or_too_high(string found, string movedTo)
+    {
+        var data = _folder["volume/data"];
+        Array.ForEach([found, movedTo], it => Directory.CreateDirectory(_folder[it]));
+        var superblock = _folder.Write($"{found}/superblock", "");
+        var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(data, data).Dispose());
+        Assert.Contains($"but {Path.GetFullPath(_folder[found])} has one", refusal.Message, StringComparison.Ordinal);
+        File.Move(superblock, _folder[$"{movedTo}/superblock"]);
+        new DataFolder(data, data).Dispose();
+    }
+
+    [Theory]
     [InlineData("my data"), InlineData("it's $HOME; `id` \"a\" * \\ !")]
     public async Task A_shell_runs_the_advice_for_a_missing_myid_in_any_folder(string name)
     {
