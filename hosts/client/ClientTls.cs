@@ -42,7 +42,7 @@ public static class ClientTls
             {
                 if ((key ?? pem).Contains("ENCRYPTED PRIVATE KEY-----", StringComparison.Ordinal)
                     || (key ?? pem).Contains("Proc-Type: 4,ENCRYPTED", StringComparison.Ordinal))
-                    throw new ArgumentException("Its key is encrypted. Replace the key by the output of openssl pkey -in FILE.");
+                    throw new ArgumentException("Its key is encrypted. Make a plain one: openssl pkey -in FILE -out NEWFILE.");
                 var chain = new X509Certificate2Collection();
                 chain.ImportFromPem(pem);
                 options.ClientCertificateContext =

@@ -172,7 +172,7 @@ internal sealed class EnsembleOptionsBuilder
             JournalLocation.NoJournalFolder(dataDir);
             var line = LineOfHostName()
                 ?? throw new StartRefusedException($"{path} is missing. It tells the server which server line is its own. "
-                    + $"If the folder is on a volume that is not mounted, mount that. "
+                    + "The host name of this machine selects none. If the folder is on a volume that is not mounted, mount that. "
                     + $"Otherwise {(Directory.Exists(dataDir) ? "" : "create the folder for the user of the server, and ")}write {which}.");
             note(LogLevel.Information, $"{path} is missing. This server is {line.Source.Key}, because that line has its host name.");
             return line;

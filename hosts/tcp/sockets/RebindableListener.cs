@@ -175,7 +175,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     private void Report(StartRefusedException failure)
     {
         if (Problem != failure.Message)
-            HostLog.PortNotMoved(log, failure.Message, _current is null ? "no port" : $"{_address}");
+            HostLog.PortNotMoved(log, failure.Message, _current is null ? "no address for this port" : $"{_address}");
         Problem = failure.Message;
     }
 

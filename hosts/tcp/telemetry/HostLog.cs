@@ -80,7 +80,7 @@ internal static partial class HostLog
     [LoggerMessage(23, LogLevel.Information, "Creating a backup for an operator.")]
     public static partial void BackupBegun(ILogger log);
 
-    [LoggerMessage(24, LogLevel.Error, "{Problem} The server keeps listening on {Former} and retries.")]
+    [LoggerMessage(24, LogLevel.Error, "{Problem} The server retries. Until then it listens on {Former}.")]
     public static partial void PortNotMoved(ILogger log, string problem, string former);
 
     [LoggerMessage(25, LogLevel.Information,

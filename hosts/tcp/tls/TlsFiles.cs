@@ -9,7 +9,7 @@ internal static partial class TlsFiles
 {
     private const int LineEndBytesMax = 8, InvalidPassword = unchecked((int)0x80070056);
     private const string OddCurve = "the key has a compressed point or explicit parameters. In that case replace it by the output of: "
-        + "openssl pkey -ec_conv_form uncompressed -ec_param_enc named_curve -in KEY";
+        + "openssl pkey -ec_conv_form uncompressed -ec_param_enc named_curve -in KEY -out NEWFILE";
 
     /// <summary>Reads the server's own certificate with its key, and the intermediate certificates.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used. The message names it and says what to do.</exception>
@@ -153,7 +153,7 @@ internal static partial class TlsFiles
     private static string? FaultOfProtection(byte[] bytes, string part, string command) =>
         Regex.IsMatch(Convert.ToHexString(bytes), "2A864886F70D(010C010[12]|020[8CD])|60864801650304020[456]|2B06010401DA47040B")
             ? ".NET reads no key that RC4, scrypt, SHA-224 or a shortened SHA-512 protects. "
-                + $"Replace the {part} by the output of: openssl {command} -in FILE" : null;
+                + $"Replace the {part} by the output of: openssl {command} -in FILE -out NEWFILE" : null;
 
     private static X509Certificate2Collection Jks(byte[] bytes, string? password, string key, bool wantsKey)
     {

@@ -4,11 +4,13 @@ namespace Quorate.Kernel.Storage;
 /// <remarks>All numbers in these texts are positive, so they look the same in every culture.</remarks>
 internal static class RecoveryText
 {
-    private const string Restore = "Restore the data folder from a copy; quorate inspect shows which parts are readable.";
+    private const string Restore = "Keep this folder, and restore a backup into a new one: quorate restore. Without a backup, "
+        + "quorate inspect shows whether a state is intact, and quorate snapshot saves it.";
 
     // An older copy of the superblock would bring back an old vote.
-    private const string Rejoin = "A member of an ensemble must rejoin as a new one, but only while a majority of the others serves. "
-        + $"A dataLogDir counts as a part of its data folder. {Replace} For a single server, restore a backup: quorate restore.";
+    private const string Rejoin = "For a single server, keep this folder, and restore a backup into a new one: quorate restore. "
+        + "The next steps are only for a member of an ensemble whose other members serve as a majority. "
+        + $"A dataLogDir counts as a part of its data folder. {Replace}";
 
     public const string ThenStart = ", then start the server again.";
 
@@ -75,7 +77,7 @@ internal static class RecoveryText
         $"Both slots of the tail mark are damaged, and {torn} Without the mark, it is unknown whether that write was acknowledged.";
 
     public static string Undecided(string what) =>
-        $"{what} Delete the tail mark to accept the loss, or restore the data folder from a copy.";
+        $"{what} Delete the tail mark to accept the loss, or restore a backup into a new folder: quorate restore.";
 
     public static string NeedsRepair(LogIndex last, RepairTarget repairTarget) => $"Entries up to {last} are intact and kept. "
         + "The other members supply the rest. Until this member holds "
