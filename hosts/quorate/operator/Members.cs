@@ -100,30 +100,29 @@ internal static class Members
                 && status.Members.All(static it => it.NotReachedBy is null or [] && !HostName.IsLoopback(HostName.Of(it.PeerAddress))))
                 throw new ArgumentException($"Members on other machines cannot use {server.PeerAddress}. Name the host at which they "
                     + $"reach the server: {Diagnosis.CommandToAdd(server.Id.Value, roles[true].Contains(server.Id.Value))}");
-            if (listed is null && await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
-                return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. "
-                    + (why.Contains("quorate.peerSecret", StringComparison.Ordinal) ? PeerFaults.ShareSecret : "Check its line, and start "
-                        + "it first. It needs the server lines of all members. If it runs with them, run quorate status on its machine."));
+            var found = await member.Probe(server.Id.Value, server.PeerAddress, cancel);
+            if (listed is null && found is var (why, remedy))
+                return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. " + (remedy ?? "Check its line, and "
+                    + "start it first. It needs the server lines of all members. If it runs so, run quorate status on its machine."));
             var fitness = listed is null or { IsObserver: true } ? await member.Examine(server.Id.Value, cancel) : null;
             if (fitness is { IsStuck: true } && roles[false].Contains(server.Id.Value))
                 return new($"Server {server.Id} cannot become a voter: its disk is full or fails. Run quorate status on its machine.");
             if (listed is null && fitness?.OtherAccess is { } key)
                 return new($"Server {server.Id} differs from this member in {key}, so it would admit other clients. Give it the same "
                     + "setting, and restart it.");
-            var found = listed is null ? null : await member.Probe(server.Id.Value, server.PeerAddress, cancel);
-            if (found == PeerFaults.Describe(PeerFault.WrongMember) && status.Members.All(it => it.PeerAddress != server.PeerAddress))
+            if (found?.Why == PeerFaults.Describe(PeerFault.WrongMember) && status.Members.All(it => it.PeerAddress != server.PeerAddress))
                 return new($"Server {server.Id} is a member, and a server with another id answers at {server.PeerAddress}. "
                     + "To add that one, use the id in its myid. To move the member there, stop that one first.");
             // The links prefer the process at the address of a member, so that server would lock the working member out.
             if (listed is { IsConnected: true, HasOtherDisk: false, HasOtherEnsemble: false }
-                && found == PeerFaults.Describe(PeerFault.DuplicateId))
+                && found?.Why == PeerFaults.Describe(PeerFault.DuplicateId))
                 return new($"Member {server.Id} runs, and another server with its id answers at {server.PeerAddress}. For a new member, "
                     + "write an unused id into its myid and its server line, and restart it. To replace the member, stop that first.");
         }
         var voters = VotersBut(status, joining.Select(static it => (int)it.Member.Id.Value)) + joining.Count(static it => !it.IsObserver);
         return await TryChange(member, new() { Joining = [.. joining.Select(LineOf)] }, voters, cancel)
             ? new("", IsDone: true)
-            : status.Members.FirstOrDefault(it => it is { IsObserver: true, IsConnected: false }
+            : status.Members.FirstOrDefault(it => it is { IsObserver: true, Mode: null }
                 && joining.Any(server => !server.IsObserver && server.Member.Id.Value == it.Id)) is { } absent
             ? new($"Only an observer that runs can become a voter. {Diagnosis.ProblemOf(absent, status)}")
             : joining.Any(server => !server.IsObserver && !status.Members.Any(it => it.Id == server.Member.Id.Value && !it.IsObserver))
@@ -138,9 +137,9 @@ internal static class Members
     {
         var status = await member.Status(cancel);
         foreach (var server in joining.Select(static it => it.Member))
-            if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } why)
+            if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is var (why, remedy))
                 return new($"Member {server.Id} cannot be reached at {server.PeerAddress}: {why}."
-                    + (HostOf(server) is { } host ? ReportOf(host) : " If it is down, start it."));
+                    + (HostOf(server) is { } host ? ReportOf(host) : $" {remedy ?? "If it is down, start it."}"));
         foreach (var listed in status.Members.Where(it => Array.Exists(joining, server => server.Member.Id.Value == it.Id)))
             if (listed is { IsConnected: false } or { HasOtherDisk: true } or { HasOtherEnsemble: true } or { NotConnectedTo: [_, ..] }
                 or { NotReachedBy: [_, ..] })

@@ -145,7 +145,8 @@ internal sealed class ControlSocket : IDisposable
     {
         ["status"] => JsonSerializer.Serialize(await _queries.Status(), ControlJson.Default.ServerStatus),
         ["move", var id] when byte.TryParse(id, out var to) => Request(OperatorRequest.MoveLeadership, to),
-        ["probe", var id, var address] when byte.TryParse(id, out var of) => await _queries.Probe(new(of), address) ?? "ready",
+        ["probe", var id, var address] when byte.TryParse(id, out var of) =>
+            JsonSerializer.Serialize(await _queries.Probe(new(of), address), ControlJson.Default.ProbeFailure!),
         ["examine", var id] when byte.TryParse(id, out var of) =>
             JsonSerializer.Serialize(await _queries.Examine(new(of)), ControlJson.Default.CandidateStatus),
         ["stop-writes"] => await _queries.StopWrites() ? "ready" : "pending",

@@ -169,6 +169,9 @@ internal sealed record HostStatus(
     public bool IsStuck() => CannotWrite || CannotCreate;
 }
 
+/// <summary>Why a server cannot be reached at an address. It has a remedy if a server has answered there.</summary>
+internal sealed record ProbeFailure(string Why, string? Remedy = null);
+
 /// <summary>What speaks against a server as a new member.</summary>
 /// <param name="IsStuck">Whether it says that its disk is full or fails.</param>
 /// <param name="OtherAccess">A setting by which it admits other clients than this server; null for none.</param>
@@ -195,5 +198,6 @@ internal sealed record RequestCount(string Name, long Count);
 [JsonSerializable(typeof(ServerStatus))]
 [JsonSerializable(typeof(HostStatus))]
 [JsonSerializable(typeof(CandidateStatus))]
+[JsonSerializable(typeof(ProbeFailure))]
 [JsonSerializable(typeof(TrafficSample))]
 internal sealed partial class ControlJson : JsonSerializerContext;

@@ -78,6 +78,18 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         return new() { Id = id, PeerAddress = "", ClientAddress = "", Host = new(0, null, null, 0, SharedSettings.Of(options, files, [])) };
     }
 
+    [Fact]
+    public async Task A_new_server_has_a_certificate_of_another_authority()
+    {
+        UseTls();
+        await _operator.SetUp();
+        using var other = new Certificates();
+        _operator[4].Files.Write("key", Certificates.Pem(other.Issue("CN=member")));
+        _operator[4].Files.Write("trust", other.Authority.ExportCertificatePem());
+        await _operator[4].Start();
+        await _operator.IsNotAdded(at: 1, _operator[4].Line, "a certificate for its host from a trusted authority");
+    }
+
     private void UseTls()
     {
         using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
