@@ -178,8 +178,10 @@ internal sealed class HostReporter(
     /// <summary>Finds what it does not notice until it starts again.</summary>
     private string? FolderProblem()
     {
-        if (disk.FindReplaced() is { } copy)
-            return $"{copy} was replaced by a copy, which gets no writes, so a restart can lose acknowledged ones. First make a backup "
+        var damage = disk.FindReplaced() is { } copy ? $"{copy} was replaced by a copy, which gets no writes"
+            : disk.FindTruncated() is { } cut ? $"{cut} was truncated by another program" : null;
+        if (damage is not null)
+            return $"{damage}, so a restart can lose acknowledged writes. First make a backup "
                 + "(quorate snapshot). Then restore it if this is a single server. For a member of an ensemble: "
                 + "hosts/docs/operating/recovery.md, Replace a lost disk.";
         string[] needed = [Path.Combine(folder.Path, DataFolder.LockName), Path.Combine(folder.LogPath, JournalLocation.IdFile)];

@@ -34,6 +34,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     private static readonly TimeSpan DescriptorWait = TimeSpan.FromMilliseconds(50);
 
     private readonly ConcurrentDictionary<DiskFile, SafeFileHandle> _open = [];   // FindLost reads it on another thread
+    private readonly ConcurrentDictionary<DiskFile, long> _lengths = [];   // what each open file has at least
     private SegmentPadding? _padding;   // of the newest segment
     private volatile Exception? _failedFlush;   // the first failure that may affect other files
     private Task _closed = Task.CompletedTask;   // completes when the handles of all deleted files are closed
@@ -53,8 +54,12 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
                 RandomAccess.Write(handle, buffers[0].Span, offset);
             else
                 RandomAccess.Write(handle, buffers, offset);
+            var bytes = 0L;
+            for (var i = 0; i < buffers.Count; i++)
+                bytes += buffers[i].Length;
+            _lengths[file] = Math.Max(_lengths.GetValueOrDefault(file), offset + bytes);
             if (_padding?.File == file)
-                Pad(handle, _padding, offset, buffers);
+                RandomAccess.Write(handle, _padding.After(offset, bytes), offset + bytes);
             return DiskOutcome.Done;
         }
         catch (Exception e) when (DiskErrors.IsFileError(e))
@@ -113,6 +118,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         try
         {
             RefuseAfterFailure();
+            _lengths.TryRemove(file, out _);
             // The last handle of a deleted file frees its blocks and pages, which takes long. The journal does not wait for that.
             if (_open.TryRemove(file, out var handle) && (!_hasWritten || OperatingSystem.IsWindows()))
                 handle.Dispose();
@@ -197,6 +203,21 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     public string? FindReplaced() =>
         FindOpen((file, handle) => file.Kind != DiskFileKind.Snapshot && FileStatus.IsReplaced(PathOf(file), handle.DangerousGetHandle()));
 
+    /// <summary>As <see cref="FindLost"/>, for a truncated file. A later write restores the length of a segment, not its header.</summary>
+    public string? FindTruncated() => FindOpen((file, handle) =>
+    {
+        try
+        {
+            var header = new byte[1];
+            return _lengths.TryGetValue(file, out var length) && (RandomAccess.GetLength(handle) < length
+                || (_padding?.File == file && RandomAccess.Read(handle, header, 0) > 0 && header[0] == 0));
+        }
+        catch (ObjectDisposedException)
+        {
+            return false;
+        }
+    });
+
     private string? FindOpen(Func<DiskFile, SafeFileHandle, bool> matches) => _open
         .Where(it => !it.Key.IsSetAside && matches(it.Key, it.Value) && _open.GetValueOrDefault(it.Key) == it.Value)
         .Select(it => PathOf(it.Key)).Max(StringComparer.Ordinal);
@@ -229,7 +250,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         // flushed before the superblock referred to it.
         if (file.Kind != DiskFileKind.Snapshot)
             FileSync.ForgetCached(handle, path);
-        _open[file] = handle;
+        (_open[file], _lengths[file]) = (handle, RandomAccess.GetLength(handle));
         return handle;
     }
 
@@ -259,14 +280,6 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
             if (file.Kind == DiskFileKind.Journal && RandomAccess.GetLength(handle) is var length
                 && (DiskSpace.OfFile(PathOf(file)) ?? long.MaxValue) > length + SpareBytesMax)
                 RandomAccess.SetLength(handle, length);
-    }
-
-    private static void Pad(SafeFileHandle handle, SegmentPadding padding, long offset, IReadOnlyList<ReadOnlyMemory<byte>> written)
-    {
-        var bytes = 0L;
-        for (var i = 0; i < written.Count; i++)
-            bytes += written[i].Length;
-        RandomAccess.Write(handle, padding.After(offset, bytes), offset + bytes);
     }
 
     private void WithDescriptor(string path, Action<string> act) => WithDescriptor(path, path =>

@@ -81,6 +81,18 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("superblock"), InlineData("journal-*")]
+    public async Task A_file_of_a_running_member_is_emptied(string name)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs a file that two programs can write");
+        var path = Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!;
+        File.Open(path, FileMode.Truncate, FileAccess.Write, FileShare.ReadWrite).Dispose();
+        await _operator.Reads(at: 1, $"Member 3: {path} was truncated");
+        await LiteralOperator.Run(_operator[3], "create", "/later");
+        await _operator.Reads(at: 3, $"{path} was truncated");
+    }
+
+    [Theory]
     [InlineData("quorate.journal-id", ""), InlineData("quorate.journal-id", "another"), InlineData("quorate.journal-folder", "another\n.")]
     public async Task The_id_of_the_journal_of_a_running_member_is_overwritten(string name, string text)
     {
