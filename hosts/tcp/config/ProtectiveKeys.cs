@@ -28,9 +28,10 @@ internal static class ProtectiveKeys
             Is(value, "true") && options.Tls is { CheckRevocation: false } ? "set ssl.crl=true instead" : null,
         ["ssl.quorum.revocationEnabled"] = static (value, _, options) =>
             Is(value, "true") && options.Peers?.Tls is { CheckRevocation: false } ? "set ssl.quorum.crl=true instead" : null,
-        ["com.sun.net.ssl.checkRevocation"] = static (value, _, options) =>
-            Is(value, "true") && (options.Tls is { CheckRevocation: false } || options.Peers?.Tls is { CheckRevocation: false })
-                ? "set ssl.crl=true for clients, and ssl.quorum.crl=true for members" : null,
+        ["com.sun.net.ssl.checkRevocation"] = Revocation,
+        ["ocsp.enable"] = Revocation,
+        ["jdk.tls.disabledAlgorithms"] = DisabledAlgorithms,
+        ["jdk.certpath.disabledAlgorithms"] = DisabledAlgorithms,
         ["jdk.tls.server.protocols"] = static (value, _, options) => !value.Value.Contains("TLSv1.2", StringComparison.Ordinal)
             && (options.Tls is { Protocols: not SslProtocols.Tls13 } || options.Peers?.Tls is { Protocols: not SslProtocols.Tls13 })
                 ? "set ssl.protocol=TLSv1.3 for clients, and ssl.quorum.protocol=TLSv1.3 for members" : null,
@@ -126,6 +127,13 @@ internal static class ProtectiveKeys
 
     private static string? OfJava(ServerOptions options) =>
         (options.Tls ?? options.Peers?.Tls) is null ? null : "this limit of Java's TLS would not apply. Remove the key if that is safe";
+
+    private static string? Revocation(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options) =>
+        Is(value, "true") && (options.Tls is { CheckRevocation: false } || options.Peers?.Tls is { CheckRevocation: false })
+            ? "set ssl.crl=true for clients, and ssl.quorum.crl=true for members" : null;
+
+    private static string? DisabledAlgorithms(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options) =>
+        value.Value.Split(',').All(static it => it.Trim() is "" or "SSLv3" or "TLSv1" or "TLSv1.1") ? null : OfJava(options);
 
     private static string? ChainLength(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options) =>
         Number(value.Value) < 10 ? OfJava(options) : null;   // Java's default, and the limit here
