@@ -141,7 +141,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
             var line = await _members.Log(3).Has($"Port {port} on 127.0.0.1 is in use by another process", Cancel);
             Assert.StartsWith("Error", line, StringComparison.Ordinal);
             Assert.Contains("the client port of server.3, with quorate members add", line, StringComparison.Ordinal);
-            Assert.Contains($"keeps listening on 127.0.0.1:{_members.Clients[3]}", line, StringComparison.Ordinal);
+            Assert.Contains($"it listens on 127.0.0.1:{_members.Clients[3]}", line, StringComparison.Ordinal);
             await _members.Serves(_members.Clients[3]);
         }
         await _members.Serves(port);
