@@ -78,7 +78,8 @@ internal sealed class DiskRequests(DiskTickets tickets, DiskFileKind owner)
                 + $"Free some space{RecoveryText.ThenStart}"
             : outcome == DiskOutcome.Denied
             ? $"{request} failed: permission denied. Give the data folder to the user of the server (chown -R){RecoveryText.ThenStart}"
-            : $"{request} failed: the device reported an error. Check the device and the system log{RecoveryText.ThenStart}";
+            : $"{request} failed with an I/O error. If the log names no other cause, check the device and the system log"
+                + RecoveryText.ThenStart;
     }
 
     private DiskTicket Open(EffectKind kind, DiskPlace place)

@@ -4,8 +4,8 @@ namespace Quorate.Kernel.Storage;
 /// <remarks>All numbers in these texts are positive, so they look the same in every culture.</remarks>
 internal static class RecoveryText
 {
-    private const string Restore = "Keep this folder, and restore a backup into a new one: quorate restore. Without a backup, "
-        + "quorate inspect shows whether a state is intact, and quorate snapshot saves it.";
+    private const string Restore =
+        "Keep this folder: quorate inspect shows which parts are readable. Restore a backup into a new one: quorate restore.";
 
     // An older copy of the superblock would bring back an old vote.
     private const string Rejoin = "For a single server, keep this folder, and restore a backup into a new one: quorate restore. "

@@ -49,7 +49,7 @@ public sealed class FaultyDiskTests
         await Assert.ThrowsAnyAsync<IOException>(() => client.Create("/unflushed", new byte[bytes], 0, cancel));
         Assert.Equal(Failed, await server.Ended(cancel));
         Assert.Contains($"could not be flushed: Input/output error : '{server.Data}/", server.Output, StringComparison.Ordinal);
-        Assert.Contains("Check the device and the system log, then start the server again.", server.Output, StringComparison.Ordinal);
+        Assert.Contains("check the device and the system log, then start the server again.", server.Output, StringComparison.Ordinal);
 
         var backup = Path.Combine(server.Data, "backup");
         var (code, _, errors) = await QuorateProcess.Run(cancel, "snapshot", copy["data"], "--to", backup);
