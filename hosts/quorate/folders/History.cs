@@ -56,7 +56,7 @@ internal static class History
                 throw new StartRefusedException($"{folder} is not complete: {StoppedMember.NoJournal}");
             if (inspection.Refusal is not { } refusal)
                 return history.Since is null ? throw new StartRefusedException($"{folder} has no history yet.") : history;
-            if (attempt == Attempts || DataFolder.HolderOf(folder) is null)
+            if (attempt == Attempts || DataFolder.HolderOf(folder, acceptsCopy: true) is null)
                 throw new StartRefusedException($"{folder}: {refusal}");
         }
     }

@@ -73,7 +73,7 @@ internal static class Inspect
     private static void RefuseHeld(string folder, string logFolder)
     {
         foreach (var path in (string[])[folder, logFolder])
-            if (DataFolder.HolderOf(path) is { } holder)
+            if (DataFolder.HolderOf(path, acceptsCopy: true) is { } holder)
                 throw new StartRefusedException($"{path} is in use by {holder}, which changes its files. Stop that server first.");
     }
 }

@@ -94,8 +94,8 @@ internal sealed class DataFolder : IDisposable
     }
 
     /// <summary>Returns the name of the process that has locked a folder; null if it is not locked. Changes nothing.</summary>
-    /// <exception cref="StartRefusedException">This user may not read the lock, or a copy has replaced the folder in use.</exception>
-    public static string? HolderOf(string folder)
+    /// <exception cref="StartRefusedException">This user may not read the lock, or the folder is a copy of one in use.</exception>
+    public static string? HolderOf(string folder, bool acceptsCopy = false)
     {
         var file = System.IO.Path.Combine(folder, LockName);
         try
@@ -105,10 +105,11 @@ internal sealed class DataFolder : IDisposable
                 new FolderLock(folder, isShared: true).Dispose();
             if (File.Exists(file) && FileStatus.Of(file) is not { IsRegular: false })   // a pipe would block
                 new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.Read).Dispose();
-            return !RunsOnOriginal(folder) ? null : throw new StartRefusedException(
-                $"{folder} is a copy: {Holder(folder)} still runs on the deleted original, and its newer writes are only there. For a "
-                + "member: hosts/docs/operating/recovery.md, Replace a lost disk. For a single server, read what you need with a client. "
-                + "Then restart it, which loses those writes.");
+            return acceptsCopy || !RunsOnOriginal(folder) ? null : throw new StartRefusedException(
+                $"{folder} is a copy: {Holder(folder)} still runs on the original, and its newer writes are only there. Name the original. "
+                + "If the copy has taken its place, first undo that move, link or mount. If the original is deleted, see for a member: "
+                + "hosts/docs/operating/recovery.md, Replace a lost disk. For a single server, read what you need with a client, because "
+                + $"a restart then loses those writes. If you want the older state of the copy, delete its {HolderName}.");
         }
         catch (IOException e)
         {
@@ -298,10 +299,13 @@ internal sealed class DataFolder : IDisposable
                 throw new StartRefusedException($"{output} is reserved for the server on {folder}. Choose another folder.");
     }
 
-    /// <summary>Whether the folder's process has its deleted lock open, as after a move to another file system and back.</summary>
+    /// <summary>Whether the folder's process has another folder with the same journal open, or the lock of a deleted one.</summary>
     private static bool RunsOnOriginal(string folder) => OperatingSystem.IsLinux() && RunningZooKeeper.Try(() =>
-        new DirectoryInfo($"/proc/{Holder(folder).Split(' ')[^1]}/fd").EnumerateFileSystemInfos()
-            .Any(open => open.LinkTarget == $"{System.IO.Path.GetFullPath(System.IO.Path.Combine(folder, LockName))} (deleted)"));
+        new DirectoryInfo($"/proc/{Holder(folder).Split(' ')[^1]}/fd").EnumerateFileSystemInfos().Any(open =>
+            FileStatus.Of(open.FullName) is { IsFolder: true } it
+                ? it.Identity != FileStatus.Of(folder)?.Identity && JournalLocation.IsSame(folder, open.FullName)
+                : open.LinkTarget?.Split($"/{LockName}") is [var former, " (deleted)"] && (!Directory.Exists(former)
+                    || FileStatus.Of(former)?.Identity == FileStatus.Of(folder)?.Identity)));
 
     private static bool IsHeld(IOException e) => e.HResult is FolderLock.Held or HeldOnMac or HeldOnWindows;
 

@@ -70,6 +70,9 @@ internal static class JournalLocation
         : $"{IdFile} in {dataLogDir} no longer matches {LocationFile}, so a restart would fail. Keep the folders as they are, and run: "
             + $"rm {DataFolder.Quoted(Path.Combine(dataDir, LocationFile))}";
 
+    /// <summary>Whether two data folders refer to the same journal, so that one is a copy of the other.</summary>
+    public static bool IsSame(string dataDir, string other) => Known(dataDir) is var (id, _) && id == Known(other)?.Id;
+
     private static string Remedy(string dataDir, string dataLogDir)
     {
         var folder = Known(dataDir)!.Value.Folder;

@@ -172,18 +172,19 @@ public sealed class OperatorCommandTests
         Assert.Contains("dataDir=elsewhere is relative", errors, StringComparison.Ordinal);
     }
 
-    [Fact(Timeout = 300_000)]
-    public async Task A_copy_in_the_place_of_the_folder_of_a_running_server_is_not_taken_for_a_stopped_one()
+    [Theory(Timeout = 300_000)]
+    [InlineData("cp -a $0 $0.copy && rm -r $0 && mv $0.copy $0"), InlineData("mv $0 $0.old && cp -a $0.old $0")]
+    [InlineData("cp -a $0 $0.copy && mv $0 $0.old && ln -s $0.copy $0"), InlineData("mv $0 $0.old && cp -a $0.old $0 && rm -r $0.old")]
+    public async Task A_copy_in_the_place_of_the_folder_of_a_running_server_is_not_taken_for_a_stopped_one(string moves)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs /proc");
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(new Dictionary<string, string>());
         await server.Start(cancel);
-        var moves = """cp -a "$0" "$0.copy" && rm -r "$0" && mv "$0.copy" "$0" """;
-        Assert.Equal(0, (await Script.Run(new("sh", ["-c", moves, server.Data]), cancel)).Exit);
+        Assert.Equal(0, (await Script.Run(new("sh", ["-c", moves.Replace("$0", "\"$0\""), server.Data]), cancel)).Exit);
         foreach (var command in (string[][])[["status"], ["snapshot", "--to", server.Data + ".backup"]])
             Assert.Contains(
-                "still runs on the deleted original", (await QuorateProcess.Run(cancel, [.. command, server.Data])).Errors,
+                "still runs on the original", (await QuorateProcess.Run(cancel, [.. command, server.Data])).Errors,
                 StringComparison.Ordinal);
     }
 
