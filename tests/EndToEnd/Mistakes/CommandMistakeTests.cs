@@ -67,8 +67,10 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     public async Task The_line_of_a_new_member_is_forgotten()
     {
         Assert.Empty((await _operator[1].Status()).Notes!);
+        var written = File.GetLastWriteTimeUtc(_operator[1].Config);
         await _operator[4].Start();
         await _operator.Recovers(at: 4, "add");
+        Assert.Equal(written, File.GetLastWriteTimeUtc(_operator[1].Config));
         var (_, output, _) = await QuorateProcess.Run(TestContext.Current.CancellationToken, "status", _operator[1].Config);
         Assert.Matches(@"\nnote +The server lines differ .* server\.4 is missing in", output);
         Assert.Empty((await _operator[4].Status()).Notes!);
@@ -200,7 +202,8 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     {
         _operator[4].Settings[Machine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[4].Start();
-        await _operator.IsNotAdded(at: 1, $"server.4={_operator[4].Address}:observer;127.0.0.1:{_operator[4].ClientPort}", "the same secret");
+        await _operator.IsNotAdded(
+            at: 1, $"server.4={_operator[4].Address}:observer;127.0.0.1:{_operator[4].ClientPort}", "the same secret");
     }
 
     [Theory]

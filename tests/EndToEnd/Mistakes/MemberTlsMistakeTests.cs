@@ -1,7 +1,4 @@
-using System.Text.RegularExpressions;
-using Quorate.Hosts.Tcp;
 using Quorate.Tests.Hosts;
-using Quorate.Tests.Processes;
 
 namespace Quorate.Tests.Mistakes;
 
@@ -62,20 +59,6 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         await _operator[3].Start();
         await _operator.Reads(at: 3, "If that lists both servers, this one has missed changes");
         Assert.DoesNotContain("restore", await _operator[3].Log.Has("A majority is missing", TestContext.Current.CancellationToken));
-    }
-
-    private MemberStatus Member(int id, string lines, params Reloadable[] files)
-    {
-        var options = new ZooConfig().AddFile(_operator[id].Files.Write("zoo.cfg", $"""
-            dataDir=data
-            clientPort=2181
-            secureClientPort=2182
-            ssl.keyStore.location=key
-            ssl.trustStore.location=trust
-            java.security.auth.login.config=jaas
-            {lines}
-            """)).Build();
-        return new() { Id = id, PeerAddress = "", ClientAddress = "", Host = new(0, null, null, 0, SharedSettings.Of(options, files, [])) };
     }
 
     [Fact]
