@@ -92,17 +92,13 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
     }
 
     /// <summary>The ids of the configured members that have not reported yet.</summary>
-    public string Missing
-    {
-        get
-        {
-            var ids = "";
-            foreach (var member in configured)
-                if (BirthOf(member.Id) == 0)
-                    ids += (ids.Length > 0 ? ", " : "") + member.Id;
-            return ids;
-        }
-    }
+    public string Missing => IdsWhere(id => BirthOf(id) == 0);
+
+    /// <summary>The ids of the members that are known to hold an initial state, and do not only wait for one.</summary>
+    public string Holders => IdsWhere(id => StatusOf(id).HoldsImage);
+
+    /// <summary>Whether this member waits for an initial state, and all have reported that they hold none.</summary>
+    public bool IsAbandoned => OwnStatus != BootstrapStatus.Empty && Missing is "" && Holders is "";
 
     /// <summary>The first membership of the new ensemble.</summary>
     public Membership Membership
@@ -187,6 +183,15 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
                 configuredMembers.Add(parts[id]);
             }
         return configuredMembers.ToArray();
+    }
+
+    private string IdsWhere(Func<ServerId, bool> matches)
+    {
+        var ids = "";
+        foreach (var member in configured)
+            if (matches(member.Id))
+                ids += (ids.Length > 0 ? ", " : "") + member.Id;
+        return ids;
     }
 
     private ulong BirthOf(ServerId member) => member == self ? birth : _births[member.Value];

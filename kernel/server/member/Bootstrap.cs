@@ -16,7 +16,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     private readonly ITrace _trace = context.Trace;
     private BootstrapAgreement? _agreement;   // null once this member belongs to an ensemble
     private readonly string?[] _obstacles = new string?[byte.MaxValue + 1];   // by the last hello message of each server
-    private bool _isUnwanted, _hasRefusedImages, _isContradicted;
+    private bool _isUnwanted, _hasRefusedImages, _isContradicted, _isAbandoned;
 
     /// <summary>What keeps this server from an ensemble with those it is connected with, and what to do; null if nothing does.</summary>
     public string? Obstacle => context.IsInEnsemble ? null : Array.Find(_obstacles, static obstacle => obstacle is not null);
@@ -177,6 +177,8 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         _agreement.SetStatus(from, birth, status);
         if (status.Image != LogPosition.Start && _agreement.OwnStatus == BootstrapStatus.Empty)
             Promise(from, status.Image, effects);
+        else if (_agreement.IsAbandoned)
+            ReportAbandoned(from);
         else if (status.Image != LogPosition.Start && status.Image != _agreement.OwnStatus.Image)
             RefuseTwoImages(from);
         TryStart(effects);
@@ -238,16 +240,23 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
 
     private void RefuseTwoImages(ServerId from) => Obstruct(from, ref _hasRefusedImages, NoteLevel.Error,
         $"Cannot start a new ensemble: member {from} and this member hold or expect different initial states. "
+        + $"Connected members that hold one: {(_agreement!.Holders is { Length: > 0 } ids ? ids : "none; start the others")}. "
         + "Decide which state to keep. Stop all members but one that holds it, move everything but myid "
-        + "out of their data folders, and start them again.");
+        + "out of their data folders, and only then start them again.");
+
+    private void ReportAbandoned(ServerId from) => Obstruct(from, ref _isAbandoned, NoteLevel.Error,
+        "Cannot start a new ensemble: the members wait for a restored or imported state that none of them holds any more. "
+        + "If its folder is not mounted, mount it and restart that member. Otherwise stop all members, and move everything but myid out "
+        + "of their data folders. Restore or import again on one, unless you want an empty ensemble. Only then start them.");
 
     private void Decline(ServerId from, Membership membership)
     {
         contacts.Add(membership);
         if (membership.Find(_settings.Id)?.Birth == 0)
             return;   // the leader is about to append the birth id
-        Obstruct(from, ref _isUnwanted, NoteLevel.Warning, _agreement!.OwnStatus.HoldsImage
-            ? $"Member {from} already belongs to an ensemble of {membership}, but this member holds a state for a new ensemble. "
+        Obstruct(from, ref _isUnwanted, NoteLevel.Warning, _agreement!.OwnStatus != BootstrapStatus.Empty
+            ? $"Member {from} already belongs to an ensemble of {membership}, but this member "
+                + $"{(_agreement.OwnStatus.HoldsImage ? "holds" : "waits for")} a state for a new ensemble. "
                 + "To keep that ensemble and its data, stop this member, move everything but myid out of its data folder, and start it. "
                 + $"To replace the ensemble, and lose its data, do that with member {from}. If more of its members run, stop and empty "
                 + "all before you start one. Give all the server lines of this member."

@@ -150,6 +150,21 @@ public class BackupTests
     }
 
     [Fact]
+    public void A_member_that_waits_for_an_abandoned_restore_says_so()
+    {
+        MemoryDisk[] disks = [Backups.Restore(Populated()), new(), Backups.Restore(Populated(more: 1))];
+        Assert.Throws<InvalidOperationException>(() => Start(disks));
+        Assert.True(_notes.Contains("Connected members that hold one: 1, 3."), _notes.ToString());
+        Assert.False(_notes.Contains("none of them holds"), _notes.ToString());
+        Assert.Throws<InvalidOperationException>(() => Start([new(), disks[1], new()]));
+        Assert.True(_notes.Contains("none of them holds"), _notes.ToString());
+        var old = Disks(3);
+        Start(old).Dispose();
+        Assert.Throws<InvalidOperationException>(() => Start([old[0], disks[1], new()]));
+        Assert.True(_notes.Contains("this member waits for a state for a new ensemble"), _notes.ToString());
+    }
+
+    [Fact]
     public void A_member_of_the_former_ensemble_prevents_the_start_of_the_new_one_and_is_named()
     {
         var old = Disks(3);
