@@ -83,7 +83,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
                 using var probe = (named with { Port = 0, Found = found }).Bind(backlog: 1);
                 var isLoopback = IPAddress.IsLoopback(((IPEndPoint)probe.LocalEndPoint!).Address);
                 lock (_gate)
-                    if (_isStale |= !isLoopback && !_isMoving && !found.Contains(Local.Address) && !HostName.IsLoopback(host))
+                    if (_isStale |= !isLoopback && !_isMoving && !HostName.IsLoopback(host)
+                        && (!found.Contains(Local.Address) || IsLost(Local.Address)))
                         Move(_wanted!, mayBeSwapped: false);
                 return _misnamed = isLoopback && !IPAddress.IsLoopback(Local.Address) ? named : null;
             }
@@ -94,25 +95,12 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         });
 
     /// <summary>Says so if the machine or the name has lost the address, which the socket does not notice; otherwise null.</summary>
-    public string? FindLostAddress()
-    {
-        var renamed = _misnamed?.IsSameAs(_address) != true ? null : $"The name in {Bound} no longer leads to {Address}. A restart would "
-            + "lose that port. Correct DNS or /etc/hosts, or configure another host for the port and restart the server.";
-        if (Address is not { } address || IPAddress.IsLoopback(address) || ServerLine.IsAny(address.ToString()))
-            return renamed;
-        try
-        {
-            using var probe = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            probe.Bind(new IPEndPoint(address, 0));
-            return renamed;
-        }
-        catch (SocketException e)
-        {
-            return e.SocketErrorCode != SocketError.AddressNotAvailable ? null
-                : $"Nobody can connect to {Bound}: this machine no longer has the address {address}. Restore it. If the host is a name, "
-                    + "let it lead to a present address. Otherwise configure another host, and restart the server.";
-        }
-    }
+    public string? FindLostAddress() => Address is { } address && IsLost(address)
+        ? $"No connection reaches {Bound}: this machine no longer has the address {address}. Restore it. If the host is a name, "
+            + "let it lead to a present address. Otherwise configure another host, and restart the server."
+        : _misnamed?.IsSameAs(_address) != true ? null
+        : $"The name in {Bound} no longer leads to {Address}, or leads to loopback first. A restart would lose that port. "
+            + "Correct DNS or /etc/hosts, or configure another host for the port and restart the server.";
 
     /// <summary>Begins to accept connections.</summary>
     public void Run()
@@ -148,6 +136,20 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         {
             _isDisposed = true;
             _current?.Dispose();
+        }
+    }
+
+    private static bool IsLost(IPAddress address)
+    {
+        try
+        {
+            using var probe = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            probe.Bind(new IPEndPoint(address, 0));
+            return false;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode == SocketError.AddressNotAvailable;
         }
     }
 

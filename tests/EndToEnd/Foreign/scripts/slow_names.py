@@ -220,6 +220,10 @@ try:
     subprocess.run(["ip", "address", "del", f"{LOCAL}/24", "dev", "wire"], check=True)
     status = status_at("1")
     assert f"this machine no longer has the address {LOCAL}" in status.stdout, status
+    # DNS often keeps the former address for a while.
+    names[b"early"] = [LOCAL, moved := "198.18.0.4"]
+    subprocess.run(["ip", "address", "add", f"{moved}/24", "dev", "wire"], check=True)
+    subprocess.run([*QUORATE, "ls", "/", "--server", f"{moved}:2188", "--wait", "120"], check=True)
     print("VERDICT ok")
 finally:
     for server in servers:
