@@ -88,8 +88,9 @@ internal static class Diagnosis
     {
         if (foreign.Count > 0)
             yield return $"The server lines mix two ensembles: this one of {string.Join(", ", status.Members.Select(static it => it.Id))}, "
-                + $"and another with server {string.Join(", ", foreign)}. Look at the data of both: quorate ls / --dir PATH. Stop only the "
-                + $"servers of the one that you do not need. {EmptyThem} Then run quorate status there.";
+                + $"and another with server {string.Join(", ", foreign)}. Look at the data of both: quorate ls / --dir PATH. If a "
+                + "server has no leader, stop it and use: quorate inspect PATH --tree. Stop all servers of the ensemble that you do not "
+                + $"need. {EmptyThem} Then run quorate status there.";
         else if (list is { IsReconfigured: false, Members.Count: 1 } && options.Settings.Ensemble.Count > 1 && status.Self is not null)
             yield return "This server serves alone in spite of its server lines, because it has the data of a single server. If it is to "
                 + $"join an ensemble, or its data are not needed, stop it, {EmptyIt}, and run quorate status. "

@@ -196,7 +196,8 @@ internal sealed class HostReporter(
         var (id, file) = (options.Settings.Id, DataFolder.Quoted(Path.Combine(folder.Path, "myid")));
         // The command removes the file first, because it may belong to root.
         return options.Peers?.KeepsId?.Invoke() != false ? null
-            : $"{file} is missing, unreadable or changed, so a restart would fail. If this server takes no part, and you have corrected a "
-                + $"wrong id, restart it. Otherwise run as the user of the server: rm -f {file} && echo {id} > {file}";
+            : $"{file} is missing, unreadable or changed, so a restart would fail. Without that file, the host name must stay the same. "
+                + "If this server takes no part, and you have corrected a wrong id, restart it. "
+                + $"Otherwise run as the user of the server: rm -f {file} && echo {id} > {file}";
     }
 }

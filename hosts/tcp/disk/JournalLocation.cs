@@ -78,7 +78,7 @@ internal static class JournalLocation
         var folder = Known(dataDir)!.Value.Folder;
         var files = $"journal-*, tailmark and {IdFile}";
         return (folder == dataLogDir
-                ? $"Mount the device, or put the files {files} back. "
+                ? $"Mount the device, or put the files {files} back. If only {IdFile} is lost, delete {LocationFile} in dataDir. "
                 : $"Set dataLogDir={folder}; or move the files {files} from there to {dataLogDir}. ")
             + "If that journal is lost for good, and other members have the data, start this one on an empty folder. A single server, or a "
             + "restored folder that has never served, continues from its last snapshot, without later writes, if you delete "
