@@ -32,7 +32,8 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
         var pairs = Pairs(config);
         return (Folder("dataDir"), Folder("dataLogDir"));
 
-        string? Folder(string key) => pairs.FindLast(pair => pair.Key == key).Value is { Length: > 0 } path ? path : null;
+        string? Folder(string key) => pairs.FindLast(pair => pair.Key == key).Value is { Length: > 0 } path
+            ? new ConfigValue(key, path, config).Folder() : null;
     }
 
     /// <summary>Reads the keys and values of a zoo.cfg.</summary>
