@@ -53,8 +53,8 @@ internal static class MemberListPorts
         foreach (var member in list.Members)
             if (LineOf(options, member.Id) is not { } line)
                 differences.Add($"server.{member.Id} is missing in {file}");
-            else if (member.PeerAddress.Length > 0 && FindCorrection(options, line, member) is { } listed)
-                differences.Add($"server.{member.Id} is {listed} in the list, but not in {file}");
+            else if (member.PeerAddress.Length > 0 && FindDifference(options, line, member) is var (listed, configured))
+                differences.Add($"server.{member.Id} is {listed} in the list and {configured} in {file}");
         foreach (var line in options.Settings.Ensemble)
             if (!list.Members.Any(member => member.Id == line.Id))
                 differences.Add($"server.{line.Id} is missing in the list");
@@ -69,8 +69,8 @@ internal static class MemberListPorts
                     + "They change neither members nor roles: do that with quorate members add and quorate members remove.");
     }
 
-    /// <summary>Returns the text that a line needs to match the list; null if it does. What only one sets is no difference.</summary>
-    private static string? FindCorrection(ServerOptions options, EnsembleMember line, EnsembleMember member)
+    /// <summary>Returns a member's line in the list and as configured; null if they agree. What only one sets is no difference.</summary>
+    private static (string Listed, string Configured)? FindDifference(ServerOptions options, EnsembleMember line, EnsembleMember member)
     {
         var isOwn = member.Id == options.Settings.Id;
         _ = PeerAddress.TryParse(member.PeerAddress, out var peers);
@@ -79,8 +79,9 @@ internal static class MemberListPorts
             linePeers = peers is null ? null : peers with { Port = options.Peers!.Listen.Port };
         if (!PeerAddress.TryParse(line.ClientAddress, out var lineClients) || clients is null)
             clients = lineClients = null;
-        var rest = RoleAndClients(clients, member.IsObserver);
-        return peers == linePeers && rest == RoleAndClients(lineClients, line.IsObserver) ? null : member.PeerAddress + rest;
+        var (rest, lineRest) = (RoleAndClients(clients, member.IsObserver), RoleAndClients(lineClients, line.IsObserver));
+        return peers == linePeers && rest == lineRest ? null
+            : (member.PeerAddress + rest, (line.PeerAddress is "" ? $"{linePeers}" : line.PeerAddress) + lineRest);
     }
 
     private static string RoleAndClients(PeerAddress? clients, bool isObserver)

@@ -88,7 +88,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
         var line = await _members.Log(id).Has("The server lines differ from the ensemble's member list", Cancel);
         Assert.StartsWith("Warning", line, StringComparison.Ordinal);
         Assert.Matches($@"server\.{id} is 127\.0\.0\.1:{peers}:\d+;127\.0\.0\.1:{clients} in the list", line);
-        Assert.Contains($"and 127.0.0.1:{_members.Peers[id]};127.0.0.1:{_members.Clients[id]} in ", line, StringComparison.Ordinal);
+        Assert.Matches($@"and 127\.0\.0\.1:{_members.Peers[id]}:\d+;127\.0\.0\.1:{_members.Clients[id]} in ", line);
         Assert.Contains("Correct the server lines", line, StringComparison.Ordinal);
     }
 
