@@ -9,7 +9,7 @@ internal static class RecoveryText
 
     // An older copy of the superblock would bring back an old vote.
     private const string Rejoin = "For a single server, keep this folder, and restore a backup into a new one: quorate restore. "
-        + "The next steps are only for a member of an ensemble whose other members serve as a majority. "
+        + "A member of an ensemble must rejoin as a new one, but only while a majority of the others serves. Its steps follow. "
         + $"A dataLogDir counts as a part of its data folder. {Replace}";
 
     public const string ThenStart = ", then start the server again.";
