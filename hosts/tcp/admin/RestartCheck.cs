@@ -95,7 +95,8 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         var has = after.SecretFile is null ? new PeerSecrets(after.Secret) : PeerSecrets.Read(after.SecretFile).Current;
         var fault = !Accepts(had, has) || !Accepts(has, had)
                 ? had.HasSecret == has.HasSecret ? "it has another secret" : "only one side has a secret"
-            : (before.Tls, after.Tls) is (null, { UnifiesPort: false }) or ({ UnifiesPort: false }, null) ? "only one side uses TLS"
+            : Math.Abs(StepsToTls(before) - StepsToTls(after)) > 1
+                ? "only one side uses TLS, because a step with portUnification is skipped"
             : after.Tls is not null && links.Tls?.FaultOf(after.Tls) is { } text ? $"the certificate in {after.Tls.KeyStore} {text}" : null;
         // The same change on all members is no way out: they may refuse each other for the same reason.
         if (fault is not null)
@@ -114,6 +115,8 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
 
         static (string?, string?, bool?, bool, bool) Demands(PeerOptions peers) =>
             (peers.Tls?.KeyStore, peers.Tls?.TrustStore, peers.Tls?.CheckRevocation, peers.VerifyHostNames, peers.DialsPlain);
+
+        static int StepsToTls(PeerOptions peers) => peers.Tls is null ? 0 : peers.DialsPlain ? 1 : peers.Tls.UnifiesPort ? 2 : 3;
 
         static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
     }

@@ -73,6 +73,24 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         await _operator.IsNotAdded(at: 1, _operator[4].Line, "a certificate for its host from a trusted authority");
     }
 
+    [Theory]
+    [InlineData(0, 2), InlineData(1, 3), InlineData(2, 0), InlineData(3, 1)]
+    public async Task A_step_to_TLS_or_back_is_skipped(int from, int to)
+    {
+        UseTls();
+        foreach (var machine in Three)
+            (machine.Settings["sslQuorum"], machine.Settings["portUnification"]) = ($"{from >= 2}", $"{from is 1 or 2}");
+        _operator[3].ChecksRestart = true;
+        await _operator.SetUp();
+        await Edit(to);
+        await _operator.Reads(at: 3, "a step with portUnification is skipped");
+        await Edit(from);
+        await _operator.Recovers(at: 3);
+
+        Task Edit(int step) => File.AppendAllLinesAsync(
+            _operator[3].Config, [$"sslQuorum={step >= 2}", $"portUnification={step is 1 or 2}"], TestContext.Current.CancellationToken);
+    }
+
     private void UseTls()
     {
         using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
