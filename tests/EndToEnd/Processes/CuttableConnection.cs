@@ -29,6 +29,9 @@ internal sealed class CuttableConnection : IDisposable
     /// <summary>The port to connect to.</summary>
     public int Port { get; }
 
+    /// <summary>Selects the connection that carries an accepted socket; null if this one carries all.</summary>
+    public Func<Socket, Task<CuttableConnection>>? Route { get; init; }
+
     /// <summary>Stops the traffic.</summary>
     public void Cut()
     {
@@ -70,9 +73,10 @@ internal sealed class CuttableConnection : IDisposable
             using var far = Kept(new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
             try
             {
-                await _whole.Task;
+                var carrier = Route is null ? this : await Route(near);
+                await carrier._whole.Task;
                 await far.ConnectAsync(IPAddress.Loopback, _to);
-                await Task.WhenAny(Pump(near, far), Pump(far, near));
+                await Task.WhenAny(carrier.Pump(near, far), carrier.Pump(far, near));
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {

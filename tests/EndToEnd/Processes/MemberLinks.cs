@@ -1,4 +1,6 @@
 using System.Net;
+using System.Net.Sockets;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Processes;
 
@@ -26,12 +28,18 @@ internal abstract class MemberLinks : IDisposable
 }
 
 /// <summary>Links through the test itself: a member that connects to another one uses a port of the test.</summary>
-internal sealed class ProxyLinks(int[] ports) : MemberLinks
+/// <remarks>
+/// The hello identifies the caller. The port cannot, because a member without a leader also tries the addresses that the others use.
+/// </remarks>
+internal sealed class ProxyLinks : MemberLinks
 {
-    private readonly CuttableConnection[] _connections =
-        [.. Enumerable.Range(0, Members * Members).Select(pair => new CuttableConnection(ports[pair / Members]))];
+    private readonly int[] _ports;
+    private readonly CuttableConnection[] _connections;
 
-    public override int PortOf(int member, int caller) => caller == member ? ports[member] : To(member, caller).Port;
+    public ProxyLinks(int[] ports) => (_ports, _connections) = (ports, [.. Enumerable.Range(0, Members * Members).Select(pair =>
+        new CuttableConnection(ports[pair / Members]) { Route = socket => OfCaller(pair / Members, socket) })]);
+
+    public override int PortOf(int member, int caller) => caller == member ? _ports[member] : To(member, member).Port;
 
     public override void Cut(int one, int other)
     {
@@ -49,6 +57,14 @@ internal sealed class ProxyLinks(int[] ports) : MemberLinks
     {
         foreach (var wire in _connections)
             wire.Dispose();
+    }
+
+    private async Task<CuttableConnection> OfCaller(int member, Socket socket)
+    {
+        var hello = new byte[HandshakeRecord.Length];
+        return await socket.ReceiveAsync(hello, SocketFlags.Peek) == hello.Length
+            ? To(member, new HandshakeRecord(hello).From.Value - 1)
+            : throw new SocketException((int)SocketError.ConnectionReset);
     }
 
     private CuttableConnection To(int member, int caller) => _connections[Members * member + caller];
