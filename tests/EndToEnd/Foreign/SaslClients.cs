@@ -148,13 +148,14 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
         var java = _folder.Write("java", $"#!/bin/sh\nexec \"{Tools.PythonWithKazoo}\" -B \"{Script.PathOf("java.py")}\" \"$@\"\n");
         if (!OperatingSystem.IsWindows())
             File.SetUnixFileMode(java, UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        string[] arguments = ["-B", "-m", "pytest", "-p", "no:cacheprovider", "--pyargs", "kazoo.tests.test_sasl"];
+        string[] arguments = ["-B", "-m", "pytest", "-p", "no:cacheprovider", "-p", "ordered_sasl", "--pyargs", "kazoo.tests.test_sasl"];
         var command = new ProcessStartInfo(Tools.PythonWithKazoo!, arguments) { WorkingDirectory = _folder.Path };
         foreach (var (name, value) in (ReadOnlySpan<(string, string)>)
         [
             ("PATH", _folder.Path + Path.PathSeparator + Environment.GetEnvironmentVariable("PATH")),
             ("QUORATE", $"{Tools.Dotnet} {QuorateProcess.CommandFile()}"),
             ("KRB5_CONFIG", realm.ClientConfig),
+            ("PYTHONPATH", Path.GetDirectoryName(Script.PathOf("ordered_sasl.py"))!),
             ("KRB5_TEST_ENV", realm.Folder),
             ("KRB5CCNAME", "FILE:" + _folder["tickets"]),
             ("ZOOKEEPER_VERSION", "3.9.5"),
