@@ -181,6 +181,7 @@ public sealed class OperatorCommandTests
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(new Dictionary<string, string>());
         await server.Start(cancel);
+        await JournalFiles.Created(server.Data);
         Assert.Equal(0, (await Script.Run(new("sh", ["-c", moves.Replace("$0", "\"$0\""), server.Data]), cancel)).Exit);
         foreach (var command in (string[][])[["status"], ["snapshot", "--to", server.Data + ".backup"]])
             Assert.Contains(

@@ -78,6 +78,8 @@ internal sealed class LiteralOperator : IAsyncDisposable
     {
         await StartThree();
         await Until(async () => (await Problems(this[1])).Count == 0 && await TryStore());
+        foreach (var machine in _machines.Take(3))
+            await JournalFiles.Created(machine.Settings.GetValueOrDefault("dataLogDir", machine.Data));
     }
 
     public async Task StartThree()

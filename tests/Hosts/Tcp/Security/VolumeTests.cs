@@ -173,10 +173,7 @@ public sealed class VolumeTests : IDisposable
         {
             await using var server = await RunningServer.Start(_folder["volume/data"], Cancel);
             Assert.DoesNotContain(words, string.Concat((await server.Server.Operators!.Status()).Problems), StringComparison.Ordinal);
-            // After the tail mark of its first write, the server needs no new file for a while.
-            await using (var client = await ZooClient.ConnectAsync($"127.0.0.1:{server.Port}", Cancel))
-                await client.EnsureExistsAsync("/written", Cancel);
-            await Shell("until [ -s volume/data/tailmark ]; do sleep 0.1; done");
+            await JournalFiles.Created(_folder["volume/data"]);
             // A mount through which the server has opened a file cannot become read-only, so it is prepared elsewhere.
             await Shell($"mkdir view; mount --bind volume/data view; {mistake}; mount --bind view volume/data; umount view");
             var problems = string.Concat((await server.Server.Operators!.Status()).Problems);
