@@ -179,7 +179,7 @@ internal sealed class OperatorQueries(
     private async Task<(ServerOptions Next, string?[] Problems)> CheckRestart(
         IReadOnlyList<string> present, MemberList? list, PeerLinks? linked)
     {
-        var (next, forClients) = (options, default(string));
+        var (next, forPeers, forClients) = (options, default(string), default(string));
         // A file that is in use and has changed for the worse is among the present problems, with better advice.
         var mayPass = present.All(static it => SharedSettings.IsAbout(it, ["maxCnxns", TlsCertificates.KeyStoreKey]));
         if (mayPass && await InTime(_rereading, LookupTimeout, Unchecked, () => options.FindRefusal?.Invoke(Verify)) is { } refusal)
@@ -189,11 +189,12 @@ internal sealed class OperatorQueries(
         var check = new RestartCheck(options, next, list);
         var misleading = await Task.WhenAll(check.LinesToProbe(links.IsLinked)
             .Select(async line => await Probe(line.Id, line.PeerAddress) is var (why, _) ? RestartCheck.Misleading(line, why) : null));
-        return (next, [.. present, .. misleading, forClients, check.FindClosed() ?? (links.HasRemote ? check.FindConfined() : null)]);
+        var closed = check.FindClosed() ?? (links.HasRemote ? check.FindConfined() : null);
+        return (next, [.. present, .. misleading, forPeers, forClients, closed]);
 
         void Verify(ServerOptions read)
         {
-            new RestartCheck(options, next = read, list).Verify(linked);
+            forPeers = new RestartCheck(options, next = read, list).Verify(linked);
             forClients = read.Tls is null ? null : files.Values.OfType<Reloadable<TlsCertificates>>()
                 .FirstOrDefault(static it => it is { Problem: null, Current.TrustKey: not PeerTls.TrustStoreKey })
                 ?.FaultOf(TlsCertificates.Read(read.Tls, "ssl.").Current);

@@ -6,8 +6,9 @@ namespace Quorate.Hosts.Tcp;
 internal sealed class RestartCheck(ServerOptions now, ServerOptions next, MemberList? list)
 {
     /// <summary>Checks that the configuration fits the machine, the member list and the links, if any. It may block.</summary>
+    /// <returns>The problem that its peer port would leave an address that members use, which may be planned; otherwise null.</returns>
     /// <exception cref="StartRefusedException">The server would not start, or the other members would refuse it.</exception>
-    public void Verify(PeerLinks? links)
+    public string? Verify(PeerLinks? links)
     {
         if (next.Peers is null && next.DataDir == now.DataDir
             && list?.Members.Any(it => !it.IsObserver && it.Id != now.Settings.Id) == true)
@@ -16,9 +17,15 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
             throw new StartRefusedException($"Its data are those of member {now.Settings.Id}, and it would have the id {next.Settings.Id}. "
                 + "Keep the id in its server line and its myid; ids may have gaps. Without a server line, the id is 1.");
         VerifyFolders();
-        VerifyAddresses(hasRemoteMembers: links?.HasRemote == true);
-        if (links is not null && now.Peers is { } before && next.Peers is { } after)
-            VerifyCredentials(links, before, after);
+        var changed = VerifyAddresses(hasRemoteMembers: links?.HasRemote == true);
+        if (links is null || now.Peers is not { } before || next.Peers is not { } after)
+            return null;
+        VerifyCredentials(links, before, after);
+        // A server that listens on all addresses answers a probe at each of them.
+        return before.Listen.Host is null && Array.Find(changed, MemberListPorts.Peers(next, list).IsSameAs) is { Host: not null } port
+            && links.ReachedAt.Except(port.Found!).FirstOrDefault() is { } used
+            ? $"After a restart, this server would no longer listen at {used}, where other members reach it, but only at {port}. Set "
+                + $"quorumListenOnAllIPs=true. If it is to move there: quorate status --changing server.{now.Settings.Id}" : null;
     }
 
     /// <summary>Returns the server lines with new addresses that a restart would use. After a reconfig, it uses none.</summary>
@@ -72,7 +79,8 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         static string[] Folders(ServerOptions options) => [options.DataDir, options.DataLogDir ?? options.DataDir];
     }
 
-    private void VerifyAddresses(bool hasRemoteMembers)
+    /// <summary>Returns the addresses that would change, with what their hosts lead to.</summary>
+    private ListenAddress[] VerifyAddresses(bool hasRemoteMembers)
     {
         var (held, wanted) = (MemberListPorts.All(now, list), MemberListPorts.All(next, list));
         ListenAddress.RefuseShared(wanted);
@@ -87,6 +95,7 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
                     + "address on this one. Undo the change, or correct /etc/hosts.");
             else
                 address.TryInPlaceOf(Array.FindAll(held, it => it.Port == address.Port));
+        return lookups.Result;
     }
 
     private void VerifyCredentials(PeerLinks links, PeerOptions before, PeerOptions after)

@@ -64,6 +64,10 @@ internal sealed class PeerLinks : IDisposable
     /// <summary>Whether a member seems to run on another machine.</summary>
     public bool HasRemote => _slots.Any(static slot => slot?.IsRemote == true);
 
+    /// <summary>The addresses of this machine at which the linked members reach it.</summary>
+    public IEnumerable<IPAddress> ReachedAt =>
+        _slots.Select(static slot => slot?.LinkedAddress is null ? null : slot.ProbedAt).OfType<IPAddress>();
+
     /// <summary>Called when <see cref="Contacts"/> may have grown.</summary>
     public Action? OnReached { get; set; }
 

@@ -73,6 +73,8 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
             : (new PlainTransport(socket), null);
         var greeting = new PeerHandshake(services.Self, transport);
         var fault = await greeting.Respond();
+        if (fault == PeerFault.ProbeOnly && slots(greeting.Peer) is var prober && prober.LinkedProcess == greeting.ProcessId)
+            prober.ProbedAt = Unmapped(socket.LocalEndPoint).Address;
         if (fault == PeerFault.ProbeOnly)
             return null;
         if (greeting.Peer.Value > 0)
@@ -111,9 +113,8 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         return null;
     }
 
-    private static string AddressOf(Socket socket)
-    {
-        var remote = (IPEndPoint)socket.RemoteEndPoint!;
-        return new IPEndPoint(remote.Address.IsIPv4MappedToIPv6 ? remote.Address.MapToIPv4() : remote.Address, remote.Port).ToString();
-    }
+    private static string AddressOf(Socket socket) => Unmapped(socket.RemoteEndPoint).ToString();
+
+    private static IPEndPoint Unmapped(EndPoint? end) =>
+        end is IPEndPoint { Address.IsIPv4MappedToIPv6: true } mapped ? new(mapped.Address.MapToIPv4(), mapped.Port) : (IPEndPoint)end!;
 }

@@ -45,6 +45,9 @@ internal sealed class PeerSlot(ServerId id)
     /// <summary>Whether the member has last answered a probe at another address than a loopback one.</summary>
     public bool IsRemote { get; set; }
 
+    /// <summary>The address of this machine at which the last probe of the linked member has arrived.</summary>
+    public IPAddress? ProbedAt { get; set; }
+
     /// <summary>The checks of the addresses. It is replaced, and never changed.</summary>
     public Dictionary<PeerAddress, AddressCheck> Checks { get; set; } = [];
 

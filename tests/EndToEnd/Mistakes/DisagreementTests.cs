@@ -83,18 +83,6 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", key)).Code == 0);
     }
 
-    [Fact]
-    public async Task Another_peer_port_in_the_own_line_passes_the_gate_only_as_a_planned_change()
-    {
-        _operator[1].ChecksRestart = true;
-        await _operator.SetUp();
-        var lines = await File.ReadAllTextAsync(_operator[1].Config, TestContext.Current.CancellationToken);
-        var moved = $"127.0.0.1:{ServerProcess.FreePort()}:{ServerProcess.FreePort()}";
-        _operator[1].Files.Write("zoo.cfg", lines.Replace(_operator[1].Address, moved, StringComparison.Ordinal));
-        await _operator.Reads(at: 1, "The changed line server.1 does not lead to that member");
-        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", "server.1")).Code == 0);
-    }
-
     [Theory]
     [InlineData("secureClientPort", "0", "clients could no longer use port"), InlineData("clientPort", "0", "could no longer use port")]
     [InlineData("quorate.maxZnodes", "16", "is 16 in the changed configuration")]
@@ -454,16 +442,6 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.SetUp();
         _operator[3].Files.Write("shared", "the-secret-of-one-member");
         Assert.Contains((await _operator[3].Status()).Problems, static it => !SharedSettings.IsAbout(it, ["quorate.peerSecretFile"]));
-    }
-
-    [Fact]
-    public async Task A_wrong_host_in_the_own_line_of_a_member_that_listens_on_all_addresses_is_reported()
-    {
-        (_operator[3].Settings["quorumListenOnAllIPs"], _operator[3].ChecksRestart) = ("true", true);
-        await _operator.SetUp();
-        var lines = await File.ReadAllTextAsync(_operator[3].Config, TestContext.Current.CancellationToken);
-        _operator[3].Files.Write("zoo.cfg", lines.Replace("server.3=127.0.0.1", "server.3=typo.invalid", StringComparison.Ordinal));
-        await _operator.Reads(at: 3, "The changed line server.3 does not lead to that member");
     }
 
     /// <summary>Members still connect without TLS, so only the next step would show these faults.</summary>

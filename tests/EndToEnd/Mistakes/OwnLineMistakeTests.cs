@@ -1,0 +1,54 @@
+namespace Quorate.Tests.Mistakes;
+
+/// <summary>A change that would move the peer port of a running member. The status reports it before the restart.</summary>
+[Slow]
+public sealed class OwnLineMistakeTests : IAsyncDisposable
+{
+    private readonly LiteralOperator _operator = new();
+
+    public ValueTask DisposeAsync() => _operator.DisposeAsync();
+
+    [Fact]
+    public async Task Another_peer_port_in_the_own_line_passes_the_gate_only_as_a_planned_change()
+    {
+        _operator[1].ChecksRestart = true;
+        await _operator.SetUp();
+        var lines = await File.ReadAllTextAsync(_operator[1].Config, TestContext.Current.CancellationToken);
+        var moved = $"127.0.0.1:{ServerProcess.FreePort()}:{ServerProcess.FreePort()}";
+        _operator[1].Files.Write("zoo.cfg", lines.Replace(_operator[1].Address, moved, StringComparison.Ordinal));
+        await _operator.Reads(at: 1, "The changed line server.1 does not lead to that member");
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", "server.1")).Code == 0);
+    }
+
+    [Fact]
+    public async Task A_wrong_host_in_the_own_line_of_a_member_that_listens_on_all_addresses_is_reported()
+    {
+        (_operator[3].Settings["quorumListenOnAllIPs"], _operator[3].ChecksRestart) = ("true", true);
+        await _operator.SetUp();
+        var lines = await File.ReadAllTextAsync(_operator[3].Config, TestContext.Current.CancellationToken);
+        _operator[3].Files.Write("zoo.cfg", lines.Replace("server.3=127.0.0.1", "server.3=typo.invalid", StringComparison.Ordinal));
+        await _operator.Reads(at: 3, "The changed line server.3 does not lead to that member");
+    }
+
+    /// <summary>The running server also answers at the second address, so a probe of it finds nothing wrong.</summary>
+    [Theory]
+    [InlineData(1, "127.0.0.1", "true"), InlineData(3, "127.0.0.1", "true"), InlineData(3, "0.0.0.0", "false")]
+    public async Task A_peer_port_that_would_keep_only_an_unused_address_is_reported(int id, string host, string listensOnAll)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs 127.0.0.2");
+        var machine = _operator[id];
+        (machine.Settings["quorumListenOnAllIPs"], machine.OwnHost, machine.ChecksRestart) = (listensOnAll, host, true);
+        await _operator.SetUp();
+        var lines = await File.ReadAllTextAsync(machine.Config, TestContext.Current.CancellationToken);
+
+        ListenOnlyAt("127.0.0.2");
+        await _operator.Reads(at: id, "would no longer listen at 127.0.0.1, where other members reach it");
+        await _operator.Until(async () => (await LiteralOperator.Run(machine, "status", "--changing", $"server.{id}")).Code == 0);
+
+        ListenOnlyAt("127.0.0.1");
+        await _operator.Recovers(at: id);
+
+        void ListenOnlyAt(string only) => machine.Files.Write(
+            "zoo.cfg", lines.Replace("AllIPs=true", "AllIPs=false").Replace($"server.{id}={host}", $"server.{id}={only}"));
+    }
+}
