@@ -90,7 +90,7 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         if (Diagnosis.FindWrongId(next) is var (mistake, _))
             throw new StartRefusedException(mistake);
         foreach (var address in lookups.GetAwaiter().GetResult())
-            if (hasRemoteMembers && !HostName.IsLoopback(address.Host ?? "") && address.Found!.All(IPAddress.IsLoopback))
+            if (hasRemoteMembers && !HostName.IsLoopback(address.Host ?? "") && IPAddress.IsLoopback(address.Found![0]))
                 throw new StartRefusedException($"Other machines could not connect to {address}, because that name leads to a loopback "
                     + "address on this one. Undo the change, or correct /etc/hosts.");
             else

@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>A port for clients, plain or TLS. The constructor binds it, so a port in use is reported before the server starts.</summary>
 internal sealed class ClientListener(
     ListenAddress address, int backlog, ConnectionLimiter limiter, ClientServices services, TlsAcceptor? tls)
-    : SocketListener(Bind(address, backlog), services.Log)
+    : SocketListener([Bind(address, backlog)], services.Log)
 {
     /// <summary>
     /// The size of the system's send and receive buffers for a connection. By default they grow to megabytes, so that a client which does
@@ -37,8 +37,7 @@ internal sealed class ClientListener(
 
     private void Admit(Socket socket)
     {
-        var remote = (IPEndPoint)socket.RemoteEndPoint!;
-        remote = new(remote.Address.IsIPv4MappedToIPv6 ? remote.Address.MapToIPv4() : remote.Address, remote.Port);
+        var remote = Unmapped(socket.RemoteEndPoint);
         var shortage = FileDescriptors.Refuse(socket, services.ReservedDescriptors);
         if (shortage is not null)
             limiter.NoteShortage();

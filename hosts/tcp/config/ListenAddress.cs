@@ -98,6 +98,24 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
             }
     }
 
+    /// <summary>As <see cref="Bind(int)"/>, at each address of this machine that the name has, unless the first is loopback.</summary>
+    internal Socket[] BindEach(int backlog)
+    {
+        List<Socket> all = [Bind(backlog)];
+        try
+        {
+            if (all[0].LocalEndPoint is IPEndPoint { Address: var first } && !IPAddress.IsLoopback(first))
+                foreach (var other in (Found ?? LookUp()).Except([first]).Where(static it => IsLocal($"{it}") == true))
+                    all.Add(Bind(other, backlog));
+            return [.. all];
+        }
+        catch (StartRefusedException)
+        {
+            all.ForEach(static socket => socket.Dispose());
+            throw;
+        }
+    }
+
     /// <summary>As <see cref="Bind(int)"/>, if this process closed its addresses with the same port. It does not keep the socket.</summary>
     internal void TryInPlaceOf(ListenAddress[] held)
     {

@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Accepts connections from other members. The constructor binds the port.</summary>
 /// <exception cref="StartRefusedException">The port is in use, or the address does not belong to this machine.</exception>
 internal sealed class PeerListener(ListenAddress address, PeerServices services, Func<ServerId, PeerSlot> slots)
-    : SocketListener(address.Bind(Backlog), services.Log)
+    : SocketListener(address.BindEach(Backlog), services.Log)
 {
     private const int Backlog = 128;
 
@@ -43,7 +43,7 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
             turn = _handshakes.Begin(socket);
             if (turn is null)
                 return Refuse("anyone", PeerFaults.Describe(PeerFault.TooManyHandshakes));
-            caller = AddressOf(socket);
+            caller = Unmapped(socket.RemoteEndPoint).ToString();
             using var late = new CancellationTokenSource(PeerLinks.HandshakeTimeout);
             using var cut = late.Token.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
             return await Handshake(socket, caller);
@@ -63,7 +63,7 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         }
     }
 
-    private async Task<PeerSocket?> Handshake(Socket socket, string caller)
+    private async Task<PeerSocket?> Handshake(Socket socket, string place)
     {
         services.Prepare(socket);
         var isNear = PeerServices.IsLocal(socket);
@@ -77,8 +77,7 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
             prober.ProbedAt = Unmapped(socket.LocalEndPoint).Address;
         if (fault == PeerFault.ProbeOnly)
             return null;
-        if (greeting.Peer.Value > 0)
-            caller = $"{caller}, which claims to be member {greeting.Peer}";
+        var caller = greeting.Peer.Value > 0 ? $"{place}, which claims to be member {greeting.Peer}" : place;
         if (fault is PeerFault.None or PeerFault.SecretMismatch)
             slots(greeting.Peer).WithWrongSecret = fault == PeerFault.None ? null : greeting.ProcessId;
         if (fault != PeerFault.None)
@@ -90,11 +89,10 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         if (tls is not null && !services.Tls!.IsFor(tls.Certificate!, slot.Addresses))
         {
             var isListed = slot.Addresses.Length > 0;
-            slot.Unlisted = isListed ? null : new(slot.Id, AddressOf(socket), SystemClock.Instant());
+            slot.Unlisted = isListed ? null : new(slot.Id, place, SystemClock.Instant());
             return Refuse(caller, PeerFaults.Describe(await greeting.Refuse(isListed ? PeerFault.WrongCertificate : PeerFault.NotListed)));
         }
 
-        var place = AddressOf(socket);
         (var link, fault) = await slot.Link(greeting.ProcessId, async () =>
         {
             await greeting.Accept();
@@ -112,9 +110,4 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
             HostLog.CallerRefused(_refusals, caller, why);
         return null;
     }
-
-    private static string AddressOf(Socket socket) => Unmapped(socket.RemoteEndPoint).ToString();
-
-    private static IPEndPoint Unmapped(EndPoint? end) =>
-        end is IPEndPoint { Address.IsIPv4MappedToIPv6: true } mapped ? new(mapped.Address.MapToIPv4(), mapped.Port) : (IPEndPoint)end!;
 }

@@ -51,11 +51,7 @@ internal sealed record PeerServices(
     }
 
     /// <summary>Whether the peer of a connection is on this machine.</summary>
-    public static bool IsLocal(Socket socket)
-    {
-        var address = ((IPEndPoint)socket.RemoteEndPoint!).Address;
-        return IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
-    }
+    public static bool IsLocal(Socket socket) => IPAddress.IsLoopback(SocketListener.Unmapped(socket.RemoteEndPoint).Address);
 
     /// <summary>Sets the socket options for a link.</summary>
     /// <remarks>

@@ -1,21 +1,27 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>A bound socket with its accept loop.</summary>
-internal abstract class SocketListener(Socket socket, ILogger log) : IListener
+/// <summary>The bound sockets of a port, each with its accept loop.</summary>
+internal abstract class SocketListener(Socket[] sockets, ILogger log) : IListener
 {
     private const int AcceptsPerTurn = 64;
 
     /// <summary>The delay after a failed accept, for example when the process has no file descriptor left.</summary>
     public static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
-    public IPEndPoint Local { get; } = (IPEndPoint)socket.LocalEndPoint!;
+    public IPEndPoint Local { get; } = (IPEndPoint)sockets[0].LocalEndPoint!;
 
     public abstract Task Run();
 
-    public void Dispose() => socket.Dispose();
+    public void Dispose() => Array.ForEach(sockets, static socket => socket.Dispose());
+
+    /// <summary>Returns an endpoint of a connection. A socket for both families shows IPv4 addresses as IPv6 ones.</summary>
+    public static IPEndPoint Unmapped(EndPoint? end) =>
+        end is IPEndPoint { Address.IsIPv4MappedToIPv6: true } mapped ? new(mapped.Address.MapToIPv4(), mapped.Port) : (IPEndPoint)end!;
 
     /// <summary>Passes on each new connection until the listener is disposed.</summary>
-    protected async Task Accept(Action<Socket> admit)
+    protected Task Accept(Action<Socket> admit) => Task.WhenAll(sockets.Select(socket => Accept(socket, admit)));
+
+    private async Task Accept(Socket socket, Action<Socket> admit)
     {
         for (var ready = 0; ;)
             try

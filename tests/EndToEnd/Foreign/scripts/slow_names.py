@@ -67,6 +67,13 @@ def status_at(member):
     return subprocess.run([*QUORATE, "status", member], capture_output=True, text=True)
 
 
+def wait_for_listeners(port, *addresses):
+    deadline, command = time.monotonic() + 120, ["ss", "-Hltn", f"sport = {port}"]
+    while (found := {*subprocess.check_output(command, text=True).split()[3::5]}) != {f"{it}:{port}" for it in addresses}:
+        assert time.monotonic() < deadline, found
+        status_at("1")   # looks the names up
+
+
 def wait_for(member, text, times=1):
     deadline = time.monotonic() + 120
     while log_of(member).count(text) < times:
@@ -103,6 +110,16 @@ try:
     wait_for("1", f"Listening for other members on {LOCAL}:2001")
     wait_for("1", f"http://{LOCAL}:8080/")
     assert urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{LOCAL}:8080/livez").status == 200
+    # Other members may know only one address of the name, so the peer port has each.
+    subprocess.run(["ip", "address", "add", second := "198.18.1.1", "dev", "lo"], check=True)
+    names[b"one"] = [second, DEAD, LOCAL]
+    wait_for_listeners(2001, second, LOCAL)
+    for address in (second, LOCAL):
+        with socket.create_connection((address, 2001), 120) as stranger:
+            stranger.sendall(b"stranger")
+            wait_for("1", f"{address}:{stranger.getsockname()[1]}")
+    names[b"one"] = [DEAD, LOCAL]
+    wait_for_listeners(2001, LOCAL)
     # Behind one name, servers accept connections and open no session. The client tries each before it repeats one.
     frozen = [socket.create_server((f"127.0.2.{i}", 2190)) for i in range(1, 9)]
     names[b"all"] = [port.getsockname()[0] for port in frozen]
