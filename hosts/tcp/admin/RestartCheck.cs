@@ -21,11 +21,12 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         if (links is null || now.Peers is not { } before || next.Peers is not { } after)
             return null;
         VerifyCredentials(links, before, after);
-        // A server that listens on all addresses answers a probe at each of them.
-        return before.Listen.Host is null && Array.Find(changed, MemberListPorts.Peers(next, list).IsSameAs) is { Host: not null } port
-            && links.ReachedAt.Except(port.Found!).FirstOrDefault() is { } used
-            ? $"After a restart, this server would no longer listen at {used}, where other members reach it, but only at {port}. Set "
-                + $"quorumListenOnAllIPs=true. If it is to move there: quorate status --changing server.{now.Settings.Id}" : null;
+        // No probe shows this: a line with 0.0.0.0 has no address, and a server that listens on all addresses answers at each.
+        var (held, port) = (MemberListPorts.Peers(now, list).Port, Array.Find(changed, MemberListPorts.Peers(next, list).IsSameAs));
+        return port is not null
+            && links.ReachedAt.FirstOrDefault(it => port.Port != held || (port.Host is not null && !port.Found.Contains(it))) is { } used
+            ? $"After a restart, this server would no longer listen at {new IPEndPoint(used, held)}, where other members reach it, but at "
+                + $"{port}. Undo the change. If it is to move there: quorate status --changing server.{now.Settings.Id}" : null;
     }
 
     /// <summary>Returns the server lines with new addresses that a restart would use. After a reconfig, it uses none.</summary>

@@ -4,19 +4,23 @@ namespace Quorate.Tests.Mistakes;
 [Slow]
 public sealed class OwnLineMistakeTests : IAsyncDisposable
 {
+    private const string Leaves = "would no longer listen at 127.0.0.1:";
+
     private readonly LiteralOperator _operator = new();
 
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
-    [Fact]
-    public async Task Another_peer_port_in_the_own_line_passes_the_gate_only_as_a_planned_change()
+    [Theory]
+    [InlineData("127.0.0.1", "127.0.0.1", "The changed line server.1 does not lead to that member")]
+    [InlineData("0.0.0.0", "0.0.0.0", Leaves), InlineData("127.0.0.1", "[::]", Leaves)]
+    public async Task Another_peer_port_in_the_own_line_passes_the_gate_only_as_a_planned_change(string from, string to, string words)
     {
-        _operator[1].ChecksRestart = true;
+        (_operator[1].OwnHost, _operator[1].ChecksRestart) = (from, true);
         await _operator.SetUp();
         var lines = await File.ReadAllTextAsync(_operator[1].Config, TestContext.Current.CancellationToken);
-        var moved = $"127.0.0.1:{ServerProcess.FreePort()}:{ServerProcess.FreePort()}";
-        _operator[1].Files.Write("zoo.cfg", lines.Replace(_operator[1].Address, moved, StringComparison.Ordinal));
-        await _operator.Reads(at: 1, "The changed line server.1 does not lead to that member");
+        var moved = $"{to}:{ServerProcess.FreePort()}:{ServerProcess.FreePort()}";
+        _operator[1].Files.Write("zoo.cfg", lines.Replace(_operator[1].Address.Replace("127.0.0.1", from), moved, StringComparison.Ordinal));
+        await _operator.Reads(at: 1, words);
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", "server.1")).Code == 0);
     }
 
@@ -42,7 +46,7 @@ public sealed class OwnLineMistakeTests : IAsyncDisposable
         var lines = await File.ReadAllTextAsync(machine.Config, TestContext.Current.CancellationToken);
 
         ListenOnlyAt("127.0.0.2");
-        await _operator.Reads(at: id, "would no longer listen at 127.0.0.1, where other members reach it");
+        await _operator.Reads(at: id, Leaves);
         await _operator.Until(async () => (await LiteralOperator.Run(machine, "status", "--changing", $"server.{id}")).Code == 0);
 
         ListenOnlyAt("127.0.0.1");
