@@ -188,7 +188,7 @@ internal sealed class OperatorQueries(
             return (next, [.. present, forClients]);
         var check = new RestartCheck(options, next, list);
         var misleading = await Task.WhenAll(check.LinesToProbe(links.IsLinked)
-            .Select(async line => await Probe(line.Id, line.PeerAddress) is var (why, _) ? RestartCheck.Misleading(line, why) : null));
+            .Select(async line => await Probe(line.Id, line.PeerAddress) is var (why, _) ? check.Misleading(line, why) : null));
         var closed = check.FindClosed() ?? (links.HasRemote ? check.FindConfined() : null);
         return (next, [.. present, .. misleading, forPeers, forClients, closed]);
 

@@ -40,9 +40,10 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         select line;
 
     /// <summary>Describes a server line that has changed since the start, and at whose address the running member is not.</summary>
-    public static string Misleading(EnsembleMember line, string why) =>
+    public string Misleading(EnsembleMember line, string why) =>
         $"The changed line server.{line.Id} does not lead to that member, so a restart may cut this server off ({line.PeerAddress}: "
-        + $"{why}). Correct the line. If that member is to move there, restart it first: quorate status --changing server.{line.Id}";
+        + $"{why}). Correct the line. If that member is to move there, restart it first" + (line.Id == now.Settings.Id
+            ? $": quorate status --changing server.{line.Id}" : ". With TLS, it needs a certificate for both of its hosts.");
 
     /// <summary>Describes a changed configuration with which only this machine could use a port for clients; otherwise null.</summary>
     public string? FindConfined() =>

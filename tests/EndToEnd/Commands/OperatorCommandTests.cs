@@ -275,7 +275,7 @@ public sealed class OperatorCommandTests
         Assert.Equal(1, code);
         Assert.Contains("The changed line server.2 does not lead to that member", output, StringComparison.Ordinal);
         var lines = (await Run(member, "status", "--changing", "server.2")).Output.Split('\n');
-        Assert.Matches("^exempt ", Assert.Single(lines, static line => line.Contains("The changed line", StringComparison.Ordinal)));
+        Assert.Matches("^problem ", Assert.Single(lines, static line => line.Contains("The changed line", StringComparison.Ordinal)));
         await Change("localhost");
         await IsHealthy(trio, member);
 
