@@ -148,7 +148,7 @@ internal sealed class OperatorQueries(
             .Select(line => WithLink(new() { Id = line.Id.Value, PeerAddress = line.PeerAddress, ClientAddress = line.ClientAddress })));
         // The change of a member that is cut off may be its repair.
         var linked = status.Members.Any(it => it.Id != status.Id && it.IsConnected) ? links : null;
-        var (next, ofRestart) = await CheckRestart(own.Problems!, list, linked);
+        var (next, ofRestart) = await CheckRestart(own.Problems!, list, linked, status.Members.Where(it => it.Id != status.Id));
         // With a problem on this machine, the configuration may not have been read again.
         var outdated = next.Peers is null || list is null || ofRestart.Any(static it => it is not null) ? null
             : MemberListPorts.Disagreement(next, list);
@@ -177,7 +177,7 @@ internal sealed class OperatorQueries(
 
     /// <summary>Reads the configuration again. Returns it, and the problems of this machine with those that a restart would add.</summary>
     private async Task<(ServerOptions Next, string?[] Problems)> CheckRestart(
-        IReadOnlyList<string> present, MemberList? list, PeerLinks? linked)
+        IReadOnlyList<string> present, MemberList? list, PeerLinks? linked, IEnumerable<MemberStatus> others)
     {
         var (next, forPeers, forClients) = (options, default(string), default(string));
         // A file that is in use and has changed for the worse is among the present problems, with better advice.
@@ -194,7 +194,7 @@ internal sealed class OperatorQueries(
 
         void Verify(ServerOptions read)
         {
-            forPeers = new RestartCheck(options, next = read, list).Verify(linked);
+            forPeers = new RestartCheck(options, next = read, list).Verify(linked, others);
             forClients = read.Tls is null ? null : files.Values.OfType<Reloadable<TlsCertificates>>()
                 .FirstOrDefault(static it => it is { Problem: null, Current.TrustKey: not PeerTls.TrustStoreKey })
                 ?.FaultOf(TlsCertificates.Read(read.Tls, "ssl.").Current);

@@ -8,7 +8,7 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
     /// <summary>Checks that the configuration fits the machine, the member list and the links, if any. It may block.</summary>
     /// <returns>The problem that its peer port would leave an address that members use, which may be planned; otherwise null.</returns>
     /// <exception cref="StartRefusedException">The server would not start, or the other members would refuse it.</exception>
-    public string? Verify(PeerLinks? links)
+    public string? Verify(PeerLinks? links, params IEnumerable<MemberStatus> others)
     {
         if (next.Peers is null && next.DataDir == now.DataDir
             && list?.Members.Any(it => !it.IsObserver && it.Id != now.Settings.Id) == true)
@@ -20,7 +20,7 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         var changed = VerifyAddresses(hasRemoteMembers: links?.HasRemote == true);
         if (links is null || now.Peers is not { } before || next.Peers is not { } after)
             return null;
-        VerifyCredentials(links, before, after);
+        VerifyCredentials(links, before, after, others);
         // No probe shows this: a line with 0.0.0.0 has no address, and a server that listens on all addresses answers at each.
         var (held, port) = (MemberListPorts.Peers(now, list).Port, Array.Find(changed, MemberListPorts.Peers(next, list).IsSameAs));
         return port is not null
@@ -100,13 +100,13 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         return lookups.Result;
     }
 
-    private void VerifyCredentials(PeerLinks links, PeerOptions before, PeerOptions after)
+    private void VerifyCredentials(PeerLinks links, PeerOptions before, PeerOptions after, IEnumerable<MemberStatus> others)
     {
         var had = links.Files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(before.Secret);
         var has = after.SecretFile is null ? new PeerSecrets(after.Secret) : PeerSecrets.Read(after.SecretFile).Current;
         var fault = !Accepts(had, has) || !Accepts(has, had)
                 ? had.HasSecret == has.HasSecret ? "it has another secret" : "only one side has a secret"
-            : Math.Abs(StepsToTls(before) - StepsToTls(after)) > 1
+            : others.Any(it => it.Host?.Settings is { } its && SharedSettings.Connects(now, its) && !SharedSettings.Connects(next, its))
                 ? "only one side uses TLS, because a step with portUnification is skipped"
             : after.Tls is not null && links.Tls?.FaultOf(after.Tls) is { } text ? $"the certificate in {after.Tls.KeyStore} {text}" : null;
         // The same change on all members is no way out: they may refuse each other for the same reason.
@@ -126,8 +126,6 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
 
         static (string?, string?, bool?, bool, bool) Demands(PeerOptions peers) =>
             (peers.Tls?.KeyStore, peers.Tls?.TrustStore, peers.Tls?.CheckRevocation, peers.VerifyHostNames, peers.DialsPlain);
-
-        static int StepsToTls(PeerOptions peers) => peers.Tls is null ? 0 : peers.DialsPlain ? 1 : peers.Tls.UnifiesPort ? 2 : 3;
 
         static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
     }

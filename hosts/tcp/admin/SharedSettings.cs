@@ -114,6 +114,11 @@ internal static class SharedSettings
         own.Keys.Where(static key => key is "quorate.closed" or "skipACL" or "ssl.clientAuth" or SchemesKey)
             .FirstOrDefault(key => other?.GetValueOrDefault(key) is { } value && value != own[key]);
 
+    /// <summary>Whether each of two members accepts the other's kind of connection: with TLS or without.</summary>
+    public static bool Connects(ServerOptions options, Dictionary<string, string> other) =>
+        Of(options, [], []) is var own && (own["sslQuorum"] == other.GetValueOrDefault("sslQuorum")
+            || (own["portUnification"], other.GetValueOrDefault("portUnification")) is ("true", "true"));
+
     public static bool IsDifference(string problem) => problem.StartsWith(Differ, StringComparison.Ordinal);
 
     /// <summary>Describes the first member whose secret another does not accept. No step of a planned change has that.</summary>

@@ -1,3 +1,4 @@
+using Quorate.Hosts.Tcp;
 using Quorate.Tests.Hosts;
 
 namespace Quorate.Tests.Mistakes;
@@ -74,21 +75,49 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData(0, 2), InlineData(1, 3), InlineData(2, 0), InlineData(3, 1)]
-    public async Task A_step_to_TLS_or_back_is_skipped(int from, int to)
+    [InlineData(0, 2, 0), InlineData(1, 3, 1), InlineData(2, 0, 2), InlineData(3, 1, 3), InlineData(2, 3, 1), InlineData(1, 0, 2)]
+    public async Task A_step_to_TLS_or_back_is_skipped(int from, int to, int ofFirstMember)
     {
         UseTls();
         foreach (var machine in Three)
-            (machine.Settings["sslQuorum"], machine.Settings["portUnification"]) = ($"{from >= 2}", $"{from is 1 or 2}");
-        _operator[3].ChecksRestart = true;
+            SetStep(machine, from);
         await _operator.SetUp();
-        await Edit(to);
+        SetStep(_operator[1], ofFirstMember);
+        await _operator[1].Start();
+        SetStep(_operator[3], to);
         await _operator.Reads(at: 3, "a step with portUnification is skipped");
-        await Edit(from);
+        SetStep(_operator[3], from);
+        SetStep(_operator[1], from);
+        await _operator[1].Start();
         await _operator.Recovers(at: 3);
+    }
 
-        Task Edit(int step) => File.AppendAllLinesAsync(
-            _operator[3].Config, [$"sslQuorum={step >= 2}", $"portUnification={step is 1 or 2}"], TestContext.Current.CancellationToken);
+    [Fact]
+    public async Task Each_restart_on_the_way_to_TLS_and_back_passes_the_gate()
+    {
+        UseTls();
+        foreach (var machine in Three)
+            SetStep(machine, 0);
+        await _operator.SetUp();
+        foreach (var (index, step) in ((int[])[1, 2, 3, 2, 1, 0]).Index())
+        {
+            var key = index % 3 == 1 ? "sslQuorum" : "portUnification";
+            foreach (var machine in Three)
+            {
+                SetStep(machine, step);
+                await _operator.Until(async () => (await machine.Status()).Problems.All(it => SharedSettings.IsAbout(it, [key])));
+                await machine.Start();
+            }
+            await _operator.Recovers(at: 1);
+        }
+    }
+
+    /// <summary>Configures a step of the guide "From a secret to TLS", without a restart.</summary>
+    private static void SetStep(Machine machine, int step)
+    {
+        machine.ChecksRestart = true;
+        foreach (var (key, isOn) in new[] { ("sslQuorum", step >= 2), ("portUnification", step is 1 or 2) })
+            File.AppendAllLines(machine.Config, [$"{key}={machine.Settings[key] = $"{isOn}"}"]);
     }
 
     private void UseTls()
