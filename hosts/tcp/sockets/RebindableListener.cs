@@ -100,8 +100,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         ? $"No connection reaches {Bound}: this machine no longer has the address {address}. Restore it. If the host is a name, "
             + "let it lead to a present address. Otherwise configure another host, and restart the server."
         : _misnamed?.IsSameAs(_address) != true ? null
-        : $"The name in {Bound} no longer leads to {Address}, or leads to loopback first. A restart would lose that port. "
-            + "Correct DNS or /etc/hosts, or configure another host for the port and restart the server.";
+        : $"The name in {Bound} no longer leads to {Address}, or leads to loopback first. A restart with that name would lose the port. "
+            + "Correct DNS or /etc/hosts. Or configure another host for the port, and restart the server: this problem stays until then.";
 
     /// <summary>Begins to accept connections.</summary>
     public void Run()
