@@ -19,7 +19,7 @@ public sealed class OwnLineMistakeTests : IAsyncDisposable
         await _operator.SetUp();
         var lines = await File.ReadAllTextAsync(_operator[1].Config, TestContext.Current.CancellationToken);
         var moved = $"{to}:{ServerProcess.FreePort()}:{ServerProcess.FreePort()}";
-        _operator[1].Files.Write("zoo.cfg", lines.Replace(_operator[1].Address.Replace("127.0.0.1", from), moved, StringComparison.Ordinal));
+        _operator[1].Files.Write("zoo.cfg", lines.Replace(_operator[1].Address.Replace("127.0.0.1", from), moved));
         await _operator.Reads(at: 1, words);
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", "server.1")).Code == 0);
     }
