@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Accepts connections from other members. The constructor binds the port.</summary>
 /// <exception cref="StartRefusedException">The port is in use, or the address does not belong to this machine.</exception>
 internal sealed class PeerListener(ListenAddress address, PeerServices services, Func<ServerId, PeerSlot> slots)
-    : SocketListener(address.BindEach(Backlog), services.Log)
+    : SocketListener(services.Authenticates ? address.BindEach(Backlog) : [address.Bind(Backlog)], services.Log)
 {
     private const int Backlog = 128;
 
@@ -26,10 +26,8 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         // Do not run the handshake on the accept loop, since it needs CPU time.
         await Task.Yield();
         using (socket)
-        {
             if (await Authenticated(socket) is { } link)
                 await link.Receive();
-        }
     }
 
     private async Task<PeerSocket?> Authenticated(Socket socket)

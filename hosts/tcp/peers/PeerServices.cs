@@ -35,6 +35,9 @@ internal sealed record PeerServices(
     /// <summary>Whether the peer port accepts connections without TLS.</summary>
     public bool AcceptsPlain { get; init; }
 
+    /// <summary>Whether each caller must prove that it is a member. Otherwise a further address could let strangers in.</summary>
+    public bool Authenticates => Self.Secrets.HasSecret || (Tls is not null && !AcceptsPlain);
+
     /// <summary>Returns the transport of a connection to a member, after the TLS handshake if there is one.</summary>
     public async Task<(Transport Transport, TlsHandshake? Tls)> Dial(Socket socket, string host) =>
         Tls is null || DialsPlain ? (new PlainTransport(socket), null) : await Tls.Authenticate(socket, host);

@@ -118,6 +118,15 @@ try:
         with socket.create_connection((address, 2001), 120) as stranger:
             stranger.sendall(b"stranger")
             wait_for("1", f"{address}:{stranger.getsockname()[1]}")
+    open_to_all = ["--dataDir", "open", "--quorate.peerInsecure", "true"]
+    with open("open.log", "w") as log:
+        line = {"QUORATE_SERVER_1": "one.test:2008:3008;2186", "QUORATE_SERVER_2": f"{DEAD}:2008:3008;2186"}
+        os.mkdir("open")
+        with open("open/myid", "w") as myid:
+            myid.write("1")
+        servers.append(subprocess.Popen([*QUORATE, "serve", *open_to_all], env=os.environ | line, stdout=log, stderr=log))
+    wait_for("open", "Listening for other members")
+    wait_for_listeners(2008, second if f"members on {second}" in log_of("open") else LOCAL)
     names[b"one"] = [DEAD, LOCAL]
     wait_for_listeners(2001, LOCAL)
     # Behind one name, servers accept connections and open no session. The client tries each before it repeats one.
