@@ -68,8 +68,9 @@ internal static class Diagnosis
 
     /// <summary>Describes a server that has connected under the id of a member, with another data folder and from elsewhere.</summary>
     public static string Misplaced(MemberStatus member, string from) =>
-        $"The server that has connected from {from} claims to be member {member.Id}, but has another data folder and does not answer at "
-        + $"{member.PeerAddress}. If its myid is wrong, correct it and restart that server. If it is of another ensemble, remove "
+        $"The server that has connected from {from} claims to be member {member.Id}, but has another data folder. It does not answer at "
+        + $"{member.PeerAddress}, or that name leads to a second server with this id. If its myid is wrong, correct it and restart that "
+        + "server. If the member runs on another machine, stop that server. If it is of another ensemble, remove "
         + "this server from its lines. Start the member if it is down. If the member has moved there: "
         + CommandToAdd(member.Id, member.IsObserver);
 

@@ -20,15 +20,12 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
     /// <summary>Why the last attempt failed while the member was linked; null if it succeeded, or there was none.</summary>
     public LinkFailure? Failure { get; private set; }
 
-    /// <summary>Returns whether a process listens at one of the addresses of a member.</summary>
+    /// <summary>Returns whether a process, and no other with its id, listens at one of the addresses of a member.</summary>
     public static async Task<bool> Listens(PeerSlot slot, ulong process, PeerServices services)
     {
         foreach (var address in slot.Addresses)
-        {
-            var check = new AddressCheck(slot, address, services);
-            if (await check.FindProblem() is null && check._foundProcess == process)
+            if (new AddressCheck(slot, address, services) is var it && await it.FindProblem() is null && it._foundProcess == process)
                 return true;
-        }
         return false;
     }
 
@@ -76,17 +73,19 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
     /// <summary>Tries the address. Returns why the member cannot be reached at the address; null if it can.</summary>
     public async Task<LinkFailure?> FindProblem()
     {
-        var (problem, isAccepted) = await Try(address.Host);
-        // Another address of the name may lead to another program. A dialer would try again, in another order within the family.
-        if (problem is not null && isAccepted && HostConnector.FormerAddresses(address.Host) is { Length: > 1 } all)
-            await foreach (var attempt in Task.WhenEach(
-                all.Where(it => it.AddressFamily == all[0].AddressFamily).Select(it => Try($"{it}"))))
-                if (await attempt is (null, _))
-                    return null;
-        return problem;
+        var (problem, isAccepted, _) = await Try(address.Host);
+        if (!isAccepted || HostConnector.FormerAddresses(address.Host) is not { Length: > 1 } all)
+            return problem;
+        // Each address of the name may lead to another program. A dialer would try again, in another order within the family.
+        var attempts = all.Where(it => problem is null || it.AddressFamily == all[0].AddressFamily).Select(it => Try($"{it}")).ToArray();
+        await Task.WhenAny(Task.WhenAll(attempts), Task.Delay(problem is null ? RetryInterval * 2 : PeerLinks.HandshakeTimeout));
+        var found = attempts.Where(static it => it is { IsCompletedSuccessfully: true, Result.Problem: null })
+            .DistinctBy(static it => it.Result.Process).Count();
+        return found == 0 ? problem : found == 1 ? null : new(address, $"that name leads to {found} servers with this id",
+            "Keep the one with the present data of the member. Stop the others, and remove their addresses from the name.");
     }
 
-    private async Task<(LinkFailure? Problem, bool IsAccepted)> Try(string host)
+    private async Task<(LinkFailure? Problem, bool IsAccepted, ulong Process)> Try(string host)
     {
         var accepted = default(CancellationToken?);
         try
@@ -99,13 +98,13 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
             var handshake = new PeerHandshake(services.Self, transport);
             var fault = await handshake.Probe(slot.Id);
             if (fault != PeerFault.None)
-                return (new(address, PeerFaults.Describe(fault), PeerFaults.Remedy(fault, slot.Id, handshake.Sender)), true);
+                return (new(address, PeerFaults.Describe(fault), PeerFaults.Remedy(fault, slot.Id, handshake.Sender)), true, 0);
             (_foundProcess, slot.IsRemote) = (handshake.ProcessId, isRemote);
-            return (null, true);
+            return (null, true, handshake.ProcessId);
         }
         catch (Exception e) when (e is AuthenticationException or OperationCanceledException || Transport.IsEnd(e))
         {
-            return (LinkFailure.Of(address, e, wasEndedByPeer: accepted is { IsCancellationRequested: false }), accepted is not null);
+            return (LinkFailure.Of(address, e, wasEndedByPeer: accepted is { IsCancellationRequested: false }), accepted is not null, 0);
         }
     }
 }

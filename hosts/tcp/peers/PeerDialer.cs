@@ -33,7 +33,13 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
                     continue;
                 if (slot.Addresses is not { Length: > 0 } addresses)
                     return;
-                await Connect(addresses[attempts++ % addresses.Length], stop);
+                if (await Linked(addresses[attempts++ % addresses.Length], stop) is { } link)
+                {
+                    var begun = SystemClock.Instant();
+                    await link.Receive();
+                    if (SystemClock.Instant() - begun > StableLinkTime)
+                        _backoff.Reset();
+                }
                 await Task.Delay(_backoff.Next(), stop);
             }
         }
@@ -41,17 +47,6 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         {
             // Stopped.
         }
-    }
-
-    /// <summary>Connects once. If that succeeds, runs the link until it ends.</summary>
-    private async Task Connect(PeerAddress address, CancellationToken stop)
-    {
-        if (await Linked(address, stop) is not { } link)
-            return;
-        var begun = SystemClock.Instant();
-        await link.Receive();
-        if (SystemClock.Instant() - begun > StableLinkTime)
-            _backoff.Reset();
     }
 
     private async Task<PeerSocket?> Linked(PeerAddress address, CancellationToken stop)

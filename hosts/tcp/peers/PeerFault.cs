@@ -87,7 +87,7 @@ internal static class PeerFaults
         PeerFault.SecretMissing or PeerFault.SecretMismatch => ShareSecret,
         PeerFault.AlreadyLinked => "If the myid of this server is wrong, correct it and restart. Run quorate status on that machine: if "
             + "it lists other members than this one, it is of another ensemble, so correct its line. Otherwise one of the two is a copy: "
-            + "keep the one that runs at the address of their server line, and stop the other.",
+            + "keep the one that runs at the address of their server line, and stop the other. If both do, keep the present data.",
         PeerFault.WrongCertificate => "If the myid of this server is wrong, correct it and restart. Otherwise run quorate members list on "
             + "that machine. If this server has moved from the host in that list, run quorate members add there with its new server "
             + "line; without a majority, correct that line on all members and restart them. Else give it a certificate for that host.",

@@ -5,8 +5,8 @@ namespace Quorate.Hosts.Tcp;
 /// A member connects only if it has no link. So if a connection arrives while a link exists, either the peer has lost its end, or it is
 /// another process. If it is the same process, the new connection replaces the old link. If it is another process, the old link is pinged.
 /// Without an answer the old process is gone, and its link is replaced. With an answer two members have the same id, and the new one is
-/// refused, so that a configuration error does not disturb the running member. But if the new one listens at the member's address, it is
-/// the member, and replaces the other. Two simultaneous connects can close each other; then the member with the higher id connects first.
+/// refused, so that a configuration error does not disturb the running member. But if only the new one listens at the member's address,
+/// it is the member, and replaces the other. Two simultaneous connects can close each other; then the higher id connects first.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "Only tasks wait for the semaphore, so it holds nothing to dispose of.")]
 internal sealed class PeerSlot(ServerId id)

@@ -7,7 +7,12 @@ namespace Quorate.Tests.Foreign;
 public sealed class NameServerTests
 {
     [Fact]
-    public async Task Slow_answers_dead_addresses_and_a_late_own_name_only_delay()
+    public Task Slow_answers_dead_addresses_and_a_late_own_name_only_delay() => Run("slow_names.py");
+
+    [Fact]
+    public Task A_name_that_leads_to_two_servers_with_the_same_id_is_reported() => Run("twin.py");
+
+    private static async Task Run(string script)
     {
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedKazoo();
@@ -16,8 +21,7 @@ public sealed class NameServerTests
             "network namespaces are not allowed here");
         using var folder = new TempFolder();
         string[] arguments =
-            ["--net", "--mount", "--uts", Tools.PythonWithKazoo!, "-B", Script.PathOf("slow_names.py"), Tools.Dotnet,
-                QuorateProcess.CommandFile()];
+            ["--net", "--mount", "--uts", Tools.PythonWithKazoo!, "-B", Script.PathOf(script), Tools.Dotnet, QuorateProcess.CommandFile()];
         await Script.RunToVerdict(new ProcessStartInfo("unshare", arguments) { WorkingDirectory = folder.Path }, cancel);
     }
 }

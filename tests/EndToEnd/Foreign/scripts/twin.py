@@ -1,0 +1,59 @@
+"""The name of a member also leads to its former machine, where an empty server starts.
+
+Runs in new network and mount namespaces. Arguments: the command quorate.
+"""
+import pathlib
+import subprocess
+import sys
+import time
+
+QUORATE = sys.argv[1:]
+PRESENT, FORMER = "127.0.3.1", "127.0.3.2"
+servers = {}
+
+
+def start(name, member, addresses):
+    """Starts a server on a machine on which the name of member 3 has some addresses."""
+    pathlib.Path(name).mkdir(exist_ok=True)
+    pathlib.Path(name, "myid").write_text(f"{member}")
+    pathlib.Path(f"{name}.hosts").write_text("".join(f"{address} three.test\n" for address in addresses))
+    pathlib.Path(f"{name}.cfg").write_text(
+        f"dataDir={name}\npreAllocSize=4096\nquorate.peerSecret=the-secret-of-all-members\nserver.1=127.0.0.1:2001:3001;2181\n"
+        "server.2=127.0.0.1:2002:3002;2182\nserver.3=three.test:2003:3003;three.test:2183\n")
+    machine = ["unshare", "--mount", "sh", "-c", 'mount --bind $0 /etc/hosts && RESOLV_MULTI=on exec "$@"', f"{name}.hosts"]
+    with open(f"{name}.log", "a") as log:
+        servers[name] = subprocess.Popen([*machine, *QUORATE, "serve", f"{name}.cfg"], stdout=log, stderr=log)
+
+
+def stop(name):
+    servers[name].terminate()
+    servers.pop(name).wait()
+
+
+def wait_for(words):
+    deadline = time.monotonic() + 120
+    while words not in (status := subprocess.run([*QUORATE, "status", "one"], capture_output=True, text=True)).stdout:
+        assert time.monotonic() < deadline, status
+
+
+subprocess.run("ip link set lo up", shell=True, check=True)
+try:
+    start("one", 1, [PRESENT, FORMER])
+    start("two", 2, [PRESENT, FORMER])
+    start("three", 3, [PRESENT])
+    wait_for("problems  none")
+    start("empty", 3, [FORMER])
+    wait_for("that name leads to 2 servers with this id")
+    # The empty server takes the link during a restart of the member.
+    stop("three")
+    wait_for("another data folder")
+    start("three", 3, [PRESENT])
+    wait_for("If the member runs on another machine, stop that server")
+    stop("empty")
+    wait_for("problems  none")
+    print("VERDICT ok")
+finally:
+    for server in servers.values():
+        server.kill()
+        server.wait()
+    print(*(log.read_text() for log in pathlib.Path().glob("*.log")))
