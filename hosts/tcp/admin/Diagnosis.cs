@@ -298,8 +298,8 @@ internal static class Diagnosis
                 : $"Check the firewall between the two, and where {failure.Address.Host} leads on both machines. "
                     + (member.Id == self ? "" : $"Run quorate status on the machine of member {member.Id}. ")
                     + $"If its own line server.{member.Id} is wrong, correct it and restart it. "
-                    + "If a copy of the member has connected, stop it, and treat the disk of the member as lost.")
-                + $" If the address is wrong: {CommandToAdd(member.Id, member.IsObserver)}"),
+                    + "If a copy of the member has connected, stop it, and treat the disk of the member as lost. A move is no copy.")
+                + $" If the address is wrong, as after a move: {CommandToAdd(member.Id, member.IsObserver)}"),
         _ => $"If that lasts, run quorate status on the machine of member {member.NotReachedBy![0]}.",
     };
 

@@ -27,8 +27,8 @@ internal static class RecoveryText
     public const string SuperblockLost = "Both slots of the superblock are damaged: the votes of this member are lost. " + Rejoin;
 
     public const string Outdated = "This data folder is an older copy of itself: it lacks entries that this member had acknowledged, "
-        + "and perhaps votes. Move everything but myid out of the folder and start the server again. "
-        + "Then accept it on the machine of another member: quorate members replace ID.";
+        + "and perhaps votes. If the member has moved to another machine, leave this server stopped. Otherwise move everything but myid "
+        + "out of the folder and start the server again. Then accept it on the machine of another member: quorate members replace ID.";
 
     public const string Replace = "Move everything but myid out of its data folder and start it again. "
         + "Then accept it on the machine of another member: quorate members replace ID.";
