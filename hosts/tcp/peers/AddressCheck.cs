@@ -76,8 +76,8 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
         var (problem, isAccepted, _) = await Try(address.Host);
         if (!isAccepted || HostConnector.FormerAddresses(address.Host) is not { Length: > 1 } all)
             return problem;
-        // Each address of the name may lead to another program. A dialer would try again, in another order within the family.
-        var attempts = all.Where(it => problem is null || it.AddressFamily == all[0].AddressFamily).Select(it => Try($"{it}")).ToArray();
+        // Each address of the name may lead to another program. A dialer tries them in turn.
+        var attempts = Array.ConvertAll(all, it => Try($"{it}"));
         await Task.WhenAny(Task.WhenAll(attempts), Task.Delay(problem is null ? RetryInterval * 2 : PeerLinks.HandshakeTimeout));
         var found = attempts.Where(static it => it is { IsCompletedSuccessfully: true, Result.Problem: null })
             .DistinctBy(static it => it.Result.Process).Count();

@@ -17,6 +17,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Backoff _backoff = new(FirstRetry, LastRetry);
+    private readonly ConcurrentDictionary<IPEndPoint, long> _tried = new();   // since the last link
 
     /// <summary>Connects until it is stopped. An existing link stays open.</summary>
     public async Task Run(CancellationToken stop)
@@ -35,6 +36,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
                     return;
                 if (await Linked(addresses[attempts++ % addresses.Length], stop) is { } link)
                 {
+                    _tried.Clear();
                     var begun = SystemClock.Instant();
                     await link.Receive();
                     if (SystemClock.Instant() - begun > StableLinkTime)
@@ -79,15 +81,15 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
     }
 
     /// <summary>Tries the former addresses of a name that no longer exists. The handshake shows whether the member is there.</summary>
-    private static async Task<Socket> Open(PeerAddress address, CancellationToken stop)
+    private async Task<Socket> Open(PeerAddress address, CancellationToken stop)
     {
         try
         {
-            return await HostConnector.Connect(address.Host, address.Port, ConnectTimeout, tried: null, stop);
+            return await HostConnector.Connect(address.Host, address.Port, ConnectTimeout, _tried, stop);
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.HostNotFound)
         {
-            foreach (var former in HostConnector.FormerAddresses(address.Host))
+            foreach (var former in HostConnector.FormerAddresses(address.Host).Shuffle())
             {
                 var attempt = HostConnector.Connect($"{former}", address.Port, ConnectTimeout, tried: null, stop);
                 await ((Task)attempt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -10,7 +10,7 @@ public sealed class NameServerTests
     public Task Slow_answers_dead_addresses_and_a_late_own_name_only_delay() => Run("slow_names.py");
 
     [Fact]
-    public Task A_name_that_leads_to_two_servers_with_the_same_id_is_reported() => Run("twin.py");
+    public Task A_stale_address_is_passed_over_and_a_second_server_with_the_same_id_is_reported() => Run("stale_addresses.py");
 
     private static async Task Run(string script)
     {

@@ -1,10 +1,13 @@
-"""The name of a member also leads to its former machine, where an empty server starts.
+"""The names of members also lead elsewhere: to a proxy without a backend, and to a former machine with an empty server.
 
 Runs in new network and mount namespaces. Arguments: the command quorate.
 """
+import contextlib
 import pathlib
+import socket
 import subprocess
 import sys
+import threading
 import time
 
 QUORATE = sys.argv[1:]
@@ -16,10 +19,11 @@ def start(name, member, addresses):
     """Starts a server on a machine on which the name of member 3 has some addresses."""
     pathlib.Path(name).mkdir(exist_ok=True)
     pathlib.Path(name, "myid").write_text(f"{member}")
-    pathlib.Path(f"{name}.hosts").write_text("".join(f"{address} three.test\n" for address in addresses))
+    pathlib.Path(f"{name}.hosts").write_text(
+        "::1 here.test three.test\n127.0.0.1 here.test\n" + "".join(f"{address} three.test\n" for address in addresses))
     pathlib.Path(f"{name}.cfg").write_text(
-        f"dataDir={name}\npreAllocSize=4096\nquorate.peerSecret=the-secret-of-all-members\nserver.1=127.0.0.1:2001:3001;2181\n"
-        "server.2=127.0.0.1:2002:3002;2182\nserver.3=three.test:2003:3003;three.test:2183\n")
+        f"dataDir={name}\npreAllocSize=4096\nquorate.peerSecret=the-secret-of-all-members\nserver.1=here.test:2001:3001;2181\n"
+        "server.2=here.test:2002:3002;2182\nserver.3=three.test:2003:3003;three.test:2183\n")
     machine = ["unshare", "--mount", "sh", "-c", 'mount --bind $0 /etc/hosts && RESOLV_MULTI=on exec "$@"', f"{name}.hosts"]
     with open(f"{name}.log", "a") as log:
         servers[name] = subprocess.Popen([*machine, *QUORATE, "serve", f"{name}.cfg"], stdout=log, stderr=log)
@@ -30,6 +34,12 @@ def stop(name):
     servers.pop(name).wait()
 
 
+def hang_up(proxy):
+    with contextlib.suppress(OSError):
+        while True:
+            proxy.accept()[0].close()
+
+
 def wait_for(words):
     deadline = time.monotonic() + 120
     while words not in (status := subprocess.run([*QUORATE, "status", "one"], capture_output=True, text=True)).stdout:
@@ -37,11 +47,18 @@ def wait_for(words):
 
 
 subprocess.run("ip link set lo up", shell=True, check=True)
+# The system prefers IPv6, if it has it.
+ports = (2001, 2002, 2003) if "::1" in subprocess.check_output("ip address", shell=True, text=True) else ()
+proxies = [socket.create_server(("::1", port), family=socket.AF_INET6) for port in ports]
+for proxy in proxies:
+    threading.Thread(target=hang_up, args=[proxy], daemon=True).start()
 try:
     start("one", 1, [PRESENT, FORMER])
     start("two", 2, [PRESENT, FORMER])
     start("three", 3, [PRESENT])
     wait_for("problems  none")
+    for proxy in proxies:
+        proxy.shutdown(socket.SHUT_RDWR)
     start("empty", 3, [FORMER])
     wait_for("that name leads to 2 servers with this id")
     # The empty server takes the link during a restart of the member.
