@@ -24,8 +24,7 @@ internal sealed class PeerLinks : IDisposable
     private readonly PeerSlot?[] _slots = new PeerSlot?[byte.MaxValue + 1];
     private readonly CancellationTokenSource?[] _dialers = new CancellationTokenSource?[byte.MaxValue + 1];
     private IReadOnlyList<EnsembleMember> _members = [];
-    private bool _started;
-    private bool _disposed;
+    private bool _started, _disposed;
 
     /// <summary>Reads the certificates.</summary>
     /// <exception cref="StartRefusedException">A certificate cannot be used. The message says what to change.</exception>

@@ -15,6 +15,8 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
     /// <summary>A stranger can vary the reason of its refusal, as by the name in its certificate.</summary>
     private readonly RateLimitedLogger _refusals = new(services.Log, linesMax: 20, TimeSpan.FromSeconds(10));
 
+    public bool TakesEachAddress => services.Authenticates;
+
     public override async Task Run()
     {
         HostLog.PeersExpected(services.Log, Local.ToString());

@@ -82,7 +82,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
                 var found = named.LookUp();
                 using var probe = (named with { Port = 0, Found = found }).Bind(backlog: 1);
                 var isLoopback = IPAddress.IsLoopback(((IPEndPoint)probe.LocalEndPoint!).Address);
-                var hasOthers = _current is PeerListener && !found.ToHashSet().SetEquals(named.Found ?? found);
+                var hasOthers = _current is PeerListener { TakesEachAddress: true } && !found.ToHashSet().SetEquals(named.Found ?? found);
                 lock (_gate)
                     if (_isStale |= !isLoopback && !_isMoving && !HostName.IsLoopback(host)
                         && (hasOthers || !found.Contains(Local.Address) || IsLost(Local.Address)))

@@ -126,7 +126,11 @@ try:
             myid.write("1")
         servers.append(subprocess.Popen([*QUORATE, "serve", *open_to_all], env=os.environ | line, stdout=log, stderr=log))
     wait_for("open", "Listening for other members")
-    wait_for_listeners(2008, second if f"members on {second}" in log_of("open") else LOCAL)
+    wait_for_listeners(2008, chosen := second if f"members on {second}" in log_of("open") else LOCAL)
+    names[b"one"] = [LOCAL if chosen == second else second, chosen]
+    for _ in range(3):
+        status_at("open")
+    assert log_of("open").count("Listening for other members") == 1, log_of("open")
     names[b"one"] = [DEAD, LOCAL]
     wait_for_listeners(2001, LOCAL)
     # Behind one name, servers accept connections and open no session. The client tries each before it repeats one.
