@@ -184,15 +184,16 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
             return [literal];
         try
         {
-            return LocalNames.LookUp(Host) is { Length: > 0 } all ? [.. all.OrderBy(static it => it.AddressFamily)]   // IPv4, as in Java
-                : throw new SocketException((int)SocketError.NoData);
+            // A resolver that blocks a name answers 0.0.0.0, which would open the port on all addresses. IPv4 comes first, as in Java.
+            IPAddress[] all = [.. LocalNames.LookUp(Host).Where(static it => !ServerLine.IsAny($"{it}")).OrderBy(it => it.AddressFamily)];
+            return all is [] ? throw new SocketException((int)SocketError.NoData) : all;
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
             throw new StartRefusedException(e is SocketException { SocketErrorCode: SocketError.TryAgain }
                 ? $"{Line ?? HostKey}: no name server answers for {Host}. Check the name servers, or put the name into /etc/hosts."
-                : Line is not null ? $"{Line}: the host {Host} does not exist.{LateName} {AnotherHost}."
-                : $"{HostKey}={Host}: no such host. Use an address or a name of this machine. A member waits for it.", e);
+                : Line is not null ? $"{Line}: the host {Host} does not exist, or leads to 0.0.0.0.{LateName} {AnotherHost}."
+                : $"{HostKey}={Host}: no such host, or it is 0.0.0.0. Use an address or a name of this machine. A member waits for it.", e);
         }
     }
 }

@@ -211,7 +211,7 @@ try:
     names[b"self"] = [LOCAL]
     subprocess.run([*QUORATE, "ls", "/", "--server", f"{LOCAL}:2189", "--wait", "120"], check=True)
     # The socket does not notice a change of its name, but a restart would.
-    for addresses in ([DEAD], [LOCAL], ["127.0.1.1"], [LOCAL]):
+    for addresses in ([DEAD], [LOCAL], ["127.0.1.1"], [LOCAL], ["0.0.0.0"], [LOCAL]):
         names[b"self"] = addresses
         deadline = time.monotonic() + 120
         command = [*QUORATE, "status", "--dir", "single"]
