@@ -102,17 +102,19 @@ internal static class Diagnosis
                 is { } host and not "localhost" && !IPAddress.TryParse(host, out _))
             yield return $"If members run on other machines, they cannot connect, because {host} is {listening.Address} on this one. "
                 + "Then correct /etc/hosts or set quorumListenOnAllIPs=true, and restart the server.";
-        foreach (var member in list is { IsReconfigured: false } ? status.Members : [])
-            if (PeerAddress.TryParse(member.Host?.Clients ?? "", out var open) && PeerAddress.TryParse(member.ClientAddress, out var listed)
-                && open.Port != listed.Port && options.Settings.Ensemble.Any(it => it.Id.Value == member.Id && it.ClientAddress is not ""))
-                yield return $"The members differ in server.{member.Id}: it listens for clients on port {open.Port}, but the member list "
-                    + $"has {listed.Port}. Give all members the same server lines, and restart them one at a time.";
-            else if (PeerAddress.TryParse(member.Host?.Clients ?? "", out open) && PeerAddress.TryParse(member.ClientAddress, out listed)
-                && open.Host != listed.Host && IsOneAddress(open.Host) && IsOneAddress(listed.Host))
+        foreach (var (member, hasPlain) in status.Members.Select(static it => (it, it.Host?.Clients is not null)))
+            if (!PeerAddress.TryParse(member.Host?.Clients ?? member.Host?.SecureClients ?? "", out var open)
+                || !PeerAddress.TryParse(member.ClientAddress, out var listed))
+                continue;
+            else if (!hasPlain && open.Port != listed.Port)
+                yield return $"The members differ in server.{member.Id} (clientPort, secureClientPort): it has only port {open.Port}, with "
+                    + $"TLS, but the member list has {listed.Port}. Name the open port: {CommandToAdd(member.Id, member.IsObserver)}";
+            else if (hasPlain && list is { IsReconfigured: false } && (Differ(open.Host, listed.Host) || (open.Port != listed.Port
+                && options.Settings.Ensemble.Any(it => it.Id.Value == member.Id && it.ClientAddress is not ""))))
                 yield return $"The members differ in server.{member.Id}: it listens for clients on {open}, but the member list has "
                     + $"{listed}. Give all members the same server lines, and restart them one at a time.";
 
-        static bool IsOneAddress(string host) => IPAddress.TryParse(host, out _) && !ServerLine.IsAny(host);
+        static bool Differ(params string[] hosts) => hosts.Distinct().Count(it => IPAddress.IsValid(it) && !ServerLine.IsAny(it)) > 1;
     }
 
     /// <summary>

@@ -9,8 +9,7 @@ internal sealed class ClientListener(
     /// The size of the system's send and receive buffers for a connection. By default they grow to megabytes, so that a client which does
     /// not read could fill them with replies and further requests.
     /// </summary>
-    private const int SendBufferBytes = 256 << 10;
-    private const int ReceiveBufferBytes = 128 << 10;
+    private const int SendBufferBytes = 256 << 10, ReceiveBufferBytes = 128 << 10;
 
     /// <summary>How long a failed handshake counts for maxClientCnxns. Otherwise one address could take all CPU time with them.</summary>
     private static readonly TimeSpan FailurePenalty = TimeSpan.FromSeconds(2);

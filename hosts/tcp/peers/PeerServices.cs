@@ -23,8 +23,7 @@ internal sealed record PeerServices(
     ILogger Log,
     RepeatedMessageFilter LogLimiter)
 {
-    private const int LinuxTcp = 6;
-    private const int LinuxUserTimeout = 18;
+    private const int LinuxTcp = 6, LinuxUserTimeout = 18;
 
     /// <summary>The secrets if they come from a file.</summary>
     public Reloadable<PeerSecrets>? SecretFile { get; init; }

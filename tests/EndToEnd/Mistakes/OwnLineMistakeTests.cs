@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Mistakes;
 
-/// <summary>A change that would move the peer port of a running member. The status reports it before the restart.</summary>
+/// <summary>A change that moves a port of a member away from its callers. The status reports it.</summary>
 [Slow]
 public sealed class OwnLineMistakeTests : IAsyncDisposable
 {
@@ -32,6 +32,22 @@ public sealed class OwnLineMistakeTests : IAsyncDisposable
         var lines = await File.ReadAllTextAsync(_operator[3].Config, TestContext.Current.CancellationToken);
         _operator[3].Files.Write("zoo.cfg", lines.Replace("server.3=127.0.0.1", "server.3=typo.invalid", StringComparison.Ordinal));
         await _operator.Reads(at: 3, "The changed line server.3 does not lead to that member");
+    }
+
+    [Fact]
+    public async Task The_member_list_keeps_the_plain_port_of_a_member_that_now_has_only_TLS()
+    {
+        const string Words = "with TLS, but the member list has";
+        await _operator.SetUp();
+        await _operator.Reconfigure(at: 1, _operator[3].Line);
+        var member = _operator[3];
+        (member.PortKey, member.ClientPort, member.Settings["ssl.clientAuth"]) = ("secureClientPort", ServerProcess.FreePort(), "none");
+        member.Settings["ssl.keyStore.location"] = member.Files.Write("key.pem", Hosts.Certificates.SelfSignedPem(days: 100));
+        await member.Start();
+        await _operator.Reads(at: 1, Words);
+        string[] add = ["members", "add", $"{member.Line};{member.ClientPort}"];
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], add)).Code == 0);
+        Assert.DoesNotContain(Words, string.Concat((await _operator[1].Status()).Problems), StringComparison.Ordinal);
     }
 
     /// <summary>The running server also answers at the second address, so a probe of it finds nothing wrong.</summary>
