@@ -70,8 +70,9 @@ internal static class ProtectiveKeys
             options.Sasl is null || value.Value == (Environment.GetEnvironmentVariable("KRB5_CONFIG") ?? "/etc/krb5.conf") ? null
                 : "Kerberos would follow another file, with other ciphers and another realm. Name this one in the environment variable "
                     + "KRB5_CONFIG. Without Kerberos, remove the key",
-        ["java.net.preferIPv4Stack"] = static (value, _, options) => Is(value, "true")
-            && new[] { options.Clients, options.SecureClients }.FirstOrDefault(static it => it is { Host: null or "::" }) is { } port
+        ["java.net.preferIPv4Stack"] = static (value, _, options) => !Is(value, "true") ? null
+            : options.Peers is { Insecure: true, Listen.Host: null } ? "the peer port would be open on IPv6. Use a secret, not peerInsecure"
+            : new[] { options.Clients, options.SecureClients }.FirstOrDefault(static it => it is { Host: null or "::" }) is { } port
                 ? $"the port would also be open on IPv6. Set {port.Key}Address=0.0.0.0" : null,
         ["admin.needClientAuth"] = static (value, _, options) => Is(value, "true") && options.Http?.Admin is not null
             ? "the HTTP port has no TLS. Set admin.enableServer=false, or put a proxy before it and remove the key" : null,

@@ -20,8 +20,7 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
     private readonly byte[] _record = new byte[HandshakeRecord.Length];
     private readonly PeerSecrets _secrets = self.Secrets;
     private byte[] _secret = self.Secrets.Own;   // the responder changes to the one that the initiator has used
-    private byte[] _initiatorHello = [];
-    private byte[] _responderHello = [];
+    private byte[] _initiatorHello = [], _responderHello = [];
 
     /// <summary>The id that the peer has sent; authenticated once the handshake has completed.</summary>
     public ServerId Peer { get; private set; }
