@@ -118,14 +118,14 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
             && PeerAddress.TryParse(next.Settings.Ensemble.FirstOrDefault(it => it.Id == next.Settings.Id)?.PeerAddress ?? "", out var own)
             && new PeerTls(tls, after.VerifyHostNames) { OwnHost = own.Host }.Problem is { } problem)
             throw new StartRefusedException(problem);
-        // Files that are not watched may have changed under their names.
+        // Files that are not watched may have changed under their names. Cipher suites are compared by reference, so always tried.
         if (after is { Tls: not null, DialsPlain: false } && (Demands(before) != Demands(after) || before.Tls?.WatchesFiles == false)
             && links.ProbeAllWith(new(after.Tls, after.VerifyHostNames)).GetAwaiter().GetResult() is [var failure, ..])
             throw new StartRefusedException($"With the changed configuration, it would not connect to the member at {failure.Address}: "
                 + $"{failure.Why}. Undo the change, or first correct that member.");
 
-        static (string?, string?, bool?, bool, bool) Demands(PeerOptions peers) =>
-            (peers.Tls?.KeyStore, peers.Tls?.TrustStore, peers.Tls?.CheckRevocation, peers.VerifyHostNames, peers.DialsPlain);
+        static (string?, string?, bool?, SslProtocols?, object?, bool, bool) Demands(PeerOptions it) => (it.Tls?.KeyStore,
+            it.Tls?.TrustStore, it.Tls?.CheckRevocation, it.Tls?.Protocols, it.Tls?.CipherSuites, it.VerifyHostNames, it.DialsPlain);
 
         static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
     }

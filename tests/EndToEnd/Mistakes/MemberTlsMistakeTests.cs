@@ -112,6 +112,21 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         }
     }
 
+    [Theory]
+    [InlineData("ssl.quorum.enabledProtocols", "TLSv1.2", "TLSv1.3")]
+    [InlineData("ssl.quorum.ciphersuites", "TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384")]
+    public async Task The_old_value_is_removed_before_all_members_allow_the_new_one(string key, string old, string next)
+    {
+        UseTls();
+        foreach (var machine in Three)
+            machine.Settings[key] = old;
+        await _operator.SetUp();
+        (_operator[3].Settings[key], _operator[3].ChecksRestart) = ($"{old},{next}", true);
+        await _operator[3].Start();
+        await File.AppendAllLinesAsync(_operator[3].Config, [$"{key}={next}"], TestContext.Current.CancellationToken);
+        await _operator.Reads(at: 3, "it would not connect to the member at");
+    }
+
     /// <summary>Configures a step of the guide "From a secret to TLS", without a restart.</summary>
     private static void SetStep(Machine machine, int step)
     {
