@@ -44,7 +44,7 @@ internal sealed class OfflineSnapshot(Machine machine, DiskTickets tickets)
     /// <summary>Handles a completed disk request, and continues.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
     {
-        _writer.Completed(ticket, outcome, effects);
+        Invariant.Holds(_writer.Completed(ticket, outcome, effects));
         if (Failure is null)
             Continue(effects);
     }

@@ -130,7 +130,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         if (context.SnapshotFiles.Completed(ticket, outcome))
             return true;
         var before = _writer.Progress;
-        _writer.Completed(ticket, outcome, effects);
+        Invariant.Holds(_writer.Completed(ticket, outcome, effects));
         if (_writer.Progress != before && _writer.Progress == SnapshotProgress.Finished)
             Finish(effects);
         if (_writer.Progress == before || _writer.Progress != SnapshotProgress.Abandoned)

@@ -9,7 +9,7 @@ internal enum SnapshotReceiveResult : byte
     NotNext,
     /// <summary>The portion was corrupted on the way and dropped. It is needed again from <see cref="SnapshotReceiver.Wanted"/>.</summary>
     Corrupted,
-    /// <summary>The snapshot was abandoned. <see cref="SnapshotReceiver.Failure"/> has the reason.</summary>
+    /// <summary>The snapshot was abandoned. <see cref="SnapshotOutput.Failure"/> has the reason.</summary>
     Abandoned,
 }
 
@@ -20,41 +20,20 @@ internal enum SnapshotReceiveResult : byte
 /// if each of them reset the present chunk, two overlapping series of portions would never end. Snapshots of different members differ, even
 /// of the same state. With another sender, the transfer therefore begins again at the start.
 /// </remarks>
-/// <param name="bytesInFlightLimit">The size of outstanding writes from which on <see cref="IsFull"/> is set.</param>
+/// <param name="bytesInFlightLimit">The size of outstanding writes from which on <see cref="SnapshotOutput.IsFull"/> is set.</param>
 /// <param name="chunkBytesLimit">The maximum size of a chunk, which has to fit into memory.</param>
 /// <param name="tickets">Issues the tickets.</param>
 internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLimit, DiskTickets tickets)
+    : SnapshotOutput(bytesInFlightLimit, tickets, DiskTickets.SnapshotReceiver)
 {
     /// <summary>How often a chunk may arrive corrupted. If it is more often, the network is not the cause.</summary>
     public const int CorruptedMax = 3;
 
-    private readonly Arena _arrived = new(initial: 4096, kept: 8 << 20);   // complete chunks, and the beginning of one
-    private DiskRequests _disk = new(tickets, DiskTickets.SnapshotReceiver);
     private SnapshotChecks? _checks;
-    private DiskFile _file;
-    private int _whole;          // size of the complete chunks at the front of _arrived
     private int _corrupted;
-    private bool _dropRequested;
-
-    public SnapshotProgress Progress { get; private set; }
-
-    /// <summary>The number of the snapshot on this member, and its position.</summary>
-    public SnapshotPointer Pointer { get; private set; }
-
-    /// <summary>Why the snapshot was abandoned; null if it was not.</summary>
-    public string? Failure { get; private set; }
-
-    /// <summary>The size of the chunks that were written: the offset of the present chunk, and at the end the size of the file.</summary>
-    public long Bytes { get; private set; }
 
     /// <summary>The offset of the next portion.</summary>
-    public long Wanted => Bytes + _arrived.Length;
-
-    /// <summary>Whether so many writes are outstanding that the next portion should be requested later.</summary>
-    public bool IsFull => _disk.BytesInFlight >= bytesInFlightLimit;
-
-    /// <summary>Whether another snapshot may begin.</summary>
-    public bool Idle => Progress is not (SnapshotProgress.Writing or SnapshotProgress.Flushing) && _disk.IsIdle;
+    public long Wanted => Bytes + PresentChunk.Length;
 
     /// <summary>Begins to receive a snapshot.</summary>
     /// <param name="pointer">Its number on this member, and its position as announced by the sender.</param>
@@ -62,13 +41,8 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
     /// <param name="content">Receives the content, which is invalid unless the snapshot is finished.</param>
     public void Begin(in SnapshotPointer pointer, ulong source, ISnapshotContent content)
     {
-        Invariant.Holds(Idle);
-        _disk = new(tickets, DiskTickets.SnapshotReceiver);
-        _checks = new(source, content);
-        _file = new(DiskFileKind.Snapshot, pointer.Number);
-        (_whole, _corrupted, _dropRequested, Bytes) = (0, 0, false, 0);
-        (Pointer, Progress, Failure) = (pointer, SnapshotProgress.Writing, null);
-        _arrived.Clear();
+        BeginFile(pointer);
+        (_checks, _corrupted) = (new(source, content), 0);
     }
 
     public SnapshotReceiveResult Take(long offset, ReadOnlySpan<byte> portion, Effects effects)
@@ -77,41 +51,17 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
             return SnapshotReceiveResult.Abandoned;
         if (Progress != SnapshotProgress.Writing || offset > Wanted || offset + portion.Length <= Wanted)
             return SnapshotReceiveResult.NotNext;
-        _arrived.Append(portion[(int)(Wanted - offset)..]);
+        Chunks.Append(portion[(int)(Wanted - offset)..]);
         while (Progress == SnapshotProgress.Writing)
         {
             var chunk = TakeChunk(out var problem, out var isFinal);
             if (problem is not null)
-                return isFinal ? Abandon(Named(problem), effects) : RejectCorrupted(Named(problem), effects);
+                return Reject(Named(problem), isFinal, effects);
             if (!chunk)
                 break;
         }
-        Write(effects);
+        Submit(effects);
         return SnapshotReceiveResult.Taken;
-    }
-
-    /// <summary>Processes a completion. Returns false if the request was not made here.</summary>
-    public bool Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
-    {
-        if (!_disk.Completed(ticket, outcome))
-            return false;
-        if (Progress == SnapshotProgress.Abandoned)
-            DropWhenIdle(effects);
-        else if (_disk.Failure is { } failure)
-            Abandon(failure, effects);
-        else if (Progress == SnapshotProgress.Flushing && _disk.IsIdle)
-            Progress = SnapshotProgress.Finished;
-        return true;
-    }
-
-    /// <summary>Abandons the snapshot. Its file is deleted when no writes are outstanding.</summary>
-    public SnapshotReceiveResult Abandon(string reason, Effects effects)
-    {
-        Invariant.Holds(Progress is SnapshotProgress.Writing or SnapshotProgress.Flushing);
-        (Progress, Failure) = (SnapshotProgress.Abandoned, reason);
-        _arrived.Clear();
-        DropWhenIdle(effects);
-        return SnapshotReceiveResult.Abandoned;
     }
 
     // Processes the next chunk if it is complete. A chunk with a correct checksum was not corrupted on the way, so an error in its content
@@ -119,7 +69,7 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
     private bool TakeChunk(out string? problem, out bool isFinal)
     {
         (problem, isFinal) = (null, false);
-        var bytes = _arrived[new(_whole, _arrived.Length - _whole)];
+        var bytes = PresentChunk;
         if (bytes.Length < SnapshotChunk.HeaderBytes)
             return false;
         var condition = SnapshotChunk.Read(bytes, out var chunk);
@@ -139,7 +89,7 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
 
     private string Named(string problem) => string.Create(
         CultureInfo.InvariantCulture,
-        $"the snapshot received for {Pointer.Number}, offset {Bytes + _whole}: chunk {_checks!.Next} {problem}.");
+        $"the snapshot received for {Pointer.Number}, offset {Bytes}: chunk {_checks!.Next} {problem}.");
 
     private string? Verify(in SnapshotChunk chunk, Span<byte> bytes, out bool isFinal)
     {
@@ -150,7 +100,7 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
         if (_checks!.Position != Pointer.Position)
             return "belongs to a snapshot of another position";
         (chunk with { Snapshot = Pointer.Number }).Write(bytes);
-        _whole += bytes.Length;
+        ChunkStart += bytes.Length;
         _corrupted = 0;
         if (chunk.Kind == SnapshotChunkKind.Trailer)
             Progress = SnapshotProgress.Flushing;
@@ -170,35 +120,15 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
         }
     }
 
-    private void Write(Effects effects)
+    private SnapshotReceiveResult Reject(string problem, bool isFinal, Effects effects)
     {
-        if (_whole == 0)
-            return;
-        _disk.Write(effects, _file, Bytes, _arrived[new(0, _whole)]);
-        if (Progress == SnapshotProgress.Flushing || SnapshotWriter.IsFlushDue(Bytes, _whole))
-            _disk.Flush(effects, _file);
-        Bytes += _whole;
-        var rest = _arrived[new(_whole, _arrived.Length - _whole)];
-        rest.CopyTo(_arrived[new(0, rest.Length)]);
-        _arrived.CutTo(Progress == SnapshotProgress.Flushing ? 0 : rest.Length);
-        _whole = 0;
-    }
-
-    private SnapshotReceiveResult RejectCorrupted(string problem, Effects effects)
-    {
-        if (++_corrupted > CorruptedMax)
-            return Abandon(problem, effects);
-        Write(effects);
-        _arrived.CutTo(0);
+        if (isFinal || ++_corrupted > CorruptedMax)
+        {
+            Abandon(problem, effects);
+            return SnapshotReceiveResult.Abandoned;
+        }
+        Submit(effects);
+        Chunks.CutTo(0);
         return SnapshotReceiveResult.Corrupted;
-    }
-
-    // A write that completes after the deletion would create the file again.
-    private void DropWhenIdle(Effects effects)
-    {
-        if (!_disk.IsIdle || _dropRequested)
-            return;
-        _dropRequested = true;
-        _disk.Drop(effects, _file);
     }
 }

@@ -1,0 +1,110 @@
+namespace Quorate.Kernel.Storage;
+
+/// <summary>The progress of a snapshot that is being written.</summary>
+internal enum SnapshotProgress : byte
+{
+    /// <summary>No snapshot has begun.</summary>
+    None,
+    /// <summary>The content is being written.</summary>
+    Writing,
+    /// <summary>The content is complete, and the file is being flushed.</summary>
+    Flushing,
+    /// <summary>The file is complete and durable. The superblock may point to it.</summary>
+    Finished,
+    /// <summary>The snapshot was given up, as after a disk error. The file is being deleted. The server continues without it.</summary>
+    Abandoned,
+}
+
+/// <summary>Writes chunks to a new snapshot file, which ends up durable or deleted. One snapshot at a time.</summary>
+/// <param name="bytesInFlightLimit">The size of outstanding writes from which on <see cref="IsFull"/> is set.</param>
+/// <param name="tickets">Issues the tickets.</param>
+/// <param name="owner">The owner of the tickets, by which completions find their way back.</param>
+internal abstract class SnapshotOutput(int bytesInFlightLimit, DiskTickets tickets, DiskFileKind owner)
+{
+    private DiskRequests _disk = new(tickets, owner);
+    private DiskFile _file;
+    private long _offset;   // of the next write
+    private bool _dropRequested;
+
+    public SnapshotProgress Progress { get; protected set; }
+
+    /// <summary>The number of the snapshot on this member, and its position.</summary>
+    public SnapshotPointer Pointer { get; private set; }
+
+    /// <summary>Why the snapshot was abandoned; null if it was not.</summary>
+    public string? Failure { get; private set; }
+
+    /// <summary>The size of the complete chunks: the offset of the present chunk, and at the end the size of the file.</summary>
+    public long Bytes => _offset + ChunkStart;
+
+    /// <summary>Whether so many bytes wait for the disk that the next ones should come later.</summary>
+    public bool IsFull => _disk.BytesInFlight + ChunkStart >= bytesInFlightLimit;
+
+    /// <summary>Whether another snapshot may begin.</summary>
+    public bool Idle => Progress is not (SnapshotProgress.Writing or SnapshotProgress.Flushing) && _disk.IsIdle;
+
+    /// <summary>The complete chunks that are not submitted yet, and the beginning of the present one.</summary>
+    protected Arena Chunks { get; } = new(initial: 4096, kept: 8 << 20);
+
+    /// <summary>Where the present chunk begins in <see cref="Chunks"/>.</summary>
+    protected int ChunkStart { get; set; }
+
+    protected Span<byte> PresentChunk => Chunks[new(ChunkStart, Chunks.Length - ChunkStart)];
+
+    /// <summary>Writes the complete chunks with one write.</summary>
+    public void Submit(Effects effects)
+    {
+        if (ChunkStart == 0)
+            return;
+        _disk.Write(effects, _file, _offset, Chunks[new(0, ChunkStart)]);
+        // Also every 4 MiB, because the journal would wait for a flush of the whole file.
+        if (Progress == SnapshotProgress.Flushing || Bytes >> 22 > _offset >> 22)
+            _disk.Flush(effects, _file);
+        var rest = Progress == SnapshotProgress.Flushing ? [] : PresentChunk;
+        rest.CopyTo(Chunks[new(0, rest.Length)]);
+        Chunks.CutTo(rest.Length);
+        (_offset, ChunkStart) = (Bytes, 0);
+    }
+
+    /// <summary>Processes a completion. Returns false if the request was not made here.</summary>
+    public bool Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
+    {
+        if (!_disk.Completed(ticket, outcome))
+            return false;
+        if (Progress == SnapshotProgress.Abandoned)
+            DropWhenIdle(effects);
+        else if (_disk.Failure is { } failure)
+            Abandon(failure, effects);
+        else if (Progress == SnapshotProgress.Flushing && _disk.IsIdle && ChunkStart == 0)
+            Progress = SnapshotProgress.Finished;
+        return true;
+    }
+
+    /// <summary>Abandons the snapshot. Its file is deleted when no writes are outstanding.</summary>
+    public void Abandon(string reason, Effects effects)
+    {
+        Invariant.Holds(Progress is SnapshotProgress.Writing or SnapshotProgress.Flushing);
+        (Progress, Failure, ChunkStart) = (SnapshotProgress.Abandoned, reason, 0);
+        Chunks.Clear();
+        DropWhenIdle(effects);
+    }
+
+    protected void BeginFile(in SnapshotPointer pointer)
+    {
+        Invariant.Holds(Idle);
+        _disk = new(tickets, owner);
+        _file = new(DiskFileKind.Snapshot, pointer.Number);
+        (_offset, ChunkStart, _dropRequested) = (0, 0, false);
+        (Pointer, Progress, Failure) = (pointer, SnapshotProgress.Writing, null);
+        Chunks.Clear();
+    }
+
+    // A write that completes after the deletion would create the file again.
+    private void DropWhenIdle(Effects effects)
+    {
+        if (!_disk.IsIdle || _dropRequested)
+            return;
+        _dropRequested = true;
+        _disk.Drop(effects, _file);
+    }
+}
