@@ -122,7 +122,7 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         if (after is { Tls: not null, DialsPlain: false } && (Demands(before) != Demands(after) || before.Tls?.WatchesFiles == false)
             && links.ProbeAllWith(new(after.Tls, after.VerifyHostNames)).GetAwaiter().GetResult() is [var failure, ..])
             throw new StartRefusedException($"With the changed configuration, it would not connect to the member at {failure.Address}: "
-                + $"{failure.Why}. Undo the change, or first correct that member.");
+                + $"{failure.Why}. Undo the change. If the fault is with that member, correct it first.");
 
         static (string?, string?, bool?, SslProtocols?, object?, bool, bool) Demands(PeerOptions it) => (it.Tls?.KeyStore,
             it.Tls?.TrustStore, it.Tls?.CheckRevocation, it.Tls?.Protocols, it.Tls?.CipherSuites, it.VerifyHostNames, it.DialsPlain);

@@ -98,7 +98,7 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
             var handshake = new PeerHandshake(services.Self, transport);
             var fault = await handshake.Probe(slot.Id);
             if (fault != PeerFault.None)
-                return (new(address, PeerFaults.Describe(fault), PeerFaults.Remedy(fault, slot.Id, handshake.Sender)), true, 0);
+                return (handshake.FailureOf(fault, address), true, 0);
             (_foundProcess, slot.IsRemote) = (handshake.ProcessId, isRemote);
             return (null, true, handshake.ProcessId);
         }

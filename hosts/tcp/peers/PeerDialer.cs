@@ -114,9 +114,8 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
             return null;
         var greeting = new PeerHandshake(services.Self, transport);
         var fault = await greeting.Initiate(slot.Id);
-        var why = PeerFaults.Describe(fault) + (greeting.IsRefusedByPeer ? " (reported by that member)" : "");
         if (fault != PeerFault.None)
-            return Fail(new(address, why, PeerFaults.Remedy(fault, slot.Id, greeting.Sender)), fault != PeerFault.Incomplete);
+            return Fail(greeting.FailureOf(fault, address), fault != PeerFault.Incomplete);
         var (link, _) = await slot.Link(
             greeting.ProcessId, () => Task.FromResult(services.Link(greeting, address.ToString(), transport, tls)));
         return link;

@@ -27,9 +27,6 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
 
     public ulong ProcessId { get; private set; }
 
-    /// <summary>The id in the last record of the peer, also in a refusal. It is not authenticated.</summary>
-    public ServerId Sender => new HandshakeRecord(_record).From;
-
     public bool IsRefusedByPeer { get; private set; }
 
     /// <summary>Whether the secret of the completed handshake is still one of this member's.</summary>
@@ -75,7 +72,8 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
     }
 
     /// <summary>Responds to the handshake, up to the initiator's proof. Call <see cref="Accept"/> or <see cref="Refuse"/> next.</summary>
-    public async Task<PeerFault> Respond()
+    /// <param name="hasWrongCertificate">Asked before the hello is answered, so that a probe is refused where a link would be.</param>
+    public async Task<PeerFault> Respond(Func<ServerId, bool> hasWrongCertificate)
     {
         var fault = await Receive(HandshakeRecordKind.Hello);
         if (fault == PeerFault.None)
@@ -85,6 +83,8 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
         }
         if (fault != PeerFault.None)
             return IsRefusedByPeer || fault is PeerFault.UnknownProtocol or PeerFault.Incomplete ? fault : await Refuse(fault);
+        if (hasWrongCertificate(Peer))
+            return await Refuse(PeerFault.WrongCertificate);
         _responderHello = HandshakeRecord.Hello(self, Peer, Nonce());
         await Send(_responderHello);
         fault = await Receive(HandshakeRecordKind.Proof);
@@ -92,6 +92,11 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
             return fault;
         return IsInitiatorProved() ? PeerFault.None : await Refuse(PeerFault.SecretMismatch);
     }
+
+    /// <summary>Describes a fault that the initiator has met at an address.</summary>
+    public LinkFailure FailureOf(PeerFault fault, PeerAddress address) => new(
+        address, PeerFaults.Describe(fault) + (IsRefusedByPeer ? " (reported by that member)" : ""),
+        PeerFaults.Remedy(fault, Peer, found: new HandshakeRecord(_record).From));
 
     /// <summary>Accepts the link. It is then established on both sides.</summary>
     public Task Accept() => Send(HandshakeRecord.Proof(self, Peer, Prove(ResponderRole)));

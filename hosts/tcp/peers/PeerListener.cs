@@ -72,7 +72,8 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
             ? await services.Tls.Authenticate(socket, host: null)
             : (new PlainTransport(socket), null);
         var greeting = new PeerHandshake(services.Self, transport);
-        var fault = await greeting.Respond();
+        var fault = await greeting.Respond(
+            id => tls is not null && slots(id).Addresses is [_, ..] listed && !services.Tls!.IsFor(tls.Certificate!, listed));
         if (fault == PeerFault.ProbeOnly && slots(greeting.Peer) is var prober && prober.LinkedProcess == greeting.ProcessId)
             prober.ProbedAt = Unmapped(socket.LocalEndPoint).Address;
         if (fault == PeerFault.ProbeOnly)

@@ -150,8 +150,9 @@ internal sealed class TlsCertificates
     public (TlsCertificates, string?)? KeepIfRefused(TlsCertificates next, TlsOptions options, Func<LinkFailure?> tryNext) =>
         next._chain.SequenceEqual(_chain) || tryNext() is not { } refusal ? null
         : (new TlsCertificates(options, PeerTls.Prefix, _chain).Succeed(this), $"The member at {refusal.Address} refuses the new "
-            + $"certificate {next._chain[0].Subject}, so only the new trust store is in use. Do not restart this server. Put the "
-            + $"authority of that certificate into {TrustKey} on all members; this server then takes it. Or put the former one back.");
+            + $"certificate {next._chain[0].Subject}, so only the new trust store is in use ({refusal.Why}). Do not restart this server. "
+            + "If the certificate does not name the host of this member, replace it. Otherwise put its authority "
+            + $"into {TrustKey} on all members; this server then takes it. Or put the former one back.");
 
     /// <summary>Notes that the trust store has accepted a certificate, which its intermediate certificates follow.</summary>
     public void NoteTrusted(X509Certificate2[] chain) => (_lastTrusted, _distrustsLast) = (chain, false);

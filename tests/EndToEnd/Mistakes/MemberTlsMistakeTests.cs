@@ -127,6 +127,23 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         await _operator.Reads(at: 3, "it would not connect to the member at");
     }
 
+    [Theory]
+    [InlineData("key", "refuses the new certificate"), InlineData("other file", "it would not connect to the member at")]
+    public async Task Only_the_other_members_check_the_host_of_a_new_certificate(string file, string words)
+    {
+        using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
+        UseTls(issuer);
+        await _operator.SetUp();
+        (_operator[3].Settings["ssl.quorum.hostnameVerification"], _operator[3].ChecksRestart) = ("false", true);
+        await _operator[3].Start();
+        await _operator.Until(async () => await _operator[3].Status() is { FailuresSurvived: 1, Problems: [_] });
+        var path = _operator[3].Files.Write(file, Certificates.Pem(issuer.Issue("CN=member", "elsewhere")));
+        await File.AppendAllLinesAsync(
+            _operator[3].Config, [$"ssl.quorum.keyStore.location={path}"], TestContext.Current.CancellationToken);
+        await _operator.Until(async () => (await _operator[3].Status()).Problems.Any(it => it.Contains(words)
+            && it.Contains("does not name the host of the member's") && !SharedSettings.IsAbout(it, ["ssl.quorum.hostnameVerification"])));
+    }
+
     /// <summary>Configures a step of the guide "From a secret to TLS", without a restart.</summary>
     private static void SetStep(Machine machine, int step)
     {
@@ -138,6 +155,11 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
     private void UseTls()
     {
         using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
+        UseTls(issuer);
+    }
+
+    private void UseTls(Certificates issuer)
+    {
         foreach (var machine in Three.Append(_operator[4]))
         {
             machine.Settings["sslQuorum"] = "true";
