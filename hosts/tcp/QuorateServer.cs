@@ -154,8 +154,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             _connectionLimiter, Audit, Queries);
         _ = host.Run(_kernel.Ended);
         Operators = new(Queries, _mailbox, _folder, host, options, _listeners, _links, Files);
-        _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);
-        host.ControlPath = _control?.Path;
+        host.Control = _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);
         _listeners.AcceptPeers();
         _links?.Start();
         _listeners.AcceptClients();

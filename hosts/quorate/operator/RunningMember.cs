@@ -200,8 +200,8 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
                     throw new StartRefusedException(
                         $"No server answers at {_path.Path}: {(File.Exists(_path.Path) ? e.Message : "the socket does not exist")}. If the "
                         + "server is still starting, read its log: with a wrong myid, or a name that leads elsewhere, it does not go on. "
-                        + "If the socket was deleted, a restart creates it. First check on another member that the ensemble survives that: "
-                        + "quorate status", e);
+                        + "A server creates a deleted socket again, unless it stands still or has lost its folder. In an ensemble, run "
+                        + "quorate status on another member.", e);
             }
             await Task.Delay(RetryEvery, cancel);
         }

@@ -32,7 +32,8 @@ internal sealed class ControlSocket : IDisposable
     private readonly ClientServices _clients;
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+    private readonly Lock _gate = new();
+    private Socket? _socket;
 
     private ControlSocket(
         ControlSocketPath place, BackupRequests backups, OperatorQueries queries, ClientServices clients, ILogger log)
@@ -40,11 +41,7 @@ internal sealed class ControlSocket : IDisposable
         (_path, _backups, _queries, _clients, _log) = (place, backups, queries, clients, log);
         // The folder is locked by this process, so a socket file in it is a leftover.
         SafePaths.Delete(place.Path);
-        _socket.Bind(place.Endpoint);
-        PrivateFiles.Restrict(place.Path);
-        FolderAccess.Inherit(place.Path);
-        _socket.Listen(Backlog);
-        _ = Accept();
+        Listen();
     }
 
     public string Path => _path.Path;
@@ -70,29 +67,56 @@ internal sealed class ControlSocket : IDisposable
         return null;
     }
 
+    /// <summary>Creates the socket again if it was deleted, as by a program that cleans up old files. It may block.</summary>
+    public void Restore()
+    {
+        try
+        {
+            if (!File.Exists(Path))
+                lock (_gate)
+                    if (!_stopping.IsCancellationRequested)
+                        Listen();
+        }
+        catch (Exception e) when (e is SocketException or IOException or UnauthorizedAccessException or StartRefusedException)
+        {
+            _socket?.Dispose();   // removes the file, so that the next call tries again
+        }
+    }
+
     public void Dispose()
     {
         // The generic host disposes a service once for each interface under which it is registered.
         if (_stopping.IsCancellationRequested)
             return;
         _stopping.Cancel();
-        _socket.Dispose();
+        lock (_gate)
+            _socket?.Dispose();
         _path.Dispose();
         _stopping.Dispose();
     }
 
-    private async Task Accept()
+    private void Listen()
     {
-        var over = _stopping.Token;
+        _socket?.Dispose();   // first, because it deletes the file under its name
+        _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        _socket.Bind(_path.Endpoint);
+        PrivateFiles.Restrict(Path);
+        FolderAccess.Inherit(Path);
+        _socket.Listen(Backlog);
+        _ = Accept(_socket, _stopping.Token);
+    }
+
+    private async Task Accept(Socket socket, CancellationToken over)
+    {
         while (!over.IsCancellationRequested)
         {
             try
             {
-                _ = Serve(await _socket.AcceptAsync(over), over);
+                _ = Serve(await socket.AcceptAsync(over), over);
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException or OperationCanceledException)
             {
-                if (e is not SocketException)
+                if (e is not SocketException { SocketErrorCode: not SocketError.OperationAborted })
                     return;
                 HostLog.AcceptFailed(_log, _path.Path, e.Message);
                 await Task.Delay(StatusInterval, CancellationToken.None);

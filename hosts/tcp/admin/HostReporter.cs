@@ -21,7 +21,7 @@ internal sealed class HostReporter(
     private byte[] _described = [];
 
     /// <summary>The socket for the commands of operators; null if the server has none.</summary>
-    public string? ControlPath { get; set; }
+    public ControlSocket? Control { get; set; }
 
     public string? Note => options.AuditsRequests && audit.Dropped > 0 ? $"The log has dropped {audit.Dropped} lines since the start of "
         + "this server, so the audit log may have gaps. Search it for: Dropped" : null;
@@ -104,6 +104,9 @@ internal sealed class HostReporter(
             var work = HostConnector.OnOwnThread(() =>
             {
                 _cannotWrite = writes && !folder.TryWrite();
+                // A folder that was emptied or replaced is no longer this server's.
+                if (File.Exists(Path.Combine(folder.Path, DataFolder.LockName)) && folder.FindLost() is null)
+                    Control?.Restore();
                 return ExamineMember();
             });
             if (await Task.WhenAny(work, Task.Delay(DiskTimeout)) != work)
@@ -191,7 +194,7 @@ internal sealed class HostReporter(
                 + "quorate status say.";
         if (JournalLocation.FindChanged(folder.Path, folder.LogPath) is { } changed)
             return changed;
-        if (ControlPath is { } socket && !File.Exists(socket))
+        if (Control?.Path is { } socket && !File.Exists(socket))
             return $"{socket} was deleted, so status, members and snapshot cannot reach this server. Restart it before any other.";
         var (id, file) = (options.Settings.Id, DataFolder.Quoted(Path.Combine(folder.Path, "myid")));
         // The command removes the file first, because it may belong to root.

@@ -410,8 +410,8 @@ public sealed class HostileInputTests : IDisposable
         await using (var server = await RunningServer.Start(data, Cancel))
         {
             File.Delete(_folder["data/quorate.sock"]);
-            var (_, _, errors) = await QuorateProcess.Run(Cancel, "snapshot", data, "--to", _folder["backup"], "--wait", "0");
-            Assert.Matches("the socket does not exist.* a restart creates it", errors);
+            Assert.Equal(0, (await QuorateProcess.Run(Cancel, "snapshot", data, "--to", _folder["backup"])).Code);
+            Assert.DoesNotContain(_folder["data/quorate.sock"], PrivateFilesTests.OpenToOthers(data));
         }
         Assert.Equal(0, (await QuorateProcess.Run(Cancel, "inspect", config)).Code);
         Assert.Contains(

@@ -151,8 +151,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     public async Task The_socket_of_a_running_member_is_deleted()
     {
         File.Delete(Path.Combine(_operator[3].Data, "quorate.sock"));
-        await _operator.Reads(at: 1, "cannot reach this server. Restart it");
-        await _operator[3].Start();
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[3], "status")).Code == 0);
         await _operator.Recovers(at: 1);
     }
 
