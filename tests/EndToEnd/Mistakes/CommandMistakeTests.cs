@@ -11,7 +11,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
 {
     private readonly LiteralOperator _operator = new();
 
-    public async ValueTask InitializeAsync() => await _operator.SetUp();
+    public ValueTask InitializeAsync() => _operator.SetUpOrDispose();
 
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 

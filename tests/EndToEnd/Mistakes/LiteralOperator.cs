@@ -82,6 +82,20 @@ internal sealed class LiteralOperator : IAsyncDisposable
             await JournalFiles.Created(machine.Settings.GetValueOrDefault("dataLogDir", machine.Data));
     }
 
+    /// <summary>As <see cref="SetUp"/>, for InitializeAsync. If that fails, xunit does not dispose the test class.</summary>
+    public async ValueTask SetUpOrDispose()
+    {
+        try
+        {
+            await SetUp();
+        }
+        catch
+        {
+            await DisposeAsync();
+            throw;
+        }
+    }
+
     public async Task StartThree()
     {
         foreach (var machine in _machines.Take(3))

@@ -10,7 +10,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
 {
     private readonly LiteralOperator _operator = new();
 
-    public async ValueTask InitializeAsync() => await _operator.SetUp();
+    public ValueTask InitializeAsync() => _operator.SetUpOrDispose();
 
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
