@@ -233,13 +233,15 @@ internal static class Members
                     + "To replace its disk, stop it, and start it with an empty data folder and the server lines of all members.");
             if (replaced.Obstacle is { } obstacle)
                 return new(obstacle);
+            if (!isAccepted && replaced is { IsConnected: true, HasOtherDisk: false })
+                return new($"Waiting, because no server with a new disk has connected. {Diagnosis.ProblemOf(replaced, status)}");
             // A line without addresses accepts the server that runs with this id.
             if (replaced.HasOtherDisk && !await TryChange(member, new() { Joining = [new(id, "")] }, VotersBut(status, []), cancel))
                 return new("Too few of the other voters work. See: quorate status");
             isAccepted |= replaced.HasOtherDisk;
             return !isAccepted || !replaced.IsConnected
-                ? new($"Waiting for the new server {id}. Start it with an empty data folder, and with the server lines of all members. "
-                    + $"If it runs, check that its myid is {id}, and read its log.")
+                ? new($"Waiting for the new server {id}. If the disk of the member is lost, start it with an empty data folder, and with "
+                    + $"the server lines of all members. If it runs, check that its myid is {id}, and read its log.")
                 : replaced is { Mode.Length: > 0, HasOtherDisk: false, IsBehind: false }
                 ? Diagnosis.ProblemOf(replaced, status) is { } rest ? new($"The new server is accepted. {rest}")
                     : new($"Member {id} takes part again.", true)

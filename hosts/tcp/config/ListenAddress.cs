@@ -144,8 +144,8 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
             throw new StartRefusedException(e.SocketErrorCode switch
             {
                 SocketError.AddressAlreadyInUse =>
-                    $"Port {Port} on {Host ?? "this machine"} is in use by {UsedFor ?? "another process"}.{OtherId} "
-                    + $"Choose another port: {AnotherPort}."
+                    $"Port {Port} on {(Host is null ? "this machine" : IPAddress.IsValid(Host) ? Host : $"{Host} ({address})")} is in use "
+                    + $"by {UsedFor ?? "another process"}.{OtherId} Choose another port: {AnotherPort}."
                     + (IsListed ? " If the line exchanges two ports of this server, it holds both itself: undo that." : ""),
                 SocketError.AddressNotAvailable => $"This machine has no address {Host}.{LateName}{OtherId} {AnotherHost}.",
                 SocketError.AccessDenied => $"This user may not listen on port {Port}. Choose one above 1023: {AnotherPort}.",

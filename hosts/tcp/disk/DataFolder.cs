@@ -265,7 +265,8 @@ internal sealed class DataFolder : IDisposable
         {
             throw new StartRefusedException(
                 !IsHeld(e) ? $"{key}={folder} cannot be written: {e.Message} " + (DiskErrors.IsFull(e) ? MakeRoom
-                    : "Check the device and the system log: a file system that lost writes stays read-only until it is mounted again.")
+                    : "Mount it for writing. If it was, check the device and the system log: a file system that lost writes stays "
+                        + "read-only until it is mounted again.")
                 : $"{key}={folder} is in use by another server, {Holder(folder)}. Stop that server, or choose another folder.", e);
         }
     }
