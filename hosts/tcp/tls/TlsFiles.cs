@@ -8,6 +8,7 @@ namespace Quorate.Hosts.Tcp;
 internal static partial class TlsFiles
 {
     private const int LineEndBytesMax = 8, InvalidPassword = unchecked((int)0x80070056);
+    private const string OddProtection = ".NET reads nothing that RC4, scrypt, SHA-224 or a shortened SHA-512 protects.";
     private const string OddCurve = "the key has a compressed point or explicit parameters. In that case replace it by the output of: "
         + "openssl pkey -ec_conv_form uncompressed -ec_param_enc named_curve -in KEY -out NEWFILE";
 
@@ -77,8 +78,9 @@ internal static partial class TlsFiles
         label = isEncrypted ? "ENCRYPTED PRIVATE KEY" : fields.PeekTag() == Asn1Tag.Sequence ? "PRIVATE KEY" : label;
         if (isEncrypted && string.IsNullOrEmpty(password))
             throw new FormatException($"the private key is encrypted. Set {key}.password, or {key}.passwordPath");
-        if (isEncrypted && FaultOfProtection(secret, "key in the file", "pkcs8 -topk8 -provider legacy -provider default") is { } fault)
-            throw new FormatException(fault);
+        if (isEncrypted && HasOddProtection(secret))
+            throw new FormatException($"{OddProtection} Replace the key in the file by the output of: "
+                + "openssl pkcs8 -topk8 -provider legacy -provider default -in FILE -out NEWFILE");
         return WithKey(all, PemEncoding.WriteString(label, secret), isEncrypted ? password : null, key);
     }
 
@@ -150,10 +152,8 @@ internal static partial class TlsFiles
 
     /// <summary>Looks for the encoded identifiers of algorithms that .NET lacks, since it fails as for a wrong password.</summary>
     /// <remarks>In the order of the pattern: RC4, HMAC with the three hashes, the hashes themselves, and scrypt.</remarks>
-    private static string? FaultOfProtection(byte[] bytes, string part, string command) =>
-        Regex.IsMatch(Convert.ToHexString(bytes), "2A864886F70D(010C010[12]|020[8CD])|60864801650304020[456]|2B06010401DA47040B")
-            ? ".NET reads no key that RC4, scrypt, SHA-224 or a shortened SHA-512 protects. "
-                + $"Replace the {part} by the output of: openssl {command} -in FILE -out NEWFILE" : null;
+    private static bool HasOddProtection(byte[] bytes) =>
+        Regex.IsMatch(Convert.ToHexString(bytes), "2A864886F70D(010C010[12]|020[8CD])|60864801650304020[456]|2B06010401DA47040B");
 
     private static X509Certificate2Collection Jks(byte[] bytes, string? password, string key, bool wantsKey)
     {
@@ -196,8 +196,11 @@ internal static partial class TlsFiles
         {
             throw new FormatException(bytes is not [0x30, ..] ? "the file is not PEM or PKCS#12 or JKS"
                 : !AsnDecoder.TryReadEncodedValue(bytes, AsnEncodingRules.BER, out _, out _, out _, out _) ? "the file is incomplete"
-                : FaultOfProtection(bytes, "file", "pkcs12 -legacy") ?? (e.HResult == InvalidPassword
-                    ? $"{key}.password is wrong or missing, or the file is damaged" : FaultOfKeys(bytes, password)), e);
+                : HasOddProtection(bytes) ? $"{OddProtection} Convert the file: keytool -importkeystore -srckeystore FILE -destkeystore "
+                    + "NEWFILE. If it is no trust store, or has no key, this works too: openssl pkcs12 -legacy -in FILE -out NEWFILE. "
+                    + "That writes PEM, in which the authorities above a key would be trusted"
+                : e.HResult == InvalidPassword ? $"{key}.password is wrong or missing, or the file is damaged"
+                : FaultOfKeys(bytes, password), e);
         }
     }
 

@@ -50,7 +50,11 @@ public sealed class KeyFileTests : IDisposable
             [_authority.Issue("CN=server"), X509CertificateLoader.LoadCertificate(_authority.Authority.RawData)];
         await File.WriteAllBytesAsync(store, chain.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password), cancel);
         Assert.Equal(["CN=server"], Trusted());
+        // The advice for a file that .NET cannot read must not add to what it trusts.
         await Import("clients", clients);
+        await Convert("-J-Dkeystore.pkcs12.macAlgorithm=HmacPBESHA512/256");
+        Assert.Contains("Convert the file: keytool -importkeystore", Assert.Throws<StartRefusedException>(Trusted).Message);
+        await Convert();
         Assert.Equal(["CN=clients", "CN=server"], Trusted());
         await Import("root", _authority);
         Assert.Equal(["CN=Test Authority", "CN=clients", "CN=server"], Trusted());
@@ -58,13 +62,16 @@ public sealed class KeyFileTests : IDisposable
         IEnumerable<string> Trusted() =>
             TlsFiles.Trusted(store, Password, Key).Select(static it => it.Subject).Order(StringComparer.Ordinal);
 
-        async Task Import(string name, Certificates authority)
+        Task Import(string name, Certificates authority) => Keytool(
+            "-importcert", "-noprompt", "-alias", name, "-keystore", store, "-storepass", Password,
+            "-file", _folder.Write(name, authority.Authority.ExportCertificatePem()));
+
+        Task Convert(params string[] options) => Keytool([.. options, "-importkeystore",
+            "-srckeystore", store, "-srcstorepass", Password, "-destkeystore", store += ".new", "-deststorepass", Password]);
+
+        async Task Keytool(params string[] arguments)
         {
-            var (code, output) = await Script.Run(new ProcessStartInfo(Tools.Keytool!,
-            [
-                "-J-XX:TieredStopAtLevel=1", "-importcert", "-noprompt", "-alias", name, "-keystore", store, "-storepass", Password,
-                "-file", _folder.Write(name, authority.Authority.ExportCertificatePem()),
-            ]), cancel);
+            var (code, output) = await Script.Run(new(Tools.Keytool!, ["-J-XX:TieredStopAtLevel=1", .. arguments]), cancel);
             Assert.True(code == 0, output);
         }
     }
@@ -240,7 +247,7 @@ public sealed class KeyFileTests : IDisposable
         File.WriteAllBytes(file, store[..^9]);
         Assert.EndsWith("the file is incomplete.", Refusal(file, Password), StringComparison.Ordinal);
         File.WriteAllBytes(file, Replace(store, Sha256, Sha224));
-        Assert.Contains("file by the output of: openssl pkcs12", Refusal(file, Password), StringComparison.Ordinal);
+        Assert.Contains("this works too: openssl pkcs12", Refusal(file, Password), StringComparison.Ordinal);
 
         static byte[] Replace(byte[] bytes, string from, string to) =>
             Convert.FromHexString(Convert.ToHexString(bytes).Replace(from, to, StringComparison.Ordinal));
