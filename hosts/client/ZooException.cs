@@ -74,7 +74,7 @@ public sealed class InvalidAclException(OpCode operation, string? path) : ZooExc
 
 /// <summary>A hard quota or a limit of the server would be exceeded.</summary>
 public sealed class QuotaExceededException(OpCode operation, string? path)
-    : ZooException(ErrorCode.QuotaExceeded, operation, path, $"{operation} of {path} would exceed a quota.");
+    : ZooException(ErrorCode.QuotaExceeded, operation, path, $"{operation} of {path} would exceed a quota, or a limit of the server.");
 
 /// <summary>The watch does not exist.</summary>
 public sealed class NoWatcherException(OpCode operation, string? path)

@@ -54,6 +54,8 @@ internal static class MemberFolder
             throw new StartRefusedException(CommandLines.EmptyArgument);
         var config = place is null || File.Exists(place) ? place : Path.Combine(place, ConfigName);
         SafePaths.RefusePlanted(config);
+        if (File.Exists(place) && new FileInfo(place).LinkTarget is { } target && OperatingSystem.IsLinux() && FileStatus.Of(place) is null)
+            throw new StartRefusedException($"{place} is a link to {target}, which this user cannot reach. Check that it is mounted.");
         var (data, journal) = place is null ? Default() : File.Exists(config) ? Read(config) : (place, null);
         SafePaths.RefusePlanted(data);
         return config == place || FileStatus.Of(config!, followsLink: false)?.IsForeign(data) != true

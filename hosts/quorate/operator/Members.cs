@@ -103,7 +103,8 @@ internal static class Members
             var found = await member.Probe(server.Id.Value, server.PeerAddress, cancel);
             if (listed is null && found is var (why, remedy))
                 return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. " + (remedy ?? "Check its line, and "
-                    + "start it first. It needs the server lines of all members. If it runs so, run quorate status on its machine."));
+                    + "start it first. It needs the server lines of all members from its first start on. If it runs, run quorate status "
+                    + "on its machine."));
             var fitness = listed is null or { IsObserver: true } ? await member.Examine(server.Id.Value, cancel) : null;
             if (fitness is { IsStuck: true } && roles[false].Contains(server.Id.Value))
                 return new($"Server {server.Id} cannot become a voter: its disk is full or fails. Run quorate status on its machine.");

@@ -93,9 +93,9 @@ internal static class Diagnosis
                 + "server has no leader, stop it and use: quorate inspect PATH --tree. Stop all servers of the ensemble that you do not "
                 + $"need. {EmptyThem} Then run quorate status there.";
         else if (list is { IsReconfigured: false, Members.Count: 1 } && options.Settings.Ensemble.Count > 1 && status.Self is not null)
-            yield return "This server serves alone in spite of its server lines, because it has the data of a single server. If it is to "
-                + $"join an ensemble, or its data are not needed, stop it, {EmptyIt}, and run quorate status. "
-                + "To grow an ensemble from its data, start the others as new servers, and add them: quorate members add.";
+            yield return "This server serves alone in spite of its server lines, because it has the data of a single server. To grow an "
+                + "ensemble from its data, start the others as new servers, and add them: quorate members add. "
+                + $"Only if its data are not needed, stop it, {EmptyIt}, and run quorate status.";
         if ((status.Members.Count == 0 || status.Missing is not null || status.Self is { NotReachedBy: [_, ..] })
             && listening is not null && IPAddress.IsLoopback(listening.Address)
             && (list is { IsReconfigured: true } && status.Self is { } self ? HostName.Of(self.PeerAddress) : options.Peers?.Listen.Host)

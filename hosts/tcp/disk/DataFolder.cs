@@ -264,7 +264,7 @@ internal sealed class DataFolder : IDisposable
         catch (IOException e)
         {
             throw new StartRefusedException(
-                !IsHeld(e) ? $"{key}={folder} cannot be written: {e.Message} " + (DiskErrors.IsFull(e) ? MakeRoom
+                !IsHeld(e) ? $"{key}={folder} cannot be written: {e.Message.TrimEnd('.')}. " + (DiskErrors.IsFull(e) ? MakeRoom
                     : "Mount it for writing. If it was, check the device and the system log: a file system that lost writes stays "
                         + "read-only until it is mounted again.")
                 : $"{key}={folder} is in use by another server, {Holder(folder)}. Stop that server, or choose another folder.", e);

@@ -54,7 +54,7 @@ internal static class RecoveryText
 
     public static string Unreadable(string what, long offset) =>
         $"{what} could not be read{(offset > 0 ? $" at offset {offset}" : "")}. It may be intact, and nothing was changed. Let this user "
-        + "read and write it, or check the device and the system log. Then start the server again.";
+        + "read and write it (ls -l, lsattr), or check the device and the system log. Then start the server again.";
 
     public static string SetAside(LogPosition? end) => $"A copy of the damaged files is in {SetAsideFolder}. " + (end is { } last
         ? $"The member deletes it when it can prove that it holds the same entries up to {last.Index} again. If it stays after the repair, "

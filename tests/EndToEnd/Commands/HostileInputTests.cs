@@ -414,6 +414,8 @@ public sealed class HostileInputTests : IDisposable
             Assert.DoesNotContain(_folder["data/quorate.sock"], PrivateFilesTests.OpenToOthers(data));
         }
         Assert.Equal(0, (await QuorateProcess.Run(Cancel, "inspect", config)).Code);
+        File.CreateSymbolicLink(_folder["link"], _folder["volume"]);
+        Assert.Contains("Check that it is mounted", (await QuorateProcess.Run(Cancel, "status", _folder["link"])).Errors);
         Assert.Contains(
             $"is no backup file. Name one. To make one of a member: quorate snapshot {data} --to FILE",
             (await QuorateProcess.Run(Cancel, "restore", data, "--to", _folder["new"])).Errors, StringComparison.Ordinal);

@@ -60,7 +60,8 @@ public sealed partial class AlertTests
         var (code, status, _) = await QuorateProcess.Run(cancel, "status", other.Data);
         Assert.True(code == 1 && status.Contains("is connected, but does not answer", StringComparison.Ordinal), status);
         Assert.DoesNotContain("1 more failure", status, StringComparison.Ordinal);
-        var (_, _, advice) = await QuorateProcess.Run(cancel, "members", "replace", $"{frozen.Id}", "--dir", other.Data, "--wait", "0");
+        var id = (await File.ReadAllTextAsync(Path.Combine(frozen.Data, "myid"), cancel)).Trim();
+        var (_, _, advice) = await QuorateProcess.Run(cancel, "members", "replace", id, "--dir", other.Data, "--wait", "0");
         Assert.Matches("is connected, but does not answer|If the disk of the member is lost", advice);
         await Write(leader, 10_100);
         await Expect("QuorateMemberBehind");
