@@ -101,7 +101,7 @@ internal static class Members
                 throw new ArgumentException($"Members on other machines cannot use {server.PeerAddress}. Name the host at which they "
                     + $"reach the server: {Diagnosis.CommandToAdd(server.Id.Value, roles[true].Contains(server.Id.Value))}");
             var found = await member.Probe(server.Id.Value, server.PeerAddress, cancel);
-            if (listed is null && found is var (why, remedy))
+            if (listed is null && found is var (why, remedy, _))
                 return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. " + (remedy ?? "Check its line, and "
                     + "start it first. It needs the server lines of all members from its first start on. If it runs, run quorate status "
                     + "on its machine."));
@@ -111,12 +111,11 @@ internal static class Members
             if (listed is null && fitness?.OtherAccess is { } key)
                 return new($"Server {server.Id} differs from this member in {key}, so it would admit other clients. Give it the same "
                     + "setting, and restart it.");
-            if (found?.Why == PeerFaults.Describe(PeerFault.WrongMember) && status.Members.All(it => it.PeerAddress != server.PeerAddress))
+            if (found?.Fault == PeerFault.WrongMember && status.Members.All(it => it.PeerAddress != server.PeerAddress))
                 return new($"Server {server.Id} is a member, and a server with another id answers at {server.PeerAddress}. "
                     + "To add that one, use the id in its myid. To move the member there, stop that one first.");
             // The links prefer the process at the address of a member, so that server would lock the working member out.
-            if (listed is { IsConnected: true, HasOtherDisk: false, HasOtherEnsemble: false }
-                && found?.Why == PeerFaults.Describe(PeerFault.DuplicateId))
+            if (listed is { IsConnected: true, HasOtherDisk: false, HasOtherEnsemble: false } && found?.Fault == PeerFault.DuplicateId)
                 return new($"Member {server.Id} runs, and another server with its id answers at {server.PeerAddress}. For a new member, "
                     + "write an unused id into its myid and its server line, and restart it. To replace the member, stop that first.");
         }
@@ -138,7 +137,7 @@ internal static class Members
     {
         var status = await member.Status(cancel);
         foreach (var server in joining.Select(static it => it.Member))
-            if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is var (why, remedy))
+            if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is var (why, remedy, _))
                 return new($"Member {server.Id} cannot be reached at {server.PeerAddress}: {why}."
                     + (HostOf(server) is { } host ? ReportOf(host) : $" {remedy ?? "If it is down, start it."}"));
         foreach (var listed in status.Members.Where(it => Array.Exists(joining, server => server.Member.Id.Value == it.Id)))

@@ -32,7 +32,7 @@ internal sealed class OperatorQueries(
     public async Task<ProbeFailure?> Probe(ServerId id, string address) =>
         links is null ? new(Diagnosis.RunsAlone) : !PeerAddress.TryParse(address, out var it) ? new("that is no peer address")
         : links.Probe(id, it) is var probe && !await EndsIn(LookupTimeout, probe) ? new("it or its name server is silent")
-        : await probe is { } failure ? new(failure.Why, failure.Remedy) : null;
+        : await probe is { } failure ? new(failure.Why, failure.Remedy, failure.Fault) : null;
 
     /// <summary>Asks a connected server for its disks and settings. It need not be a member.</summary>
     public async Task<CandidateStatus> Examine(ServerId id)
@@ -188,7 +188,7 @@ internal sealed class OperatorQueries(
             return (next, [.. present, forClients]);
         var check = new RestartCheck(options, next, list);
         var misleading = await Task.WhenAll(check.LinesToProbe(links.IsLinked)
-            .Select(async line => await Probe(line.Id, line.PeerAddress) is var (why, _) ? check.Misleading(line, why) : null));
+            .Select(async line => await Probe(line.Id, line.PeerAddress) is var (why, _, _) ? check.Misleading(line, why) : null));
         var closed = check.FindClosed() ?? (links.HasRemote ? check.FindConfined() : null);
         return (next, [.. present, .. misleading, forPeers, forClients, closed]);
 

@@ -170,7 +170,7 @@ internal sealed record HostStatus(
 }
 
 /// <summary>Why a server cannot be reached at an address. It has a remedy if a server has answered there.</summary>
-internal sealed record ProbeFailure(string Why, string? Remedy = null);
+internal sealed record ProbeFailure(string Why, string? Remedy = null, PeerFault Fault = default);
 
 /// <summary>What speaks against a server as a new member.</summary>
 /// <param name="IsStuck">Whether it says that its disk is full or fails.</param>

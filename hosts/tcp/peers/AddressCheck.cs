@@ -64,7 +64,7 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
     /// <summary>Tries once, as <see cref="FindProblem"/>. Also reports a second process with this id, or a wrong secret.</summary>
     public async Task<LinkFailure?> FindProblemOrDuplicate() => await FindProblem() ?? slot.LinkedProcess switch
     {
-        { } linked when linked != _foundProcess => new(address, PeerFaults.Describe(PeerFault.DuplicateId), Remedy: null),
+        { } linked when linked != _foundProcess => new(address, PeerFaults.Describe(PeerFault.DuplicateId), null, PeerFault.DuplicateId),
         null when slot.WithWrongSecret == _foundProcess =>
             new(address, PeerFaults.Describe(PeerFault.SecretMismatch), PeerFaults.ShareSecret),
         _ => null,

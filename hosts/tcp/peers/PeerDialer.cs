@@ -123,7 +123,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
 
     private PeerSocket? Fail(LinkFailure failure, bool isRefusal)
     {
-        var (address, why, _) = slot.Failure = failure;
+        var (address, why, _, _) = slot.Failure = failure;
         if (!services.LogLimiter.Allows($"{slot.Id} {address} {why}"))
             return null;
         if (isRefusal)

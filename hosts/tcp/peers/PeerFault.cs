@@ -39,7 +39,8 @@ internal enum PeerFault : byte
 /// <param name="Address">The address of the attempt.</param>
 /// <param name="Why">The reason, as the end of a sentence.</param>
 /// <param name="Remedy">What to do about the server that answered; null if none did.</param>
-internal sealed record LinkFailure(PeerAddress Address, string Why, string? Remedy)
+/// <param name="Fault">The fault of the handshake, if that is the reason.</param>
+internal sealed record LinkFailure(PeerAddress Address, string Why, string? Remedy, PeerFault Fault = default)
 {
     /// <summary>The error of the lookup or of the attempt to connect; Success if the system has reported none.</summary>
     public SocketError Error { get; init; }

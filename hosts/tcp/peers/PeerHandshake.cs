@@ -96,7 +96,7 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
     /// <summary>Describes a fault that the initiator has met at an address.</summary>
     public LinkFailure FailureOf(PeerFault fault, PeerAddress address) => new(
         address, PeerFaults.Describe(fault) + (IsRefusedByPeer ? " (reported by that member)" : ""),
-        PeerFaults.Remedy(fault, Peer, found: new HandshakeRecord(_record).From));
+        PeerFaults.Remedy(fault, Peer, found: new HandshakeRecord(_record).From), fault);
 
     /// <summary>Accepts the link. It is then established on both sides.</summary>
     public Task Accept() => Send(HandshakeRecord.Proof(self, Peer, Prove(ResponderRole)));

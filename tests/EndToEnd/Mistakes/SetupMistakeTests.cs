@@ -49,7 +49,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
         await _operator.Until(async () => (await _operator[1].Status()).Leader == 1);
         _operator[1].Lines = [1, 2, 3];
         await _operator.StartThree();
-        await _operator.Reads(at: 1, "or its data are not needed, stop it, move everything");
+        await _operator.Reads(at: 1, "Only if its data are not needed, stop it, move everything");
         await _operator.Reads(at: 2, "is not a member");
         await _operator.Reads(at: 3, "is not a member");
         await _operator[1].Empty();
