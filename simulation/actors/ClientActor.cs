@@ -1,6 +1,3 @@
-using Quorate.Kernel.Clients;
-using Request = Quorate.Simulation.Histories.Request;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>A client program built on the real client. It tracks its requests and their outcomes.</summary>

@@ -1,5 +1,3 @@
-using Quorate.Kernel.Clients;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>A notification of a session for its program.</summary>

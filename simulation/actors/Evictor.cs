@@ -1,6 +1,3 @@
-using Quorate.Kernel.Clients;
-using Request = Quorate.Simulation.Histories.Request;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>Deletes znodes of other clients without notice: sometimes the first in a lock's queue, or a service instance.</summary>

@@ -1,6 +1,3 @@
-using Quorate.Kernel.Clients;
-using Request = Quorate.Simulation.Histories.Request;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>

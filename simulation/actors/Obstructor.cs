@@ -1,6 +1,4 @@
-using Quorate.Kernel.Clients;
 using static Quorate.Simulation.Actors.RequestGenerator;
-using Request = Quorate.Simulation.Histories.Request;
 
 namespace Quorate.Simulation.Actors;
 

@@ -1,5 +1,3 @@
-using Quorate.Kernel.Clients;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>A client program that takes a step at intervals, in one session after the other.</summary>

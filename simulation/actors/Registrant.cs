@@ -1,6 +1,4 @@
-using Quorate.Kernel.Clients;
 using Quorate.Kernel.Recipes;
-using Request = Quorate.Simulation.Histories.Request;
 
 namespace Quorate.Simulation.Actors;
 

@@ -1,5 +1,3 @@
-using Quorate.Kernel.Clients;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>The witness on the computer of a client, by what it can see.</summary>

@@ -1,5 +1,3 @@
-using Quorate.Kernel.Clients;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>Creates the program of a client.</summary>

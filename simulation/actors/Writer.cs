@@ -1,6 +1,3 @@
-using Quorate.Kernel.Clients;
-using Request = Quorate.Simulation.Histories.Request;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>A client that writes to its own znode again and again, and counts the confirmed writes.</summary>

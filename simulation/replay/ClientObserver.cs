@@ -1,5 +1,4 @@
 using Quorate.Kernel.Fronts;
-using Request = Quorate.Simulation.Histories.Request;
 
 namespace Quorate.Simulation.Incidents;
 
