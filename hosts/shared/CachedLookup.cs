@@ -12,10 +12,12 @@ internal sealed class CachedLookup<T>(Func<Task<T>> query, TimeSpan patience)
     private long _askedAt;
     private volatile T? _answer;
 
-    /// <summary>Returns the answer, and asks again if it is too old. Throws the error of the query only if there never was one.</summary>
-    public async Task<T> Get(TimeSpan ageMax, CancellationToken cancel)
+    /// <summary>The last answer; null if there never was one.</summary>
+    public T? Last => _answer;
+
+    /// <summary>Asks again if the last query has failed or is too old. Returns the latest query, and how long ago it began.</summary>
+    public (Task<T> Query, TimeSpan Age) Refresh(TimeSpan ageMax)
     {
-        Task<T> latest;
         lock (_gate)
         {
             var now = Environment.TickCount64;
@@ -25,8 +27,14 @@ internal sealed class CachedLookup<T>(Func<Task<T>> query, TimeSpan patience)
                 _ = _latest?.Exception;   // its callers may have given up
                 (_latest, _askedAt) = (Ask(), now);
             }
-            latest = _latest;
+            return (_latest, TimeSpan.FromMilliseconds(now - _askedAt));
         }
+    }
+
+    /// <summary>Returns the answer, and asks again if it is too old. Throws the error of the query only if there never was one.</summary>
+    public async Task<T> Get(TimeSpan ageMax, CancellationToken cancel)
+    {
+        var latest = Refresh(ageMax).Query;
         if (_answer is null)
             return await latest.WaitAsync(cancel).ConfigureAwait(false);
         await ((Task)latest.WaitAsync(patience, cancel)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -30,6 +30,7 @@ internal static class ProtectiveKeys
             Is(value, "true") && options.Peers?.Tls is { CheckRevocation: false } ? "set ssl.quorum.crl=true instead" : null,
         ["com.sun.net.ssl.checkRevocation"] = Revocation,
         ["ocsp.enable"] = Revocation,
+        ["ocsp.responderURL"] = static (_, _, options) => OfJava(options),
         ["jdk.tls.disabledAlgorithms"] = DisabledAlgorithms,
         ["jdk.certpath.disabledAlgorithms"] = DisabledAlgorithms,
         ["jdk.tls.server.protocols"] = static (value, _, options) => !value.Value.Contains("TLSv1.2", StringComparison.Ordinal)
@@ -49,7 +50,7 @@ internal static class ProtectiveKeys
         ["jdk.tls.server.maxInboundCertificateChainLength"] = ChainLength,
         ["jdk.tls.client.maxInboundCertificateChainLength"] = ChainLength,
         ["java.security.properties"] = static (value, _, options) =>
-            (options.Tls ?? options.Peers?.Tls) is not null && Sets(value, @"jdk\.\S*disabledAlgorithms|ocsp\.enable\W+true")
+            (options.Tls ?? options.Peers?.Tls) is not null && Sets(value, @"jdk\.\S*disabledAlgorithms|ocsp\.(enable\W+true|responderURL)")
                 ? "the limits of this file would not apply. Set ssl.protocol, ssl.ciphersuites and ssl.ocsp, the same with ssl.quorum, "
                     + "and other limits in OpenSSL's openssl.cnf. Then remove the key"
             : options.Sasl is not null && Sets(value, @"jdk\.sasl\.disabledMechanisms.*(DIGEST-MD5|GSSAPI)")

@@ -67,7 +67,7 @@ internal sealed class PeerTls
             if (host is not null && !IsFor(handshake.Certificate!, [new(host, 0)]))
                 throw handshake.Refuse($"its certificate {handshake.Certificate!.Subject} does not name the host of its server line "
                     + "(ssl.quorum.hostnameVerification)");
-            await handshake.Complete(client: null, late.Token);
+            await handshake.Complete(client: null, PeerLinks.HandshakeTimeout, late.Token);
             return (new TlsTransport(socket, stream), handshake);
         }
         catch (Exception e) when (e is AuthenticationException or CryptographicException || Transport.IsEnd(e))

@@ -21,8 +21,6 @@ internal static class Revocation
     private const int AnswersMax = 100_000, CrlSign = 6;
     private const string NotSigned = "the authority has not signed it, or the signature depends on MD5 or on RSA below 1024 bits";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
-
     /// <summary>How long an answer of OCSP counts that does not say so itself.</summary>
     private static readonly TimeSpan DefaultValidity = TimeSpan.FromMinutes(15);
 
@@ -41,12 +39,13 @@ internal static class Revocation
 
     /// <summary>Checks the first <paramref name="issued"/> certificates of a chain, and describes a fault as of the first one.</summary>
     public static async Task<string?> FindFault(
-        X509Certificate2[] chain, int issued, TimeSpan? ageMax, bool isDoubtEnough, CancellationToken cancel)
+        X509Certificate2[] chain, int issued, TimeSpan? ageMax, TimeSpan patience, bool isDoubtEnough, CancellationToken cancel)
     {
+        var checks = Enumerable.Range(0, issued).Select(i => Check(chain[i], chain[i + 1], ageMax, patience, cancel)).ToArray();
         for (var i = 0; i < issued; i++)
             try
             {
-                if (await Check(chain[i], chain[i + 1], ageMax, cancel) is var (fault, isRevoked) && (isRevoked || isDoubtEnough))
+                if (await checks[i] is var (fault, isRevoked) && (isRevoked || isDoubtEnough))
                     return i == 0 ? fault : $"is from {chain[i].Subject}, which {fault}";
             }
             catch (Exception e) when (e is CryptographicException or ArgumentException or IOException or InvalidOperationException)
@@ -60,9 +59,10 @@ internal static class Revocation
     /// <param name="certificate">A certificate that is trusted otherwise. Strangers must not choose what the server downloads.</param>
     /// <param name="issuer">The certificate of its authority.</param>
     /// <param name="ageMax">The age from which the authority is asked again. Null ignores kept answers, as after a start.</param>
-    /// <param name="cancel">Ends the wait; the downloads continue.</param>
+    /// <param name="patience">The age of a query from which its source counts as silent. So a caller that retries gets through.</param>
+    /// <param name="cancel">Ends the wait with a doubt, since a client can use up its time on purpose. The downloads continue.</param>
     private static async Task<(string Fault, bool IsRevoked)?> Check(
-        X509Certificate2 certificate, X509Certificate2 issuer, TimeSpan? ageMax, CancellationToken cancel)
+        X509Certificate2 certificate, X509Certificate2 issuer, TimeSpan? ageMax, TimeSpan patience, CancellationToken cancel)
     {
         if (Answers.Count > AnswersMax)
             Answers.Clear();
@@ -70,28 +70,31 @@ internal static class Revocation
         var responders = certificate.Extensions.OfType<X509AuthorityInformationAccessExtension>().SelectMany(it => it.EnumerateOcspUris());
         var points = PointsOf(certificate).ToArray();
         var isAuthority = certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(static it => it.CertificateAuthority);
-        Task<Answer>[] asked =
+        CachedLookup<Answer>[] sources =
         [
             .. points.Where(static it => it.TagNo == GeneralName.UniformResourceIdentifier).Select(static it => $"{it.Name}").Where(IsHttp)
-                .Select(url => Ask(url, $"{isAuthority}", () => DownloadList(url, new(issuer.RawData), points, isAuthority))),
-            .. responders.Where(IsHttp).Select(url => Ask(url, $"{serial}", () => AskResponder(url, serial, new(issuer.RawData)))),
+                .Select(url => Source(url, $"{isAuthority}", () => DownloadList(url, new(issuer.RawData), points, isAuthority))),
+            .. responders.Where(IsHttp).Select(url => Source(url, $"{serial}", () => AskResponder(url, serial, new(issuer.RawData)))),
         ];
+        var asked = Array.ConvertAll(sources, it => it.Refresh(ageMax ?? default));
         // One source is enough, but a slow one may know more.
-        await foreach (var ended in Task.WhenEach(asked))
-            if (ended.IsCompletedSuccessfully)
-                break;
-        await ((Task)Task.WhenAll(asked).WaitAsync(Patience, cancel)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var answers = asked.Where(static it => it.IsCompletedSuccessfully).Select(static it => it.Result).ToArray();
+        Task all = Task.WhenAll(asked.Select(it => it.Query.WaitAsync(it.Age < patience ? patience - it.Age : default, cancel)));
+        await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (asked.Select(static it => (Task)it.Query).Where(static it => !it.IsCompleted).ToArray() is [_, ..] running
+            && sources.All(static it => it.Last is null) && !cancel.IsCancellationRequested)
+            await ((Task)Task.WhenAny(running)).WaitAsync(cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Answer[] answers = [.. sources.Select(static it => it.Last).OfType<Answer>()];
         if (answers.Any(answer => answer.Revoked.Contains(serial)))
             return ("has been revoked", true);
         var why = asked.Length == 0 ? "it names no revocation list and no OCSP responder with HTTP"
-            : answers.Length > 0 ? "the last answer of its authority has expired"
-            : asked[0].Exception?.InnerException?.Message ?? "its authority does not answer";
-        return answers.Any(static answer => answer.Expires > DateTime.UtcNow) ? null : ($"may be revoked: {why}", false);
+            : answers is [] || cancel.IsCancellationRequested
+                ? asked[0].Query.Exception?.InnerException?.Message ?? "its authority does not answer"
+            : answers.Any(static it => it.Expires > DateTime.UtcNow) ? null
+            : answers[^1].Expires == default ? "its authority does not know it" : "the last answer of its authority has expired";
+        return why is null ? null : ($"may be revoked: {why}", false);
 
-        Task<Answer> Ask(string url, string about, Func<Task<Answer>> query) =>
-            ageMax is not { } age ? Lookup(url, query).Get(TimeSpan.Zero, cancel)
-            : Answers.GetOrAdd((url, issuer.Thumbprint + about), _ => Lookup(url, query)).Get(age, cancel);
+        CachedLookup<Answer> Source(string url, string about, Func<Task<Answer>> query) =>
+            ageMax is null ? Lookup(url, query) : Answers.GetOrAdd((url, issuer.Thumbprint + about), _ => Lookup(url, query));
     }
 
     private static bool IsHttp(string url) => url.StartsWith("http", StringComparison.OrdinalIgnoreCase);
@@ -118,7 +121,7 @@ internal static class Revocation
             {
                 throw new IOException($"{url} gives no valid answer ({e.Message.TrimEnd('.')})", e);
             }
-        }, Patience);
+        }, TimeSpan.Zero);
     }
 
     private static async Task<Answer> DownloadList(string url, Certificate issuer, GeneralName[] points, bool isAuthority)
@@ -154,13 +157,15 @@ internal static class Revocation
         await Task.Yield();
         var response = new OcspResp(bytes).GetResponseObject() as BasicOcspResp ?? throw new FormatException("it refuses the request");
         var delegates = response.GetCerts().Where(signer => signer.IsValidNow && IsSigned(signer.CertificateStructure, issuer)
-            && signer.GetExtendedKeyUsage()?.Contains(KeyPurposeID.id_kp_OCSPSigning) == true);
+            && signer.GetExtendedKeyUsage()?.Contains(KeyPurposeID.id_kp_OCSPSigning) == true && !signer.SerialNumber.Equals(serial));
         if (!delegates.Append(issuer).Any(signer => IsSigned(Asn1Object.FromByteArray(response.GetEncoded()), signer)))
             throw new FormatException(NotSigned);
-        var single = response.Responses.FirstOrDefault(it => id.Equals(it.GetCertID()) && it.GetCertStatus() is not UnknownStatus)
-            ?? throw new FormatException("it does not know the certificate");
-        var expires = single.NextUpdate ?? single.ThisUpdate + DefaultValidity;
-        return new(single.GetCertStatus() is RevokedStatus ? [serial] : [], single.ThisUpdate, expires);
+        var own = Array.FindAll(response.Responses, it => id.Equals(it.GetCertID()));
+        if (own is [] || own.Append<IX509Extension>(response).Any(static it => it.GetCriticalExtensionOids()?.Count > 0))
+            throw new FormatException("it is about other certificates, or has a critical extension");
+        // If the entries contradict each other, the worst counts. "Unknown" has expired from the start.
+        return new(own.Any(static it => it.GetCertStatus() is RevokedStatus) ? [serial] : [], own.Max(static it => it.ThisUpdate),
+            own.Min(static it => it.GetCertStatus() is UnknownStatus ? default : it.NextUpdate ?? it.ThisUpdate + DefaultValidity));
     }
 
     /// <summary>Checks a certificate, a list or a response. Each begins with its content, an algorithm and a signature.</summary>

@@ -44,7 +44,7 @@ internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, int hand
                 return handshake.AuthenticationOptions();
             }, null, late.Token));
             below.IsEstablished = true;
-            await handshake.Complete(options.VerifiesClientHosts ? remote.Address : null, late.Token);
+            await handshake.Complete(options.VerifiesClientHosts ? remote.Address : null, timeout, late.Token);
             handshake.Recheck(() => !socket.SafeHandle.IsClosed, fault =>
             {
                 HostLog.ClientRefused(log, remote, fault);

@@ -335,7 +335,7 @@ internal sealed class TlsCertificates
         using var chain = Build(_chain, []);
         using var late = new CancellationTokenSource(patience);
         return await Revocation.FindFault([.. chain.ChainElements.Select(static it => it.Certificate)],
-            TrustAnchors.Verify(chain).Length - 1, ageMax, isDoubtEnough: true, late.Token);
+            TrustAnchors.Verify(chain).Length - 1, ageMax, patience / 2, isDoubtEnough: true, late.Token);
     }
 
     /// <summary>Waits only briefly. The download continues, and the next look has its answer.</summary>

@@ -70,11 +70,12 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
 
     /// <summary>Runs the checks that ask other servers. Call it after the TLS handshake, before the connection is used.</summary>
     /// <param name="client">The address that the certificate must name, itself or by its DNS name; null for no such check.</param>
+    /// <param name="timeout">The time for the whole handshake. An authority gets half of it.</param>
     /// <param name="cancel">Ends the wait.</param>
     /// <exception cref="AuthenticationException">The certificate is refused.</exception>
-    public async Task Complete(IPAddress? client, CancellationToken cancel)
+    public async Task Complete(IPAddress? client, TimeSpan timeout, CancellationToken cancel)
     {
-        if (await FindRevoked(AgeForNew, isDoubtEnough: true, cancel) is { } fault)
+        if (await FindRevoked(AgeForNew, timeout / 2, isDoubtEnough: true, cancel) is { } fault)
             throw Refuse(fault);
         if (client is not null && Certificate is { } shown && !TlsCertificates.Names(shown, client.ToString())
             && !await HostConnector.OnOwnThread(() => NamesHostOf(shown, client)).WaitAsync(cancel))
@@ -90,7 +91,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
         if (former != _certificates && _certificates.Verify(_chain).HasFlag(X509ChainStatusFlags.UntrustedRoot))
             return Task.FromResult(About($"is no longer from a trusted authority ({_certificates.TrustKey})"));
         _certificates.NoteTrusted(_chain);
-        return FindRevoked(AgeForExisting, isDoubtEnough: false, CancellationToken.None);
+        return FindRevoked(AgeForExisting, TimeSpan.FromSeconds(1), isDoubtEnough: false, CancellationToken.None);
     }, end);
 
     private bool Accept(X509Certificate? certificate, X509Chain? chain)
@@ -106,8 +107,8 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
         return Refusal is null;
     }
 
-    private async Task<string?> FindRevoked(TimeSpan ageMax, bool isDoubtEnough, CancellationToken cancel) =>
-        options.CheckRevocation ? About(await Revocation.FindFault(_chain, _issued, ageMax, isDoubtEnough, cancel)) : null;
+    private async Task<string?> FindRevoked(TimeSpan ageMax, TimeSpan patience, bool isDoubtEnough, CancellationToken cancel) =>
+        options.CheckRevocation ? About(await Revocation.FindFault(_chain, _issued, ageMax, patience, isDoubtEnough, cancel)) : null;
 
     /// <summary>Cuts the subject, since a stranger chooses its length.</summary>
     private string? About(string? fault, X500DistinguishedName? subject = null)

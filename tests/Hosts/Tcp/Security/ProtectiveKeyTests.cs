@@ -73,6 +73,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(Tls + "ssl.enabledProtocols=TLSv1.1,TLSv1", "TLSv1.2, TLSv1.3 or TLS")]
     [InlineData(Tls + "ssl.authProvider=mine", "Java classes cannot check certificates")]
     [InlineData(Tls + "ssl.revocationEnabled=true", "set ssl.crl=true"), InlineData(MemberTls + "ocsp.enable=true", "set ssl.crl=true")]
+    [InlineData(Tls + "ssl.ocsp=true\nocsp.responderURL=http://ca", "this limit of Java's TLS")]
     [InlineData(Tls + "jdk.tls.disabledAlgorithms=TLSv1, TLSv1.2", "this limit of Java's TLS")]
     [InlineData(MemberTls + "-Djdk.certpath.disabledAlgorithms=SHA1", "this limit of Java's TLS")]
     [InlineData(Tls + "-Djdk.tls.server.cipherSuites=TLS_AES_256_GCM_SHA384", "set ssl.ciphersuites")]
@@ -254,6 +255,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [Theory]
     [InlineData("java.security.auth.login.config=/j\n", "jdk.sasl.disabledMechanisms=PLAIN, \\\n DIGEST-MD5", "login modules")]
     [InlineData("", "login.config.url.1=file:/j", "JAAS file"), InlineData(Tls, "ocsp.enable = true", "ssl.ocsp")]
+    [InlineData(Tls, "ocsp.responderURL=http://ca", "would not apply")]
     public void Security_properties_of_Java_are_refused_if_they_restrict_logins(string lines, string property, string advice)
     {
         var config = Config($"{lines}-Djava.security.properties={_folder.Write("security", property).Replace('\\', '/')}");

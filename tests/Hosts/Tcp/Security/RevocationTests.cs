@@ -2,6 +2,9 @@ using System.Diagnostics;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Org.BouncyCastle.Asn1.X509;
+using Org.BouncyCastle.Crypto.Operators;
+using Org.BouncyCastle.Ocsp;
 using Quorate.Hosts.Tcp;
 using Quorate.Tests.Processes;
 
@@ -87,6 +90,70 @@ public sealed class RevocationTests : IAsyncDisposable
             builder.Build(_port.Authority.Authority, crlNumber, now.AddDays(7), HashAlgorithmName.SHA256, null, date);
     }
 
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task A_slow_revocation_counts_against_a_kept_answer_and_against_a_quick_one(bool hasQuickList)
+    {
+        _port.Authority.Extensions.Add(
+            CertificateRevocationListBuilder.BuildCrlDistributionPointExtension(hasQuickList ? [_url + "quick", _url] : [_url]));
+        var (revoked, isRevoked) = (_port.Authority.Issue("CN=revoked"), hasQuickList);
+        for (var i = 0; i < 2; i++)
+            _ = Answer(async request =>
+            {
+                if (!isRevoked || request.RawUrl == "/quick")
+                    return List(_port.Authority);
+                await Task.Delay(1500, Cancel);
+                return List(_port.Authority, revoked);
+            });
+        if (!isRevoked)
+            Assert.Null(await FaultOf(revoked, _port.Authority.Authority));
+        isRevoked = true;
+        Assert.Equal("has been revoked", await FaultOf(revoked, _port.Authority.Authority));
+    }
+
+    [Fact]
+    public async Task A_kept_answer_counts_if_the_authority_is_silent_and_not_if_the_client_has_used_up_its_time()
+    {
+        var (good, silence, asked) = (Listed("CN=good"), new TaskCompletionSource<byte[]>(), 0);
+        X509Certificate2[] chain = [good, _port.Authority.Authority];
+        _ = Answer(_ => ++asked == 1 ? Task.FromResult(List(_port.Authority)) : silence.Task);
+        Assert.Null(await FaultOf(good, _port.Authority.Authority));
+        Assert.Equal("may be revoked: its authority does not answer",
+            await Revocation.FindFault(chain, 1, TimeSpan.Zero, TimeSpan.FromMinutes(1), isDoubtEnough: true, new(canceled: true)));
+        Assert.Null(await Revocation.FindFault(chain, 1, TimeSpan.Zero, TimeSpan.FromMilliseconds(1), isDoubtEnough: true, Cancel));
+        silence.SetResult([]);
+    }
+
+    [Theory]
+    [InlineData("good revoked", "has been revoked"), InlineData("revoked good", "has been revoked")]
+    [InlineData("good unknown", "does not know it"), InlineData("good, unknown", "does not know it")]
+    [InlineData("critical", "critical extension"), InlineData("itself", "has not signed it")]
+    public async Task The_worst_entry_of_the_last_OCSP_answer_counts(string answers, string expected)
+    {
+        var authority = _port.Authority.Authority;
+        _port.Authority.Extensions.Add(new X509AuthorityInformationAccessExtension([_url], null));
+        _port.Authority.Extensions.Add(new X509EnhancedKeyUsageExtension([new Oid(KeyPurposeID.id_kp_OCSPSigning.Id)], critical: false));
+        var (client, served, date) = (_port.Authority.Issue("CN=client"), Array.Empty<byte>(), DateTime.UtcNow.AddMinutes(-5));
+        var id = new CertificateID(CertificateID.DigestSha1, new(authority.RawData), new(client.SerialNumberBytes.ToArray()));
+        _ = Answer(_ => Task.FromResult(served));
+        string? fault = null;
+        foreach (var answer in answers.Split(", "))
+        {
+            Assert.Null(fault);
+            var signer = answer == "itself" ? client : authority;
+            var response = new BasicOcspRespGenerator(new RespID(X509Name.GetInstance(signer.SubjectName.RawData)));
+            var extensions = new X509ExtensionsGenerator();
+            extensions.AddExtension(new("1.2.3.4"), critical: answer == "critical", [5, 0]);
+            date = date.AddMinutes(1);
+            foreach (var entry in answer.Split(' '))
+                response.AddResponse(id, entry switch { "revoked" => new RevokedStatus(date), "unknown" => new UnknownStatus(), _ => null },
+                    date, date.AddDays(1), extensions.Generate());
+            served = new OCSPRespGenerator().Generate(0, response.Generate(Signer(signer), [new(signer.RawData)], date)).GetEncoded();
+            fault = await FaultOf(client, authority);
+        }
+        Assert.Contains(expected, fault, StringComparison.Ordinal);
+    }
+
     /// <summary>OpenSSL makes an authority below a root with another type of key, and its answer that a certificate is revoked.</summary>
     [Theory]
     [InlineData("has been revoked", Ec, Rsa, "ocsp -rsigner ca.pem"), InlineData("has been revoked", Rsa, Ec, "ocsp -rsigner ca.pem")]
@@ -147,7 +214,7 @@ public sealed class RevocationTests : IAsyncDisposable
             Assert.False(await _port.Serves(TlsPort.As(certificate)));
             await _port.Log.Has($"{certificate.Subject} may be revoked: {reason}", Cancel);
         }
-        _port.Authority.Extensions.Add(new X509Extension("1.3.6.1.5.5.7.1.1", [0x30, 0x02, 0x05, 0x00], critical: false));
+        _port.Authority.Extensions.Add(new("1.3.6.1.5.5.7.1.1", [0x30, 0x02, 0x05, 0x00], critical: false));
         Assert.False(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=odd"))));
         await _port.Log.Has("the addresses of the authority in CN=odd are malformed", Cancel);
     }
@@ -164,7 +231,7 @@ public sealed class RevocationTests : IAsyncDisposable
         var member = new PeerTls(new() { KeyStore = file, TrustStore = _port.Folder["trust.pem"], CheckRevocation = true }, true);
         using var files = new FileReloader([member.Certificates], _port.Log);
         // On a busy machine, the first download takes longer than a reload waits.
-        Assert.Null(await Revocation.FindFault([first, _port.Authority.Authority], 1, TimeSpan.Zero, isDoubtEnough: true, Cancel));
+        Assert.Null(await FaultOf(first, _port.Authority.Authority));
         foreach (var (certificate, reason) in new[]
         {
             (revoked, "CN=revoked has been revoked"),
@@ -308,7 +375,7 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     private static Task<string?> FaultOf(X509Certificate2 certificate, X509Certificate2 issuer) =>
-        Revocation.FindFault([certificate, issuer], 1, TimeSpan.Zero, isDoubtEnough: true, Cancel);
+        Revocation.FindFault([certificate, issuer], 1, TimeSpan.Zero, TimeSpan.FromMinutes(1), isDoubtEnough: true, Cancel);
 
     private X509Certificate2 Listed(string name, string list = "list")
     {
@@ -329,12 +396,16 @@ public sealed class RevocationTests : IAsyncDisposable
     /// <summary>The builder of .NET always writes that field.</summary>
     private byte[] WithoutNextUpdate()
     {
-        using var key = _port.Authority.Authority.GetECDsaPrivateKey()!;
         var list = new Org.BouncyCastle.X509.X509V2CrlGenerator();
-        list.SetIssuerDN(Org.BouncyCastle.Asn1.X509.X509Name.GetInstance(_port.Authority.Authority.SubjectName.RawData));
+        list.SetIssuerDN(X509Name.GetInstance(_port.Authority.Authority.SubjectName.RawData));
         list.SetThisUpdate(DateTime.UtcNow.AddHours(-1));
-        return list.Generate(new Org.BouncyCastle.Crypto.Operators.Asn1SignatureFactory(
-            "SHA256withECDSA", Org.BouncyCastle.Security.PrivateKeyFactory.CreateKey(key.ExportPkcs8PrivateKey()))).GetEncoded();
+        return list.Generate(Signer(_port.Authority.Authority)).GetEncoded();
+    }
+
+    private static Asn1SignatureFactory Signer(X509Certificate2 certificate)
+    {
+        using var key = certificate.GetECDsaPrivateKey()!;
+        return new("SHA256withECDSA", Org.BouncyCastle.Security.PrivateKeyFactory.CreateKey(key.ExportPkcs8PrivateKey()));
     }
 
     private async Task Answer(Func<HttpListenerRequest, Task<byte[]>> answer)
