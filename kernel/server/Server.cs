@@ -109,6 +109,9 @@ public sealed class Server : IReplica
     /// <summary>When the server needs a tick if no other input comes before. Valid after <see cref="EndBatch"/>.</summary>
     public Instant NextDeadline => _deadline.Next;
 
+    /// <summary>What <see cref="ITrace.RoleChanged"/> last told. A new leader has its role before it <see cref="Leads"/>.</summary>
+    internal (Role Role, ServerId Leader) Leadership => (_raft.Role, _raft.Leader);
+
     internal int ReadyReads => _context.Front?.ReadyReads ?? 0;
 
     /// <summary>Whether committed entries wait for earlier reads of their sessions (docs/design.md#reads-before-later-writes).</summary>

@@ -74,8 +74,7 @@ internal sealed class MemberObserver(MemberTimeline story, RedactedWriter? copy 
         if (_begins)
         {
             Add(MemberEvent.File, [now.Instant.Ticks, now.Wall.Milliseconds, _hasGap ? 0 : 1, _server.Term.Value]);
-            var leader = _server.Leads ? story.Id : _server.Admin.Ensemble?.Leader ?? default;
-            ((ITrace)this).RoleChanged(_server.Leads ? Role.Leader : Role.Follower, _server.Term, leader);
+            ((ITrace)this).RoleChanged(_server.Leadership.Role, _server.Term, _server.Leadership.Leader);
             Clients.Begin(_server);
         }
         (_begins, _isInBatch) = (false, true);

@@ -1,5 +1,7 @@
+using Quorate.Hosts.Memory;
 using Quorate.Kernel;
 using Quorate.Simulation.Incidents;
+using Quorate.Tests.Servers;
 
 namespace Quorate.Tests.Simulation;
 
@@ -21,6 +23,28 @@ public sealed class MemberTimelineTests
         var jump = Assert.Single(story.Spans);
         Assert.Equal(("clock", "had a clock that jumped by -5.0 s"), (jump.Kind, jump.Text));
         Assert.Equal(300_000, story.Now - story.Begin);
+    }
+
+    [Fact]
+    public void A_recording_that_begins_within_an_election_has_the_role_of_that_moment()
+    {
+        var trace = new RecordedNotes();
+        using var ensemble = MemoryEnsemble.Start(new() { Trace = trace });
+        var member = ensemble.Members[0];
+        List<(Role?, ServerId)> real = [], told = [];
+        trace.RoleChange += (role, leader) =>
+        {
+            var story = new MemberTimeline(member.Id);
+            var observer = new MemberObserver(story);
+            observer.BeginFile(member.Server, continues: false);
+            Tick(observer, 0, 0);
+            real.Add((role, leader));
+            told.Add((story.Roles[0].Role, story.Roles[0].Leader));
+        };
+        member.Kill();
+        member.Restart();
+        Assert.Equal([(Role.Candidate, default), (Role.Leader, member.Id)], real[^2..]);
+        Assert.Equal(real, told);
     }
 
     [Fact]

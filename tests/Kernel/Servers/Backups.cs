@@ -73,6 +73,8 @@ internal sealed class RecordedNotes : ITrace
 {
     private readonly ConcurrentQueue<string> _notes = new();
 
+    public event Action<Role, ServerId>? RoleChange;
+
     public bool SeesEntries => false;
 
     public bool SeesCommits => false;
@@ -83,9 +85,7 @@ internal sealed class RecordedNotes : ITrace
 
     public void Note(NoteLevel level, ulong subject, string text) => _notes.Enqueue(text);
 
-    public void RoleChanged(Role role, Term term, ServerId leader)
-    {
-    }
+    public void RoleChanged(Role role, Term term, ServerId leader) => RoleChange?.Invoke(role, leader);
 
     public void Committed(LogIndex index, Term term, ulong chain)
     {
