@@ -34,7 +34,7 @@ internal sealed class CutoverWait(bool isSkipped)
             Console.WriteLine($"Start the new servers at {After(cutover.Wait)} or later.");
             return;
         }
-        var usual = new Settings().MaxSessionTimeout;
+        var usual = TimeSpan.FromSeconds(60);   // the longer default: that of a zoo.cfg without tickTime, also in ZooKeeper
         var longest = cutover.Wait > usual ? cutover.Wait : usual;
         Console.WriteLine("Clients of sessions that these data lack may act on their locks for a session timeout. "
             + "Stop all former servers, and wait for the longest session timeout (their maxSessionTimeout) before you start the new ones. "

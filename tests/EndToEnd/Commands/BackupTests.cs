@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Processes;
 
@@ -182,6 +183,8 @@ public sealed class BackupTests
         await Command(0, "snapshot", server.Data, "--to", folder["stopped"]);
         var output = await Command(0, "restore", folder["stopped"], "--to", folder["new"], "--no-wait");
         Assert.Contains("wait for the longest session timeout", output, StringComparison.Ordinal);
+        var usual = new ZooConfig().AddFile(folder.Write("least.cfg", "dataDir=/d\nclientPort=2181")).Build().Settings.MaxSessionTimeout;
+        Assert.Contains($"If that is {usual.TotalSeconds} s", output, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 300_000)]
