@@ -260,6 +260,8 @@ internal static class Diagnosis
                 $"follows the leader, but is not connected to this member{(member.Unreached is { } why ? $" ({why})" : "")}. "
                 + "If that lasts, check its address and the firewall.",
             { IsConnected: false } => $"is not connected{(member.Unreached is { } why ? $" ({why})" : "")}. "
+                + (member.Unreached?.Contains(new SocketException((int)SocketError.HostNotFound).Message, StringComparison.Ordinal) == true
+                    ? "Correct DNS or /etc/hosts on this machine. If the name exists only while the member runs, as for a container: " : "")
                 + "Start it. If it runs, check its address and the firewall, its myid, its server lines and its log."
                 + (replace is null ? "" : " If it is gone for good, remove it from the members."
                     + $" If its disk is lost, start it with an empty data folder and all server lines, and run{replace}"),

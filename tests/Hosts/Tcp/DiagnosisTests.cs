@@ -41,6 +41,16 @@ public sealed class DiagnosisTests : IDisposable
             Diagnosis.ProblemOf(member, await server.Server.Operators!.Status()), StringComparison.Ordinal);
     }
 
+    [Fact(Timeout = 120_000)]
+    public async Task The_advice_for_an_unknown_name_begins_with_DNS()
+    {
+        await using var server = await RunningServer.Start(_folder.Path, TestContext.Current.CancellationToken);
+        var why = new SocketException((int)SocketError.HostNotFound).Message;
+        var member = new MemberStatus { Id = 2, PeerAddress = "host2:2888:3888", ClientAddress = "", Unreached = $"host2:2888: {why}" };
+        Assert.Contains(
+            $"{why}). Correct DNS", Diagnosis.ProblemOf(member, await server.Server.Operators!.Status()), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_member_that_keeps_up_with_the_leader_is_not_to_be_started()
     {
