@@ -77,8 +77,8 @@ internal static class ProtectiveKeys
                 ? $"the port would also be open on IPv6. Set {port.Key}Address=0.0.0.0" : null,
         ["admin.needClientAuth"] = static (value, _, options) => Is(value, "true") && options.Http?.Admin is not null
             ? "the HTTP port has no TLS. Set admin.enableServer=false, or put a proxy before it and remove the key" : null,
-        ["metricsProvider.httpsPort"] = static (_, draft, options) => options.Http?.Metrics is not null && draft.Http.MetricsPort is null
-            ? "the HTTP ports have no TLS. Set metricsProvider.httpPort: to 0, or to a port for metrics without TLS" : null,
+        ["metricsProvider.httpsPort"] = MetricsTls,
+        ["metricsProvider.ssl.need.client.auth"] = MetricsTls,
     };
 
     /// <summary>The names of the keys, without group and weight.</summary>
@@ -129,6 +129,10 @@ internal static class ProtectiveKeys
 
     private static string? OfJava(ServerOptions options) =>
         (options.Tls ?? options.Peers?.Tls) is null ? null : "this limit of Java's TLS would not apply. Remove the key if that is safe";
+
+    private static string? MetricsTls(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options) =>
+        !Is(value, "false") && options.Http?.Metrics is not null && draft.Http.MetricsPort is null
+            ? "the HTTP ports have no TLS. Set metricsProvider.httpPort: to 0, or to a port for metrics without TLS" : null;
 
     private static string? Revocation(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options) =>
         Is(value, "true") && (options.Tls is { CheckRevocation: false } || options.Peers?.Tls is { CheckRevocation: false })

@@ -131,8 +131,8 @@ internal sealed class ServerOptionsBuilder
         if (RequireSasl)
             (EnforceAuth, Schemes) = (true, ["sasl"]);   // as in ZooKeeper, it replaces enforce.auth
         if (EnforceAuth && Schemes.Length == 0)
-            throw Refused(
-                "enforce.auth.enabled is true, but enforce.auth.schemes is empty. Name schemes, as in enforce.auth.schemes=digest");
+            throw Refused("enforce.auth.enabled is true, but enforce.auth.schemes is empty. Name schemes, such as sasl or x509. "
+                + "The scheme digest accepts any password, unless you set quorate.closed=true");
         if (!EnforceAuth && !IsClosed && Schemes.Length > 0)
             Note(LogLevel.Warning, "enforce.auth.schemes has no effect, so clients need not authenticate. Set enforce.auth.enabled=true.");
         var heartbeat = BuildHeartbeat(shortest);

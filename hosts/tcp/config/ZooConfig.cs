@@ -66,6 +66,7 @@ public sealed class ZooConfig
     }
 
     /// <summary>Adds a section of an application's configuration. Nested names are joined with dots.</summary>
+    /// <exception cref="StartRefusedException">A key has an array as its value, or the zoo.cfg that it names cannot be read.</exception>
     public ZooConfig AddSection(IConfigurationSection section)
     {
         if (section[FileKey] is { Length: > 0 } file)
@@ -73,6 +74,8 @@ public sealed class ZooConfig
         foreach (var (name, value) in section.AsEnumerable(makePathsRelative: true))
             if (value is not null && !name.Equals(FileKey, StringComparison.OrdinalIgnoreCase))
                 AddLoosely(name.Replace(':', '.'), value, $"{section.Path}:{name}");
+            else if (section[$"{name}:0"] is not null && KeyLike(name) is not (null or SuperUserKey))
+                throw new StartRefusedException($"{section.Path}:{name} is an array. Write one string, with commas between its values.");
         return this;
     }
 

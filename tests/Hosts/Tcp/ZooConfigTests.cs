@@ -504,6 +504,16 @@ public class ZooConfigTests
         Assert.Equal(TimeSpan.FromMilliseconds(5), options.Settings.ContainerCheckInterval);
     }
 
+    [Theory]
+    [InlineData("ssl.enabledProtocols"), InlineData("4lw:commands:whitelist"), InlineData("superUser", false)]
+    [InlineData("server", false), InlineData("authProvider", false)]
+    public void An_array_is_refused_unless_its_key_takes_a_number(string key, bool isRefused = true)
+    {
+        var section = new ConfigurationBuilder().AddInMemoryCollection([new($"Quorate:{key}:0", "a")]).Build().GetSection("Quorate");
+        Assert.Equal(isRefused ? $"Quorate:{key} is an array. Write one string, with commas between its values." : null,
+            Record.Exception(() => new ZooConfig().AddSection(section))?.Message);
+    }
+
     [Fact]
     public void An_overridden_value_is_not_validated()
     {
