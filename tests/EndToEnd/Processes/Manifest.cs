@@ -7,7 +7,7 @@ namespace Quorate.Tests.Processes;
 /// <summary>Reads the manifests of hosts/deploy, and what its container image adds to them.</summary>
 internal static partial class Manifest
 {
-    private static readonly string Folder = Path.Combine(DotnetCommand.Root, "hosts", "deploy");
+    public static readonly string Folder = Path.Combine(DotnetCommand.Root, "hosts", "deploy");
 
     /// <summary>The variables, the command and the health check of the container image.</summary>
     public static (IReadOnlyList<(string Name, string Value)> Variables, string Command, string[] HealthCheck) Image { get; } = ReadImage();

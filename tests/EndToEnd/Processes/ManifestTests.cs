@@ -14,6 +14,16 @@ public sealed class ManifestTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
+    [Theory]
+    [InlineData("config.clientPort=0"), InlineData("config.secureClientPort=2282"), InlineData("clientTls.only=true")]
+    public async Task The_chart_refuses_values_with_which_no_client_could_connect(string values)
+    {
+        var helm = DotnetCommand.Of(Manifest.Folder, Tools.NeedFromCondaForge("helm"), ["template", "chart", "--set", values]);
+        var (code, output) = await Script.Run(helm, TestContext.Current.CancellationToken);
+        Assert.Equal(1, code);
+        Assert.Contains("clientTls.only", output, StringComparison.Ordinal);
+    }
+
     [Fact(Timeout = 300_000)]
     public async Task Three_members_of_the_chart_become_ready_and_grow_to_five()
     {

@@ -21,6 +21,9 @@
 {{- if and .Values.clientTls.only (not .Values.clientTls.existingSecret) }}
 {{- fail "clientTls.only needs clientTls.existingSecret, or no client could connect." }}
 {{- end }}
+{{- if or (hasKey .Values.config "clientPort") (hasKey .Values.config "secureClientPort") }}
+{{- fail "The chart sets clientPort and secureClientPort. Remove them from config. clientTls.only closes the plain port." }}
+{{- end }}
 {{- if not .Values.clientTls.only }}
 - { name: client, port: 2181 }
 {{- end }}
