@@ -92,26 +92,27 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
         }
     }
 
-    /// <summary>Writes lines. If that fails, they all count as dropped, since the stream does not say how much it has taken.</summary>
+    /// <summary>Writes lines. If that fails, those that the stream has not taken whole count as dropped.</summary>
     private bool Write(ReadOnlySpan<byte> lines, long count, AuditPosition? audited = null)
     {
         _audit?.Tries(hasSucceeded: false);
         // The lines count from the write on. If that had to wait for room, a kill would lose them.
         WaitForRoom();
+        ReadOnlySpan<byte> lineEnd = _isTorn ? "\n"u8 : [], rest = lines;
         try
         {
-            if (_isTorn)
-                Send("\n"u8);
+            Send(ref lineEnd);
             if (audited is not null)
                 _audit!.Writing(audited.Value);
-            Send(lines);
+            Send(ref rest);
             _isTorn = false;
             _audit?.Tries(hasSucceeded: true);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)   // the last: ulimit -f
         {
             _isTorn = true;
-            Interlocked.Add(ref _dropped, count);
+            // A single line can stand for many that were dropped, and an exception has many lines.
+            Interlocked.Add(ref _dropped, lines.Count("\n"u8) == count ? rest.Count("\n"u8) : count);
         }
         return !_isTorn;
     }
@@ -123,7 +124,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     }
 
     /// <summary>The stream of the console hides that a pipe has no reader, and waits while the standard output is blocked.</summary>
-    private void Send(ReadOnlySpan<byte> bytes)
+    private void Send(ref ReadOnlySpan<byte> bytes)
     {
         if (!OperatingSystem.IsLinux())
             _output.Write(bytes);

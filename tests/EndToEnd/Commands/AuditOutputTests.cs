@@ -122,17 +122,22 @@ public sealed class AuditOutputTests : IDisposable
             && output.Contains("The audit log cannot be written", StringComparison.Ordinal);
     }
 
-    /// <summary>The file of the log has room for one more byte, until the test empties it.</summary>
-    [Fact(Timeout = 300_000)]
-    public async Task After_its_file_was_full_the_log_says_how_many_lines_are_missing()
+    /// <summary>The file of the log has room for some more bytes, until the test empties it.</summary>
+    [Theory(Timeout = 300_000)]
+    [InlineData(1), InlineData(200_000), InlineData(201_500)]
+    public async Task After_its_file_was_full_the_log_says_how_many_lines_are_missing(int room)
     {
         const long Limit = 4L << 30;
         var (cancel, log) = (TestContext.Current.CancellationToken, _folder["log"]);
-        await Audit($"truncate -s {Limit - 1} {log}; ulimit -f {Limit / 512}; trap '' XFSZ; exec 2>> {log}", async (client, _) =>
+        await Audit($"truncate -s {Limit - room} {log}; ulimit -f {Limit / 512}; trap '' XFSZ; exec 2>> {log}", async (client, _) =>
         {
-            while (new FileInfo(log).Length < Limit)
-                await Task.Delay(10, cancel);
             await WriteOften(client);
+            while (!(await QuorateProcess.Run(cancel, "status", _folder["data"])).Output.Contains("audit log", StringComparison.Ordinal))
+                await Task.Delay(200, cancel);
+            var tail = new byte[room];
+            using (var full = File.OpenHandle(log))
+                await RandomAccess.ReadAsync(full, tail, Limit - room, cancel);
+            var whole = Encoding.UTF8.GetString(tail).Split('\n')[..^1];
             await File.WriteAllTextAsync(log, "", cancel);
 
             // The notice follows the first lines that can be written.
@@ -142,7 +147,7 @@ public sealed class AuditOutputTests : IDisposable
                 while (!(await File.ReadAllTextAsync(log, cancel)).Contains($"znode={path} ", StringComparison.Ordinal))
                     await Task.Delay(10, cancel);
             }
-            var (written, dropped) = Count(await File.ReadAllLinesAsync(log, cancel));
+            var (written, dropped) = Count([.. whole, .. await File.ReadAllLinesAsync(log, cancel)]);
             Assert.Equal(3 + Operations, written + dropped);
         });
     }
