@@ -142,7 +142,7 @@ public sealed class BackupTests
         await using var server = new QuorateProcess(Settings);
         Assert.Contains("holds no data", await Command(1, "snapshot", server.Data, "--to", folder["backup"]), StringComparison.Ordinal);
         await server.Start(cancel);
-        using (var client = await RawClient.Connect(server.Port, Timeout, cancel))
+        using (var client = await RawClient.Connect(server.Port, Timeout / 2, cancel))   // below the wait that restore advises
             Assert.Equal(0, (await client.Create("/a", new byte[5000], 0, cancel)).Error);
         await Command(0, "snapshot", server.Data, "--to", folder["backup"]);
         if (!OperatingSystem.IsWindows())
