@@ -190,9 +190,5 @@ internal sealed class AuditTrail(ITrace trace)
         || op is OpCode.Multi or OpCode.MultiRead or OpCode.CloseSession or OpCode.Reconfig or OpCode.SetWatches
             ? default : FirstPath(record);
 
-    private static ReadOnlySpan<byte> FirstPath(ReadOnlySpan<byte> record)
-    {
-        var reader = new JuteReader(record);
-        return reader.Buffer(out _);
-    }
+    private static ReadOnlySpan<byte> FirstPath(ReadOnlySpan<byte> record) => new JuteReader(record).Buffer(out _);
 }

@@ -33,11 +33,7 @@ internal sealed record CommandReport(
     };
 
     /// <summary>Returns the first field, which is the path in every write except a multi.</summary>
-    private static string FirstBuffer(ReadOnlySpan<byte> body)
-    {
-        var reader = new JuteReader(body);
-        return Encoding.UTF8.GetString(reader.Buffer(out _));
-    }
+    private static string FirstBuffer(ReadOnlySpan<byte> body) => Encoding.UTF8.GetString(new JuteReader(body).Buffer(out _));
 
     private static string Operations(ReadOnlySpan<byte> body)
     {

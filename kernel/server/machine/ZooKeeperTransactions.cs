@@ -168,11 +168,7 @@ internal readonly record struct TxnDigest(int Version, ulong Value)
     public const int KnownVersion = 2;
 
     /// <summary>Whether <paramref name="rest"/> is exactly a digest of a known version.</summary>
-    public static bool IsAll(ReadOnlySpan<byte> rest)
-    {
-        var reader = new JuteReader(rest);
-        return rest.Length == Length && reader.Int() == KnownVersion;
-    }
+    public static bool IsAll(ReadOnlySpan<byte> rest) => rest.Length == Length && new JuteReader(rest).Int() == KnownVersion;
 
     public static TxnDigest Read(scoped ref JuteReader reader) => new(reader.Int(), (ulong)reader.Long());
 }
