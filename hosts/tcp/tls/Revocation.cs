@@ -199,10 +199,13 @@ internal static class Revocation
         public Answer With(Answer next) =>
             (next.Issued.CompareTo(Issued) + (Number is null || next.Number is null ? 0 : Math.Sign(next.Number.CompareTo(Number)))) switch
             {
-                > 0 => next,
-                < 0 => this,
+                > 0 => next.Over(this),
+                < 0 => Over(next),
                 _ => new([.. Revoked, .. next.Revoked], next.Issued > Issued ? next.Issued : Issued,
                     next.Expires > Expires ? next.Expires : Expires, Number?.Max(next.Number ?? Number)),
             };
+
+        /// <summary>Only a valid answer lifts a revocation. Otherwise an older "good" of another source would count again.</summary>
+        private Answer Over(Answer older) => Expires > DateTime.UtcNow ? this : this with { Revoked = [.. Revoked, .. older.Revoked] };
     }
 }

@@ -127,8 +127,10 @@ public sealed class RevocationTests : IAsyncDisposable
     [Theory]
     [InlineData("good revoked", "has been revoked"), InlineData("revoked good", "has been revoked")]
     [InlineData("good unknown", "does not know it"), InlineData("good, unknown", "does not know it")]
+    [InlineData("revoked, unknown, unknown", "has been revoked"), InlineData("revoked, expired", "has been revoked")]
+    [InlineData("unknown, older", "has been revoked"), InlineData("revoked, good, unknown", "does not know it")]
     [InlineData("critical", "critical extension"), InlineData("itself", "has not signed it")]
-    public async Task The_worst_entry_of_the_last_OCSP_answer_counts(string answers, string expected)
+    public async Task The_worst_OCSP_entry_counts_until_a_valid_answer_replaces_it(string answers, string expected)
     {
         var authority = _port.Authority.Authority;
         _port.Authority.Extensions.Add(new X509AuthorityInformationAccessExtension([_url], null));
@@ -139,17 +141,18 @@ public sealed class RevocationTests : IAsyncDisposable
         string? fault = null;
         foreach (var answer in answers.Split(", "))
         {
-            Assert.Null(fault);
             var signer = answer == "itself" ? client : authority;
             var response = new BasicOcspRespGenerator(new RespID(X509Name.GetInstance(signer.SubjectName.RawData)));
             var extensions = new X509ExtensionsGenerator();
             extensions.AddExtension(new("1.2.3.4"), critical: answer == "critical", [5, 0]);
-            date = date.AddMinutes(1);
+            date = date.AddMinutes(answer == "older" ? -1 : 1);
             foreach (var entry in answer.Split(' '))
-                response.AddResponse(id, entry switch { "revoked" => new RevokedStatus(date), "unknown" => new UnknownStatus(), _ => null },
-                    date, date.AddDays(1), extensions.Generate());
+                response.AddResponse(
+                    id, entry switch { "revoked" or "older" => new RevokedStatus(date), "unknown" => new UnknownStatus(), _ => null },
+                    date, entry == "expired" ? date : date.AddDays(1), extensions.Generate());
             served = new OCSPRespGenerator().Generate(0, response.Generate(Signer(signer), [new(signer.RawData)], date)).GetEncoded();
             fault = await FaultOf(client, authority);
+            Assert.Equal(answer == "good", fault is null);
         }
         Assert.Contains(expected, fault, StringComparison.Ordinal);
     }
