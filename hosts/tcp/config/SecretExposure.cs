@@ -4,7 +4,7 @@ namespace Quorate.Hosts.Tcp;
 internal static class SecretExposure
 {
     /// <summary>Returns a note if other users can read a value, or the file that it names; otherwise null.</summary>
-    public static ConfigNote? Check(ConfigValue value)
+    public static ConfigNote? Check(ConfigValue value, string dataDir)
     {
         if (value.IsSecret && value.Origin.StartsWith('-'))
             return new(LogLevel.Warning,
@@ -13,23 +13,28 @@ internal static class SecretExposure
         if (value.IsSecret && value.Origin.LastIndexOf(':') is > 0 and var end && value.Origin[..end] is var config
             && PrivateFiles.IsPublic(config))
             return new(LogLevel.Warning,
-                $"{value.Origin}: {value.Key} is a secret, and every user of this machine can read the file. {Remedy(config)}");
+                $"{value.Origin}: {value.Key} is a secret, and every user of this machine can read the file. {Remedy(config, dataDir)}");
         if ((value.NamesSecretFile || value.Key.EndsWith("trustStore.location", StringComparison.Ordinal)) && value.FilePath.Length > 0
             && PrivateFiles.IsPublic(value.FilePath, UnixFileMode.OtherWrite))
             return new(LogLevel.Warning, $"{value.Origin}: {value.Key}={value.Value}: every user of this machine can change this file, and "
-                + $"so decide who is admitted. Check its content. {Remedy(value.FilePath)}");
+                + $"so decide who is admitted. Check its content. {Remedy(value.FilePath, dataDir)}");
         if (value.NamesSecretFile && value.FilePath.Length > 0 && PrivateFiles.IsPublic(value.FilePath))
-            return new(LogLevel.Warning,
-                $"{value.Origin}: {value.Key}={value.Value}: every user of this machine can read this file. {Remedy(value.FilePath)}");
+            return new(LogLevel.Warning, $"{value.Origin}: {value.Key}={value.Value}: every user of this machine can read this file. "
+                + Remedy(value.FilePath, dataDir));
         return null;
     }
 
     // A server that does not own the file may be reading it as one of the others. The next one may share only the group of a volume.
-    private static string Remedy(string path) => FileStatus.Of(path) is { } file && file.Owner != FileStatus.User()
-        ? "On a read-only volume of a pod, set defaultMode: 0440 and an fsGroup. Elsewhere, as root, run: "
-            + $"chgrp {(FileStatus.IsInGroup(file.Group) ? file.Group : FileStatus.UserGroup())} {DataFolder.Quoted(path)} "
-            + $"&& chmod g+r,o= {DataFolder.Quoted(path)}"
-        : $"Run: chmod o= {DataFolder.Quoted(path)}";
+    private static string Remedy(string path, string dataDir)
+    {
+        const string AsRoot = "On a read-only volume of a pod, set defaultMode: 0440 and an fsGroup. Elsewhere, as root, run:";
+        var name = DataFolder.Quoted(path);
+        if (FolderAccess.OwnersAfterRoot(Path.GetFullPath(dataDir)) is { Length: > 0 } owners)
+            return $"{AsRoot} chown {owners} {name} && chmod {(owners.Contains(':', StringComparison.Ordinal) ? "ug" : "u")}+r,o= {name}";
+        return FileStatus.Of(path) is { } file && file.Owner != FileStatus.User()
+            ? $"{AsRoot} chgrp {(FileStatus.IsInGroup(file.Group) ? file.Group : FileStatus.UserGroup())} {name} && chmod g+r,o= {name}"
+            : $"Run: chmod o= {name}";
+    }
 
     private static string Instead(string key) => key switch
     {

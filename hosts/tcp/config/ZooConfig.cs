@@ -109,7 +109,7 @@ public sealed class ZooConfig
         var last = _values.GroupBy(static value => value.Key).ToDictionary(static same => same.Key, static same => same.Last());
         // In the order of the sources, so that the first error is reported.
         foreach (var value in _values.Where(value => ReferenceEquals(last[value.Key], value)))
-            Apply(value);
+            Apply(value, dataDir: last.GetValueOrDefault("dataDir")?.Folder() ?? "data");
         // An operator may rely on a line that a later one overrides. The warning omits the values, because they can be secret.
         foreach (var lost in _values.Where(it => it.Value != last[it.Key].Value && Source(it) == Source(last[it.Key])))
             _builder.Note(LogLevel.Warning, $"{lost.Origin}: {lost.Key} has no effect, because {last[lost.Key].Origin} sets it again.");
@@ -278,7 +278,7 @@ public sealed class ZooConfig
         static IEnumerable<string> Cut(string text) => text.Select((_, index) => text.Remove(index, 1)).Append(text);
     }
 
-    private void Apply(ConfigValue value)
+    private void Apply(ConfigValue value, string dataDir)
     {
         // A line that was appended to a file without a last line end, or one with a word before its key.
         foreach (var name in ConfigKeys.Honoured.Select(static it => it.Name).Where(name => !_values.Exists(it => it.Key == name)))
@@ -286,7 +286,7 @@ public sealed class ZooConfig
                 && !before.Contains("-D", StringComparison.Ordinal)
                 && ProtectiveKeys.MustNotBeLost(name, value with { Value = rest.TrimStart('=', ':', ' ', '\t') }))
                 throw value.Refused($"{name} is in its value, where it protects nothing. Put each key at the beginning of its own line");
-        if (SecretExposure.Check(ConfigKeys.Find(value.Key) is null ? Nameless(value) : value) is { } note)
+        if (SecretExposure.Check(ConfigKeys.Find(value.Key) is null ? Nameless(value) : value, dataDir) is { } note)
             _builder.Note(note.Level, note.Text);
         if (value.Value is "" && Regex.IsMatch(value.Key, @"^ssl\..*(passwordPath|keyStore\.location)$|\.superDigest$"))
             _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: it is empty.");   // as templates leave it

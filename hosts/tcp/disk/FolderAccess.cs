@@ -85,6 +85,12 @@ internal static partial class FolderAccess
             : $"{create}chown -R {UserName} {tree} && chmod -R u+rwX {tree}";
     }
 
+    /// <summary>Returns to whom root hands its files in a folder, as the argument of chown; empty if this user keeps them.</summary>
+    public static string OwnersAfterRoot(string folder) =>
+        FileStatus.Of(folder) is not { } status ? Path.GetDirectoryName(folder) is { } parent ? OwnersAfterRoot(parent) : ""
+        : FileStatus.User() != Root || (status.IsForeign() && IsPlanted(folder, status.Owner)) ? ""
+        : (status.Owner == Root ? "" : $"{status.Owner}") + (IsOfGroup(folder) ? $":{status.Group}" : "");
+
     /// <summary>Returns a folder as the argument of chown -R, which would change only a link unless a slash follows its name.</summary>
     public static string QuotedTree(string folder) =>
         DataFolder.Quoted(FileStatus.Of(folder, followsLink: false) is { IsLink: true } ? $"{folder}/" : folder);

@@ -337,6 +337,19 @@ public sealed class VolumeTests : IDisposable
         Assert.False(PrivateFiles.IsPublic(_folder[file]));
     }
 
+    [Theory]
+    [InlineData("-o 1234 -m 700", "data", 0), InlineData("-o 1234 -g 4 -m 750", "data/new", 4321)]
+    [InlineData("-g 2000 -m 2770", "data/new", 0), InlineData("-o 4321 -g 2000 -m 2770", "data", 4321)]
+    public async Task The_advice_to_root_leaves_a_secret_readable_for_the_user_of_the_data_folder(string owners, string data, int owner)
+    {
+        File.WriteAllLines(_folder["zoo.cfg"], ["ssl.keyStore.password=secret", $"dataDir={_folder[data]}", "clientPort=2181"]);
+        await Shell($"chmod 755 .; install -d {owners} data; chown {owner} zoo.cfg; chmod 604 zoo.cfg");
+        var notes = new ZooConfig().AddFile(_folder["zoo.cfg"]).Build().Notes;
+        await Shell(Assert.Single(notes, static note => note.Text.Contains("chmod", StringComparison.Ordinal)).Text.Split("un: ")[1]);
+        await Shell("setpriv --reuid 1234 --regid 1234 --groups 2000 cat zoo.cfg");
+        Assert.False(PrivateFiles.IsPublic(_folder["zoo.cfg"]));
+    }
+
     [Fact]
     public async Task The_advice_for_a_public_secret_keeps_the_group_of_a_volume()
     {
