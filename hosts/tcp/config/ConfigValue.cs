@@ -68,7 +68,8 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw Refused($"a file that this user can read ({(IsPath ? e.Message.TrimEnd('.') : "there is no such file")})");
+            throw Refused($"the user {FolderAccess.UserName} must be able to read it "
+                + $"({(IsPath ? e.Message.TrimEnd('.') : "there is no such file")})");
         }
     }
 

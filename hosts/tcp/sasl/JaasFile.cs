@@ -103,7 +103,8 @@ internal sealed partial class JaasFile(string text)
         _ => escape.Value[1..],
     };
 
-    private FormatException Fault(string what) => new($"line {1 + text.AsSpan(0, _at).Count('\n')}: {what}");
+    private FormatException Fault(string what) => new($"line {1 + text.AsSpan(0, _at).Count('\n')}: {what}"
+        + (Regex.IsMatch(text[.._at], @"(?m)^[ \t]*#") ? ". A comment begins with //, and not with #" : ""));
 
     [GeneratedRegex("""
         \G( [\s\x00-\x1F] | /\*.*?(\*/|\z)                   # space, control characters and comments

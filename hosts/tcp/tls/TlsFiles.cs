@@ -48,7 +48,8 @@ internal static partial class TlsFiles
         }
         catch (Exception e)   // the readers of JKS and ASN.1 throw many types for a damaged file, some with a stack trace
         {
-            throw new StartRefusedException($"{key}.location={path}: {e.Message.Split('\n')[0].TrimEnd('.')}.", e);
+            throw new StartRefusedException($"{key}.location={path}: {e.Message.Split('\n')[0].TrimEnd('.')}."
+                + (e is UnauthorizedAccessException ? $" It must be a file that the user {FolderAccess.UserName} may read." : ""), e);
         }
     }
 
@@ -67,7 +68,8 @@ internal static partial class TlsFiles
         if (!wantsKey || label is null || all.Count == 0)
             return all;
         if (body.Contains("DEK-Info", StringComparison.Ordinal))
-            throw new FormatException("the private key has OpenSSL's legacy encryption. Convert it: openssl pkcs8 -topk8 -in FILE");
+            throw new FormatException("the private key has OpenSSL's legacy encryption. Keep the certificates in the file, and "
+                + "replace the key by the output of: openssl pkcs8 -topk8 -in FILE");
         var secret = FromBase64(body);
         if (secret is not [0x30, ..] || !AsnDecoder.TryReadEncodedValue(secret, AsnEncodingRules.BER, out _, out _, out _, out _))
             throw new FormatException(FaultOfKeyType(all[0]) ?? "the private key is damaged, or is not PKCS#8, PKCS#1 or SEC 1");

@@ -233,7 +233,7 @@ public sealed class EnsembleConfigTests : IDisposable
         var file = _folder.Write("secret", "short");
         Refuses(Far + $"clientPort=1\nquorate.peerSecretFile={file}\n", "2",
             $"quorate.peerSecretFile={file} is not allowed: a secret of at least 16");
-        Refuses(Far + "clientPort=1\nquorate.peerSecretFile=/does/not/exist\n", "2", "a file that this user can read");
+        Refuses(Far + "clientPort=1\nquorate.peerSecretFile=/does/not/exist\n", "2", "must be able to read it");
         Refuses(Far + $"clientPort=1\nquorate.peerSecret=0123456789abcdef\nquorate.peerSecretFile={file}\n", "2",
             "Set only one of the two");
     }

@@ -200,7 +200,7 @@ public class ZooConfigTests
         { "DigestAuthenticationProvider.superDigest", "x", "user:base64" },
         { "enforce.auth.schemes", "kerberos", "digest, x509, ip, sasl" },
         { "java.security.auth.login.config", "", "a file" },
-        { "ssl.keyStore.passwordPath", "/does/not/exist", "a file that this user can read" },
+        { "ssl.keyStore.passwordPath", "/does/not/exist", "must be able to read it" },
         { "peerType", "leader", "participant or observer" },
         { "standaloneEnabled", "no", "true or false" },
         { "quorate.heartbeat", "0", "milliseconds" },

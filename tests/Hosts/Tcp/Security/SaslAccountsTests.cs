@@ -84,6 +84,7 @@ public sealed class SaslAccountsTests : IDisposable
     [InlineData("Server { x.DigestLoginModule required user_a \"secret\"; };", "line 1: \"=\" is missing")]
     [InlineData("Server { x.DigestLoginModule required user_a='secret'; };", "line 1: a value needs double quotation marks")]
     [InlineData("Server { x.DigestLoginModule required user_a=se/cret user_b=x\n; };", "line 1: a value with a slash needs double")]
+    [InlineData("Server { x.DigestLoginModule required\n# the users\nuser_a=b; };", "A comment begins with //, and not with #")]
     [InlineData("Server { x.DigestLoginModule", "line 1: required, requisite, sufficient or optional is missing")]
     [InlineData("Server { x.DigestLoginModule required user_a=\"${secret}\"; };", "variables such as ${user.home} are not supported")]
     [InlineData("Server { x.Krb5LoginModule required keyTab=\"/does/not/exist\"; };", "the keyTab cannot be read: ")]
