@@ -148,8 +148,8 @@ internal static class Revocation
 
     private static async Task<Answer> AskResponder(string url, BigInteger serial, Certificate issuer)
     {
-        var (id, request) = (new CertificateID(CertificateID.DigestSha1, issuer, serial), new OcspReqGenerator());
-        request.AddRequest(id);
+        var request = new OcspReqGenerator();
+        request.AddRequest(new CertificateID(CertificateID.DigestSha1, issuer, serial));
         using var body = new ByteArrayContent(request.Generate().GetEncoded());
         body.Headers.ContentType = new("application/ocsp-request");
         using var reply = await Http.PostAsync(new Uri(url), body);
@@ -159,8 +159,10 @@ internal static class Revocation
         var delegates = response.GetCerts().Where(signer => signer.IsValidNow && IsSigned(signer.CertificateStructure, issuer)
             && signer.GetExtendedKeyUsage()?.Contains(KeyPurposeID.id_kp_OCSPSigning) == true && !signer.SerialNumber.Equals(serial));
         if (!delegates.Append(issuer).Any(signer => IsSigned(Asn1Object.FromByteArray(response.GetEncoded()), signer)))
-            throw new FormatException(NotSigned);
-        var own = Array.FindAll(response.Responses, it => id.Equals(it.GetCertID()));
+            throw new FormatException($"{NotSigned}. A responder needs a current certificate from it, with the usage OCSPSigning");
+        // An answer that was signed in advance may name the issuer by another hash than the request.
+        var own = Array.FindAll(
+            response.Responses, it => it.GetCertID() is var id && serial.Equals(id.SerialNumber) && id.MatchesIssuer(issuer));
         if (own is [] || own.Append<IX509Extension>(response).Any(static it => it.GetCriticalExtensionOids()?.Count > 0))
             throw new FormatException("it is about other certificates, or has a critical extension");
         // If the entries contradict each other, the worst counts. "Unknown" has expired from the start.
@@ -200,7 +202,7 @@ internal static class Revocation
             (next.Issued.CompareTo(Issued) + (Number is null || next.Number is null ? 0 : Math.Sign(next.Number.CompareTo(Number)))) switch
             {
                 > 0 => next.Over(this),
-                < 0 => Over(next),
+                < 0 when Issued <= DateTime.UtcNow => Over(next),   // else the authority may have corrected its clock
                 _ => new([.. Revoked, .. next.Revoked], next.Issued > Issued ? next.Issued : Issued,
                     next.Expires > Expires ? next.Expires : Expires, Number?.Max(next.Number ?? Number)),
             };

@@ -71,8 +71,8 @@ public sealed class RevocationTests : IAsyncDisposable
 
     /// <summary>The authority sends a list without the revocation, then one with it, then the first again.</summary>
     [Theory]
-    [InlineData(4, 1, 2), InlineData(0, 1, 2), InlineData(0, 1, 1), InlineData(-4, 9, 1)]
-    public async Task A_revocation_counts_if_its_list_is_newer_by_date_or_by_number(int firstMinutesAhead, int firstNumber, int number)
+    [InlineData(4, 1, 2), InlineData(0, 1, 2), InlineData(0, 1, 1), InlineData(-4, 9, 1), InlineData(10, 1, 1)]
+    public async Task A_revocation_counts_if_its_list_may_be_newer_by_date_or_by_number(int firstMinutesAhead, int firstNumber, int number)
     {
         var (revoked, now, builder) = (Listed("CN=revoked"), DateTimeOffset.UtcNow, new CertificateRevocationListBuilder());
         var first = Build(firstNumber, now.AddMinutes(firstMinutesAhead));
@@ -81,8 +81,7 @@ public sealed class RevocationTests : IAsyncDisposable
         _ = Answer(_ => Task.FromResult(served));
         Assert.Null(await FaultOf(revoked, _port.Authority.Authority));
         served = Build(number, now);
-        while (await FaultOf(revoked, _port.Authority.Authority) is null)
-            await Task.Delay(100, Cancel);
+        Assert.Equal("has been revoked", await FaultOf(revoked, _port.Authority.Authority));
         served = first;
         Assert.Equal("has been revoked", await FaultOf(revoked, _port.Authority.Authority));
 
@@ -163,6 +162,9 @@ public sealed class RevocationTests : IAsyncDisposable
     [InlineData("has been revoked", Rsa, Rsa, "ocsp -rsigner responder.pem", Ec), InlineData("has been revoked", Ec, "ed25519", "list")]
     [InlineData("has been revoked", Ec, Rsa, "list -sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:max")]
     [InlineData("has been revoked", Ec, Rsa, "ocsp -rsigner ca.pem -rsigopt rsa_padding_mode:pss -rsigopt rsa_pss_saltlen:max")]
+    [InlineData("has been revoked", Ec, Ec, "ocsp -rsigner ca.pem -sha256")]
+    [InlineData("has been revoked", Ec, Ec, "ocsp -rsigner ca.pem -sha384")]
+    [InlineData("about other certificates", Ec, Ec, "ocsp -rsigner ca.pem -sha256 -issuer root.pem")]
     [InlineData("MD5", Ec, Rsa, "list -md md5"), InlineData("MD5", Ec, Rsa, "ocsp -rsigner ca.pem -rmd md5")]
     [InlineData("MD5", Ec, Rsa, "ocsp -rsigner responder.pem", $"{Ec} -md5")]
     [InlineData("below 1024 bits", Ec, Ec, "ocsp -rsigner responder.pem", "rsa:512")]
@@ -182,7 +184,7 @@ public sealed class RevocationTests : IAsyncDisposable
             issue client {{Ec}} -CA ca.pem -set_serial 7 \
                 -addext '{{(isList ? "crlDistributionPoints=" : "authorityInfoAccess=OCSP;")}}URI:{{_url}}'
             list() { "$0" ca -config ca.cnf -name ca -cert ca.pem -keyfile ca.pem -gencrl -crldays 1 -out answer "$@"; }
-            ocsp() { "$0" ocsp -index index -CA ca.pem -issuer ca.pem -cert client.pem -noverify -respout answer "$@"; }
+            ocsp() { "$0" ocsp -index index -CA ca.pem -issuer ca.pem "$@" -cert client.pem -noverify -respout answer; }
             {{answer}}
             """, Tools.OpenSsl!])
         { WorkingDirectory = _port.Folder.Path }, Cancel);
