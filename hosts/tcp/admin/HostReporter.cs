@@ -201,6 +201,6 @@ internal sealed class HostReporter(
         return options.Peers?.KeepsId?.Invoke() != false ? null
             : $"{file} is missing, unreadable or changed, so a restart would fail. Without that file, the host name must stay the same. "
                 + "If this server takes no part, and you have corrected a wrong id, restart it. "
-                + $"Otherwise run as the user of the server: rm -f {file} && echo {id} > {file}";
+                + $"Otherwise run as the user of the server: rm -df {file} && echo {id} > {file}";
     }
 }

@@ -214,7 +214,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         foreach (var text in (string?[])[null, "2"])
         {
             _operator[3].MyId = text;
-            await _operator.Reads(at: 1, "Otherwise run as the user of the server: rm -f ");
+            await _operator.Reads(at: 1, "Otherwise run as the user of the server: rm -df ");
             await _operator.Reads(at: 1, " && echo 3 > ");
             _operator[3].MyId = "3";
             await _operator.Recovers(at: 1);
