@@ -18,7 +18,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
 
     private static readonly TimeSpan ClientLinesEvery = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RepliesTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan FramesTimeout = TimeSpan.FromSeconds(1), LookupTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan FramesTimeout = TimeSpan.FromSeconds(1);
 
     private readonly RateLimitedLogger _clientLog = new(log, ClientLines, ClientLinesEvery);
     private readonly OutputBudget _budget = new(CongestionBytes, options.Limits.UnreadBytesPerConnection, options.Limits.UnreadBytes);
@@ -167,16 +167,14 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     {
         for (var waits = false; ; waits = true)
         {
-            var wrongId = HostConnector.OnOwnThread(() => Diagnosis.FindWrongId(options));
-            await Task.WhenAny(wrongId, Task.Delay(waits ? Timeout.InfiniteTimeSpan : LookupTimeout, cancellationToken));
-            if (waits)
-                await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
-            if (!wrongId.IsCompleted || await wrongId is not var (mistake, mayPass))
+            var wrongId = await HostConnector.OnOwnThread(() => Diagnosis.FindWrongId(options)).WaitAsync(cancellationToken);
+            if (wrongId is not var (mistake, mayPass))
                 return;
             if (!mayPass)
                 throw new StartRefusedException(mistake);
             if (!waits)
                 HostLog.Note(log, LogLevel.Error, mistake);
+            await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
         }
     }
 

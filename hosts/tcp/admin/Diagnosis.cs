@@ -177,10 +177,13 @@ internal static class Diagnosis
     public static (string Text, bool MayPass)? FindWrongId(ServerOptions options)
     {
         var (id, listen) = (options.Settings.Id, options.Peers?.Listen);
-        var lines = options.Settings.Ensemble.Select(it =>
-            (it.Id, Host: PeerAddress.TryParse(it.PeerAddress, out var address) && address.Port == listen?.Port ? address.Host : null));
-        return listen is { Host: null } && lines.FirstOrDefault(it => it.Id == id).Host is { } own && ListenAddress.IsLocal(own) == false
-            && lines.FirstOrDefault(static it => it.Host is not null && ListenAddress.IsLocal(it.Host) == true) is (var other, { } host)
+        // All at the same time: behind a dead name server, each lookup takes seconds.
+        var lines = (from line in listen is { Host: null } ? options.Settings.Ensemble : []
+                     let name = PeerAddress.TryParse(line.PeerAddress, out var at) && at.Port == listen!.Port ? at.Host : null
+                     where name is not null
+                     select (line.Id, Host: name, IsHere: HostConnector.OnOwnThread(() => ListenAddress.IsLocal(name)))).ToList();
+        return lines.Count > 1 && lines.Find(it => it.Id == id) is { Host: { } own, IsHere.Result: false }
+            && lines.Find(static it => it.IsHere.Result) is (var other, { } host, _)
             && !IPAddress.TryParse(own, out _) is var isName
             ? ($"This server has the id {id}, but this machine is {host} of server.{other}, and not {own} of server.{id}. "
                 + (isName ? "If DNS is not up to date, wait or correct it: the server tries again. " : "") + $"If it is to be member "

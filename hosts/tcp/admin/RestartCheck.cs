@@ -89,7 +89,8 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         // Each name once, and all at the same time: behind a dead name server, a lookup takes half of the time that this check has.
         var lookups = Task.WhenAll(wanted.Where(it => !held.Any(open => it.IsSameAs(open) && it.Restriction == open.Restriction))
             .Select(static it => HostConnector.OnOwnThread(() => it with { Found = it.LookUp() })));
-        if (Diagnosis.FindWrongId(next) is var (mistake, _))
+        var isAsStarted = next.Settings.Id == now.Settings.Id && next.Settings.Ensemble.All(it => HasAddress(now.Settings.Ensemble, it));
+        if (!isAsStarted && Diagnosis.FindWrongId(next) is var (mistake, _))
             throw new StartRefusedException(mistake);
         foreach (var address in lookups.GetAwaiter().GetResult())
             if (hasRemoteMembers && !HostName.IsLoopback(address.Host ?? "") && IPAddress.IsLoopback(address.Found![0]))

@@ -53,8 +53,8 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
                     + $"Choose another port: {one.AnotherPort}.");
     }
 
-    /// <summary>Returns whether a host leads to this machine; null if it has no address. It can wait for a name server.</summary>
-    internal static bool? IsLocal(string host)
+    /// <summary>Returns whether a host leads to this machine. It can wait for a name server.</summary>
+    internal static bool IsLocal(string host)
     {
         try
         {
@@ -63,7 +63,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         }
         catch (Exception e) when (e is StartRefusedException or SocketException)
         {
-            return e.InnerException is SocketException { SocketErrorCode: SocketError.AddressNotAvailable } ? false : null;
+            return false;
         }
     }
 
@@ -105,7 +105,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         try
         {
             if (all[0].LocalEndPoint is IPEndPoint { Address: var first } && !IPAddress.IsLoopback(first))
-                foreach (var other in (Found ?? LookUp()).Except([first]).Where(static it => IsLocal($"{it}") == true))
+                foreach (var other in (Found ?? LookUp()).Except([first]).Where(static it => IsLocal($"{it}")))
                     all.Add(Bind(other, backlog));
             return [.. all];
         }

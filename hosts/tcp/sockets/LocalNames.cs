@@ -8,16 +8,17 @@ internal static unsafe partial class LocalNames
     /// <exception cref="SocketException">The lookup has failed.</exception>
     public static IPAddress[] LookUp(string name)
     {
-        var all = Dns.GetHostAddresses(name);
+        const int NoName = -2, NoData = -5;
         if (!OperatingSystem.IsLinux() || !name.Equals(Dns.GetHostName(), StringComparison.OrdinalIgnoreCase))
-            return all;
-        if (GetAddressInfo(name, service: 0, hints: 0, out var first) != 0)
-            throw new SocketException((int)SocketError.TryAgain);
-        List<byte[]> named = [];
-        for (var it = first; it is not null; it = it->Next)   // the address in a sockaddr_in or a sockaddr_in6
-            named.Add((it->Family == 2 ? new Span<byte>(it->Address + 4, 4) : new(it->Address + 8, 16)).ToArray());
+            return Dns.GetHostAddresses(name);
+        if (GetAddressInfo(name, service: 0, hints: 0, out var first) is not 0 and var error)
+            throw new SocketException((int)(error is NoName or NoData ? SocketError.HostNotFound : SocketError.TryAgain));
+        List<IPAddress> named = [];
+        for (var it = first; it is not null; it = it->Next)   // the address in a sockaddr_in, or with its scope in a sockaddr_in6
+            named.Add(it->Family == 2 ? new(new ReadOnlySpan<byte>(it->Address + 4, 4))
+                : new(new ReadOnlySpan<byte>(it->Address + 8, 16), *(uint*)(it->Address + 24)));
         FreeAddressInfo(first);
-        return Array.FindAll(all, address => named.Exists(bytes => bytes.SequenceEqual(address.GetAddressBytes())));
+        return [.. named.Distinct()];
     }
 
     [LibraryImport("libc", EntryPoint = "getaddrinfo", StringMarshalling = StringMarshalling.Utf8)]

@@ -178,6 +178,7 @@ try:
     with open("resolv.conf", "w") as resolvers:
         resolvers.write(f"nameserver {DEAD}\nnameserver 127.0.0.1\n")
     subprocess.run([*QUORATE, "ls", "/", "--server", "two.test:2182", "--wait", "120"], check=True)
+    socket.sethostname("one.test")   # has a lookup of its own
     added = "\nadmin.serverPort=8091\nadmin.serverAddress=one.test\nclientPortAddress=one.test\n"
     with open("1.cfg", "a") as config:
         config.write(added)
@@ -235,7 +236,7 @@ try:
     names[b"early"] = [LOCAL]
     subprocess.run([*QUORATE, "ls", "/", "--server", f"{LOCAL}:2188", "--wait", "120"], check=True)
     # As with pods that have got each other's former addresses.
-    names[b"four"], names[b"five"] = [DEAD], [LOCAL]
+    delay, names[b"four"], names[b"five"] = 3, [DEAD], [LOCAL]
     os.mkdir("4")
     with open("4/myid", "w") as myid, open("4.cfg", "w") as config:
         myid.write("4")
@@ -245,8 +246,18 @@ try:
         servers.append(subprocess.Popen([*QUORATE, "serve", "4.cfg"], stdout=log, stderr=log))
     wait_for("4", "this machine is five.test of server.5")
     assert "still starting" in (status := status_at("4")).stderr, status
+    delay, names[b"four"] = 0, None   # the name of a pod goes with it
+    for _ in range(3):
+        asked.discard(b"five")
+        while b"five" not in asked:
+            time.sleep(0.1)
+    assert "Listening" not in log_of("4"), log_of("4")
     names[b"four"], names[b"five"] = [LOCAL], [DEAD]
-    wait_for("4", "Listening for other members")
+    wait_for("4", "Listening for clients")
+    # Unchanged lines need no name server.
+    delay = 11
+    assert "problem" in (status := status_at("4")).stdout and "could not be checked" not in status.stdout, status
+    delay = 0
     subprocess.run(["ip", "address", "del", f"{LOCAL}/24", "dev", "wire"], check=True)
     status = status_at("1")
     assert f"this machine no longer has the address {LOCAL}" in status.stdout, status
