@@ -8,6 +8,8 @@ internal sealed class HostReporter(
     DataFolder folder, DiskFiles disk, FileReloader files, RebindableListener[] ports, PeerLinks? links, Mailbox<QueuedInput> mailbox,
     ServerOptions options, ServerListeners listeners, ConnectionLimiter clients, AuditCursor audit, KernelQueries queries)
 {
+    public const string IdLost = "is missing, unreadable or changed, so a restart would fail.";
+
     private const long MiB = 1 << 20;
     private const int RoundsPerWrite = 3, RoundsPerLookup = 10;
     private const string TooLong = "Its report is too long to be sent. Run quorate status on its machine.";
@@ -73,10 +75,10 @@ internal sealed class HostReporter(
             if (FileDescriptors.AreUsedUp(options.Limits.ReservedDescriptors))
                 clients.NoteShortage();
             var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
-            var obstacle = FindObstacle();
+            var (obstacle, refused) = (FindObstacle(), links?.Tls?.Problem ?? links?.Tls?.RevocationProblem);
             var unusable = ports.Select(port => port.Problem ?? port.FindLostAddress()
                     ?? (links?.HasRemote == true ? port.FindLoopbackName() : null)).Prepend(obstacle ?? FolderProblem())
-                .Concat([links?.Tls?.Problem ?? links?.Tls?.RevocationProblem, clients.Problem, audit.Problem]);
+                .Concat([refused is null ? null : refused + links!.Tls!.Certificates.Reminder, clients.Problem, audit.Problem]);
             return new(_free, files.FirstExpiry, [.. unusable.OfType<string>(), .. setAside, .. files.Warnings()],
                 options.Settings.Priority, SharedSettings.Of(options, files.Values, links?.HasRemote == true ? listeners.Clients : []),
                 listeners.BoundClients, _cannotWrite, listeners.BoundSecureClients,
@@ -199,7 +201,7 @@ internal sealed class HostReporter(
         var (id, file) = (options.Settings.Id, DataFolder.Quoted(Path.Combine(folder.Path, "myid")));
         // The command removes the file first, because it may belong to root.
         return options.Peers?.KeepsId?.Invoke() != false ? null
-            : $"{file} is missing, unreadable or changed, so a restart would fail. Without that file, the host name must stay the same. "
+            : $"{file} {IdLost} Without that file, the host name must stay the same. "
                 + "If this server takes no part, and you have corrected a wrong id, restart it. "
                 + $"Otherwise run as the user of the server: rm -df {file} && echo {id} > {file}";
     }

@@ -180,17 +180,17 @@ internal sealed class OperatorQueries(
         IReadOnlyList<string> present, MemberList? list, PeerLinks? linked, IEnumerable<MemberStatus> others)
     {
         var (next, forPeers, forClients) = (options, default(string), default(string));
-        // A file that is in use and has changed for the worse is among the present problems, with better advice.
-        var mayPass = present.All(static it => SharedSettings.IsAbout(it, ["maxCnxns", TlsCertificates.KeyStoreKey]));
+        // A hanging disk, a changed myid and a refused file would only be found again, with worse advice.
+        var mayPass = !present.Any(static it => it is Hangs || it.Contains(HostReporter.IdLost, StringComparison.Ordinal))
+            && files.Values.All(static it => it.Problem is not { } known || SharedSettings.IsAbout(known, [TlsCertificates.KeyStoreKey]));
         if (mayPass && await InTime(_rereading, LookupTimeout, Unchecked, () => options.FindRefusal?.Invoke(Verify)) is { } refusal)
-            return (next, [refusal]);
+            return (next, [refusal, .. present]);
         if (links is null)
             return (next, [.. present, forClients]);
         var check = new RestartCheck(options, next, list);
         var misleading = await Task.WhenAll(check.LinesToProbe(links.IsLinked)
             .Select(async line => await Probe(line.Id, line.PeerAddress) is var (why, _, _) ? check.Misleading(line, why) : null));
-        var closed = check.FindClosed() ?? (links.HasRemote ? check.FindConfined() : null);
-        return (next, [.. present, .. misleading, forPeers, forClients, closed]);
+        return (next, [.. present, .. misleading, forPeers, forClients, .. check.LostClientPorts(links.HasRemote)]);
 
         void Verify(ServerOptions read)
         {

@@ -45,24 +45,20 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         + $"{why}). Correct the line. If that member is to move there, restart it first" + (line.Id == now.Settings.Id
             ? $": quorate status --changing server.{line.Id}" : ". With TLS, it needs a certificate for both of its hosts.");
 
-    /// <summary>Describes a changed configuration with which only this machine could use a port for clients; otherwise null.</summary>
-    public string? FindConfined() =>
-        (Confines(MemberListPorts.Clients(now, list), MemberListPorts.Clients(next, list)) ? "clientPortAddress"
-        : Confines(now.SecureClients, next.SecureClients) ? "secureClientPortAddress" : null) is { } key
-            ? "After a restart, a port for clients would listen only on loopback, and clients on other machines could not connect. "
-                + $"Undo the change of its host. If you make it on all members: quorate status --changing {key}" : null;
+    /// <summary>Describes each way in which clients would lose a port. One must not hide another, since --changing can exempt it.</summary>
+    public IEnumerable<string> LostClientPorts(bool hasRemoteMembers) =>
+        Losses(MemberListPorts.Clients(now, list), MemberListPorts.Clients(next, list), "clientPort", hasRemoteMembers)
+            .Concat(Losses(now.SecureClients, next.SecureClients, "secureClientPort", hasRemoteMembers));
 
-    /// <summary>Describes a changed configuration that closes a port for clients, or gives it another number; otherwise null.</summary>
-    public string? FindClosed() =>
-        Closed(MemberListPorts.Clients(now, list), MemberListPorts.Clients(next, list), "clientPort")
-        ?? Closed(now.SecureClients, next.SecureClients, "secureClientPort");
-
-    private static string? Closed(ListenAddress? now, ListenAddress? next, string key) => now is null || now.Port == next?.Port ? null
-        : $"After a restart, clients could no longer use port {now.Port} of this member. Undo the change. If the clients are prepared "
-            + $"for it: quorate status --changing {next?.Line ?? key}";
-
-    private static bool Confines(ListenAddress? now, ListenAddress? next) =>
-        now is not null && !HostName.IsLoopback(now.Host ?? "") && HostName.IsLoopback(next?.Host ?? "");
+    private static IEnumerable<string> Losses(ListenAddress? now, ListenAddress? next, string key, bool hasRemoteMembers)
+    {
+        if (now is not null && now.Port != next?.Port)
+            yield return $"After a restart, clients could no longer use port {now.Port} of this member. Undo the change. If the clients "
+                + $"are prepared for it: quorate status --changing {next?.Line ?? key}";
+        if (now is not null && hasRemoteMembers && !HostName.IsLoopback(now.Host ?? "") && HostName.IsLoopback(next?.Host ?? ""))
+            yield return "After a restart, a port for clients would listen only on loopback, and clients on other machines could not "
+                + $"connect. Undo the change of its host. If you make it on all members: quorate status --changing {key}Address";
+    }
 
     private static bool HasAddress(IEnumerable<EnsembleMember> members, EnsembleMember line) =>
         members.Any(it => it.Id == line.Id && it.PeerAddress == line.PeerAddress);

@@ -106,8 +106,8 @@ internal static class SharedSettings
         where values.Length < key.Count()
             || key.Any(static it => it.Value?.StartsWith(TlsCertificates.Pinned, StringComparison.Ordinal) != true)
         select $"{Differ}{key.Key}: {string.Join("; ", values)}. One of them can then admit strangers or refuse requests, or be cut "
-            + "off at the next restart or change. Make it the same on all members. A member reads a changed file itself, and a changed key "
-            + "at a restart. While you restart one after the other for that: quorate status --changing KEY";
+            + "off at the next restart or change. Make it the same on all members. A member reads a changed file itself or at a SIGHUP, "
+            + "and a changed key at a restart. Between such restarts: quorate status --changing KEY";
 
     /// <summary>Returns a key that decides whether clients need an identity, and in which two servers differ; null for none.</summary>
     public static string? FindOtherAccess(Dictionary<string, string> own, Dictionary<string, string>? other) =>

@@ -33,8 +33,7 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         from value in values
         let problem = value.Problem
         where problem is not null
-        select $"{value.Changed}: the files have changed, and the server still uses their former content. "
-            + (value.IsWatched ? "" : "It reads them again only after systemctl reload quorate, or kill -HUP PID. ") + problem);
+        select $"{value.Changed}: the files have changed, and the server still uses their former content.{value.Reminder} {problem}");
 
     public void Dispose()
     {
@@ -102,5 +101,5 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
     private string? WarningOf(Reloadable value) =>
         Hangs(value) ? $"{value.Source}: a read of the files hangs or is slow, and changes count only when it ends. If that lasts, check "
             + "their file system before a restart. A key store with many iterations is slow, too."
-        : (value as Reloadable<TlsCertificates>)?.Current.FindWarning(DateTimeOffset.UtcNow);
+        : (value as Reloadable<TlsCertificates>)?.Current.FindWarning(DateTimeOffset.UtcNow) is { } text ? text + value.Reminder : null;
 }

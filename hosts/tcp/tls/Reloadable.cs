@@ -17,6 +17,9 @@ internal abstract class Reloadable(string source, bool isWatched)
     /// <summary>Whether the value is read again as soon as a file has changed, without a request of an operator.</summary>
     public bool IsWatched => isWatched;
 
+    /// <summary>The sentence that follows advice to change the files, with a space before it; empty if they are watched.</summary>
+    public string Reminder => isWatched ? "" : " This server reads changed files only after systemctl reload quorate, or kill -HUP PID.";
+
     /// <summary>Reads the value again if a file has changed. If that fails, the former value stays.</summary>
     /// <returns>Whether there is a new value.</returns>
     /// <exception cref="StartRefusedException">The new files cannot be used, for another reason than at the last call.</exception>

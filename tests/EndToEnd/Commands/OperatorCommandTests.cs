@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
+using Quorate.Hosts.Tcp;
 using Quorate.Tests.Hosts;
 
 namespace Quorate.Tests.Processes;
@@ -231,6 +232,16 @@ public sealed class OperatorCommandTests
             harmless += $"\ndataDir={Directory.CreateSymbolicLink(folder["link"], server.Data).FullName}";
         await File.WriteAllTextAsync(server.Config, usable + harmless, cancel);
         Assert.Equal(0, (await Run(server, "status")).Code);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_problem_that_advises_a_restart_does_not_hide_that_it_would_fail()
+    {
+        await using var server = new QuorateProcess(new Dictionary<string, string>());
+        await server.Start(TestContext.Current.CancellationToken);
+        File.Delete(Path.Combine(server.Data, JournalLocation.IdFile));
+        server.Configure("tickTime", "soon");
+        Assert.Matches("(?s)A restart of this server would fail.* was deleted or moved", (await Run(server, "status")).Output);
     }
 
     [Fact(Timeout = 300_000)]

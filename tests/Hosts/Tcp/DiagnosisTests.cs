@@ -75,13 +75,18 @@ public sealed class DiagnosisTests : IDisposable
     [Theory]
     [InlineData(null, "127.0.0.1", true), InlineData("host1", "localhost", true), InlineData("203.0.113.1", "::1", true)]
     [InlineData("127.0.0.1", "127.0.0.2", false), InlineData("127.0.0.1", null, false)]
-    public void A_port_for_clients_that_would_move_to_loopback_is_reported(string? now, string? next, bool isReported)
+    public void Each_move_of_a_client_port_to_loopback_or_another_number_is_reported(string? now, string? next, bool isReported)
     {
         var (open, changed) = (new ListenAddress(now, 2181, "port"), new ListenAddress(next, 2181, "port"));
-        var plain = new RestartCheck(new() { Clients = open }, new() { Clients = changed }, null).FindConfined();
-        var secure = new RestartCheck(new() { SecureClients = open }, new() { SecureClients = changed }, null).FindConfined();
-        Assert.Equal(isReported, SharedSettings.IsAbout(plain ?? "", ["clientPortAddress"]));
-        Assert.Equal(isReported, SharedSettings.IsAbout(secure ?? "", ["secureClientPortAddress"]));
+        Assert.Equal(isReported ? ["clientPortAddress", "secureClientPortAddress"] : [], KeysFor(changed));
+        Assert.Equal(
+            isReported ? ["clientPort", "clientPortAddress", "secureClientPort", "secureClientPortAddress"]
+                : ["clientPort", "secureClientPort"],
+            KeysFor(changed with { Port = 2182 }));
+
+        IEnumerable<string> KeysFor(ListenAddress both) =>
+            new RestartCheck(new() { Clients = open, SecureClients = open }, new() { Clients = both, SecureClients = both }, null)
+                .LostClientPorts(hasRemoteMembers: true).Select(static problem => problem.Split("--changing ")[1]);
     }
 
     [Theory]

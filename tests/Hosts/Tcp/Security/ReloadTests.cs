@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.RegularExpressions;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
@@ -33,6 +34,7 @@ public sealed class ReloadTests : IDisposable
         await using var server = await RunningServer.Start(
             _folder["data"], Cancel, options => options with { SecureClients = new("127.0.0.1", 0, "secureClientPort"), Tls = tls }, _log);
         Assert.Equal("CN=first", await SubjectAt(server.SecurePort));
+        Assert.Matches("expires on .* kill -HUP PID", Assert.Single(server.Server.Files!.Warnings()));
 
         await File.WriteAllTextAsync(file, Certificates.Pem(second), Cancel);
         server.Server.ReloadFiles();
@@ -238,7 +240,7 @@ public sealed class ReloadTests : IDisposable
         _folder.Write("key", PemOf(next));
         files.Reload();
         Assert.Equal(isUsed, certificates.Problem is null);
-        Assert.Equal(!isUsed, files.Warnings().Any(static it => it.Contains("kill -HUP PID.", StringComparison.Ordinal)));
+        Assert.Equal(!isUsed, files.Warnings().Any(static it => Regex.IsMatch(it, "former content.* kill -HUP PID")));
 
         string PemOf(string hosts) => hosts.StartsWith("CN=", StringComparison.Ordinal)
             ? Certificates.SelfSignedPem(days: 365, hosts)
