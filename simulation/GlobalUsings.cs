@@ -1,5 +1,7 @@
 global using System.Buffers.Binary;
 global using System.Globalization;
+global using System.Numerics;
+global using System.Reflection;
 global using System.Runtime.CompilerServices;
 global using System.Runtime.InteropServices;
 global using System.Text;
@@ -7,8 +9,10 @@ global using System.Text.Json;
 global using Quorate.Kernel;
 global using Quorate.Kernel.Clients;
 global using Quorate.Kernel.Consensus;
+global using Quorate.Kernel.Fronts;
 global using Quorate.Kernel.Ground;
 global using Quorate.Kernel.Machines;
+global using Quorate.Kernel.Recipes;
 global using Quorate.Kernel.Storage;
 global using Quorate.Kernel.Wire;
 global using Quorate.Simulation.Actors;

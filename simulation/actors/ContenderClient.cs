@@ -1,5 +1,3 @@
-using Quorate.Kernel.Recipes;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using Quorate.Kernel.Recipes;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>A workload of a client that contends for locks. Probabilities are per thousand steps.</summary>

@@ -1,5 +1,3 @@
-using Quorate.Kernel.Recipes;
-
 namespace Quorate.Simulation.Actors;
 
 /// <summary>A client that registers an instance of a service with the real recipe, in one session after the other.</summary>

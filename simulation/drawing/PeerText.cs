@@ -1,4 +1,3 @@
-using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Members;
 
 namespace Quorate.Simulation.Drawing;

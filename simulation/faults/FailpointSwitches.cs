@@ -1,5 +1,3 @@
-using System.Numerics;
-
 namespace Quorate.Simulation;
 
 /// <summary>The failpoints of a member: the branches that faults have enabled, and the faults that wait for a failpoint.</summary>

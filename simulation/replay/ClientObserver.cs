@@ -1,5 +1,3 @@
-using Quorate.Kernel.Fronts;
-
 namespace Quorate.Simulation.Incidents;
 
 /// <summary>The part of <see cref="MemberObserver"/> that finds what the clients asked, and how long they waited.</summary>

@@ -1,5 +1,3 @@
-using Quorate.Kernel.Fronts;
-
 namespace Quorate.Simulation;
 
 /// <summary>The computer of a member: the real server and driver as its process, a disk that survives it, and the work of a host.</summary>

@@ -1,5 +1,3 @@
-using System.Numerics;
-
 namespace Quorate.Simulation;
 
 /// <summary>Bytes in a part of a pooled array. The receiver returns them to the pool.</summary>

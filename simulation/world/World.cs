@@ -481,9 +481,6 @@ internal sealed class World : IEventTarget
     }
 
     /// <summary>Returns the top frames of the stack trace, innermost first.</summary>
-    public static string StackText(Exception e)
-    {
-        var frames = (e.StackTrace ?? "").Split('\n');
-        return string.Concat(frames.Skip(1).Take(5).Select(frame => "; " + frame.Trim().Split('(')[0]));
-    }
+    public static string StackText(Exception e) =>
+        string.Concat((e.StackTrace ?? "").Split('\n').Skip(1).Take(5).Select(frame => "; " + frame.Trim().Split('(')[0]));
 }

@@ -25,14 +25,11 @@ internal static class DataCommand
     /// <param name="symbols">The arguments and options, besides those of the session.</param>
     /// <param name="run">The work.</param>
     public static Command Create(
-        string name, string description, IEnumerable<Symbol> symbols, Func<ZooClient, ParseResult, DataOutput, CancellationToken, Task> run)
+        string name, string description, Symbol[] symbols, Func<ZooClient, ParseResult, DataOutput, CancellationToken, Task> run)
     {
         var command = new Command(name, description + ExitCodes);
-        foreach (var symbol in symbols)
-            if (symbol is Argument argument)
-                command.Add(argument);
-            else
-                command.Add((Option)symbol);
+        symbols.OfType<Argument>().ToList().ForEach(command.Add);
+        symbols.OfType<Option>().ToList().ForEach(command.Add);
         var session = new SessionOptions(command);
         foreach (var argument in command.Arguments)
             if (argument.Name == PathName)

@@ -24,11 +24,8 @@ internal static class OperatorCommand
         var folder = MemberFolder.Option();
         var config = new Argument<string?>("PATH") { Description = "The same as --dir.", Arity = ArgumentArity.ZeroOrOne };
         var json = new Option<bool>("--json") { Description = "Print JSON." };
-        foreach (var symbol in symbols)
-            if (symbol is Argument argument)
-                command.Add(argument);
-            else
-                command.Add((Option)symbol);
+        symbols.OfType<Argument>().ToList().ForEach(command.Add);
+        symbols.OfType<Option>().ToList().ForEach(command.Add);
         var takesPlace = !symbols.Any(static symbol => symbol is Argument);
         if (takesPlace)
             command.Add(config);

@@ -1,5 +1,3 @@
-using System.Reflection;
-
 namespace Quorate.Simulation.Programs;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using Quorate.Kernel.Fronts;
-
 namespace Quorate.Simulation.Live;
 
 /// <summary>A world together with what its snapshots need: its newest messages and its ledgers.</summary>
