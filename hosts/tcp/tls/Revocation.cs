@@ -1,3 +1,5 @@
+using System.Buffers.Text;
+using System.Formats.Asn1;
 using Org.BouncyCastle.Asn1;
 using Org.BouncyCastle.Asn1.Pkcs;
 using Org.BouncyCastle.Asn1.X509;
@@ -18,7 +20,7 @@ namespace Quorate.Hosts.Tcp;
 /// </remarks>
 internal static class Revocation
 {
-    private const int AnswersMax = 100_000, CrlSign = 6;
+    private const int AnswersMax = 100_000, CrlSign = 6, ParsedBytesMax = 64 << 10;
     private const string NotSigned = "the authority has not signed it, or the signature depends on MD5 or on RSA below 1024 bits";
 
     /// <summary>How long an answer of OCSP counts that does not say so itself.</summary>
@@ -35,7 +37,7 @@ internal static class Revocation
         PooledConnectionLifetime = TimeSpan.Zero,
         ConnectCallback = HostConnector.Connect,
     })
-    { Timeout = TimeSpan.FromSeconds(30), MaxResponseContentBufferSize = 32 << 20 };
+    { Timeout = TimeSpan.FromSeconds(30), MaxResponseContentBufferSize = Math.Min(32 << 20, MemoryBasedLimits.Available / 16) };
 
     /// <summary>Checks the first <paramref name="issued"/> certificates of a chain, and describes a fault as of the first one.</summary>
     public static async Task<string?> FindFault(
@@ -84,9 +86,9 @@ internal static class Revocation
             && sources.All(static it => it.Last is null) && !cancel.IsCancellationRequested)
             await ((Task)Task.WhenAny(running)).WaitAsync(cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Answer[] answers = [.. sources.Select(static it => it.Last).OfType<Answer>()];
-        if (answers.Any(answer => answer.Revoked.Contains(serial)))
+        if (answers.Any(answer => answer.Revoked.Contains(KeyOf(serial.ToByteArray()))))
             return ("has been revoked", true);
-        var why = asked.Length == 0 ? "it names no revocation list and no OCSP responder with HTTP"
+        var why = asked.Length == 0 ? "it names no revocation list for all reasons and no OCSP responder with HTTP"
             : answers is [] || cancel.IsCancellationRequested
                 ? asked[0].Query.Exception?.InnerException?.Message ?? "its authority does not answer"
             : answers.Any(static it => it.Expires > DateTime.UtcNow) ? null
@@ -97,10 +99,14 @@ internal static class Revocation
             ageMax is null ? Lookup(url, query) : Answers.GetOrAdd((url, issuer.Thumbprint + about), _ => Lookup(url, query));
     }
 
+    /// <summary>Returns a digest of a serial number, so that a long list needs no object for each entry.</summary>
+    private static long KeyOf(ReadOnlySpan<byte> serial) => BitConverter.ToInt64(SHA256.HashData(serial.TrimStart((byte)0)));
+
     private static bool IsHttp(string url) => url.StartsWith("http", StringComparison.OrdinalIgnoreCase);
 
     private static IEnumerable<GeneralName> PointsOf(X509Certificate2 certificate) =>
         from point in CrlDistPoint.GetInstance(certificate.Extensions["2.5.29.31"]?.RawData)?.GetDistributionPoints() ?? []
+        where point.Reasons is null
         from name in (point.DistributionPointName?.Name as GeneralNames)?.GetNames() ?? []
         select name;
 
@@ -119,7 +125,9 @@ internal static class Revocation
             }
             catch (Exception e)
             {
-                throw new IOException($"{url} gives no valid answer ({e.Message.TrimEnd('.')})", e);
+                var why = e is not HttpRequestException { HttpRequestError: HttpRequestError.ConfigurationLimitExceeded } ? e.Message
+                    : $"it exceeds {Http.MaxResponseContentBufferSize >> 10} KiB. Up to 32 MiB, that limit grows with the server's memory";
+                throw new IOException($"{url} gives no valid answer ({why.TrimEnd('.')})", e);
             }
         }, TimeSpan.Zero);
     }
@@ -128,8 +136,8 @@ internal static class Revocation
     {
         var bytes = await Http.GetByteArrayAsync(new Uri(url));
         await Task.Yield();   // a list can be long, and this may be a thread that serves sockets
-        var list = new X509CrlParser().ReadCrl(bytes) ?? throw new FormatException("it is no revocation list");
-        if (!IsSigned(list.CertificateList, issuer))
+        var (list, content, entries) = Split(bytes);
+        if (!IsSigned(list.CertificateList, issuer, content))
             throw new FormatException(NotSigned);
         if (issuer.GetKeyUsage() is { } usages && !usages[CrlSign])
             throw new FormatException("the certificate of the authority lacks the keyUsage cRLSign");
@@ -141,9 +149,32 @@ internal static class Revocation
             || (isAuthority ? scope?.OnlyContainsUserCerts : scope?.OnlyContainsCACerts) == true
             || (scope?.DistributionPoint?.Name is GeneralNames names && !names.GetNames().Intersect(points).Any()))
             throw new FormatException("it is not the complete list for this certificate");
-        var revoked = list.GetRevokedCertificates()?.Select(static it => it.SerialNumber) ?? [];
+        HashSet<long> revoked = [];
+        while (entries?.HasData == true)
+            revoked.Add(KeyOf(entries.ReadSequence().PeekContentBytes().Span));
         var number = DerInteger.GetInstance(list.GetExtensionValue(X509Extensions.CrlNumber)?.GetOctets())?.Value;
-        return new([.. revoked], list.ThisUpdate, list.NextUpdate ?? throw new FormatException("it has no nextUpdate"), number);
+        return new(revoked, list.ThisUpdate, list.NextUpdate ?? throw new FormatException("it has no nextUpdate"), number);
+    }
+
+    /// <summary>Parses a list without its entries. The library would need many times their size for them.</summary>
+    private static (X509Crl List, ReadOnlyMemory<byte> Content, AsnReader? Entries) Split(Memory<byte> bytes)
+    {
+        if (bytes.Span is not [0x30, ..])
+            bytes = PemEncoding.TryFindUtf8(bytes.Span, out var pem)
+                && Base64.DecodeFromUtf8InPlace(bytes.Span[pem.Base64Data], out var length) is OperationStatus.Done
+                ? bytes[pem.Base64Data][..length] : throw new FormatException("it is no revocation list");
+        var parts = new AsnReader(bytes, AsnEncodingRules.BER).ReadSequence();
+        var (content, fields) = (parts.PeekEncodedValue(), parts.ReadSequence());
+        var (head, entries) = (new Asn1EncodableVector(), default(AsnReader));
+        while (fields.HasData && head.Count < 8)   // of at most seven fields, the entries are the only sequence after the third
+            if (head.Count >= 3 && entries is null && fields.PeekTag() == Asn1Tag.Sequence)
+                entries = fields.ReadSequence();
+            else
+                head.Add(Next(fields));
+        return (new(CertificateList.GetInstance(new DerSequence(new DerSequence(head), Next(parts), Next(parts)))), content, entries);
+
+        static Asn1Object Next(AsnReader reader) => reader.ReadEncodedValue() is { Length: <= ParsedBytesMax } field
+            ? Asn1Object.FromByteArray(field.ToArray()) : throw new FormatException("a field is too large");
     }
 
     private static async Task<Answer> AskResponder(string url, BigInteger serial, Certificate issuer)
@@ -155,6 +186,8 @@ internal static class Revocation
         using var reply = await Http.PostAsync(new Uri(url), body);
         var bytes = await reply.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync();
         await Task.Yield();
+        if (bytes.Length > ParsedBytesMax)
+            throw new FormatException("it is too large");
         var response = new OcspResp(bytes).GetResponseObject() as BasicOcspResp ?? throw new FormatException("it refuses the request");
         var delegates = response.GetCerts().Where(signer => signer.IsValidNow && IsSigned(signer.CertificateStructure, issuer)
             && signer.GetExtendedKeyUsage()?.Contains(KeyPurposeID.id_kp_OCSPSigning) == true && !signer.SerialNumber.Equals(serial));
@@ -166,12 +199,13 @@ internal static class Revocation
         if (own is [] || own.Append<IX509Extension>(response).Any(static it => it.GetCriticalExtensionOids()?.Count > 0))
             throw new FormatException("it is about other certificates, or has a critical extension");
         // If the entries contradict each other, the worst counts. "Unknown" has expired from the start.
-        return new(own.Any(static it => it.GetCertStatus() is RevokedStatus) ? [serial] : [], own.Max(static it => it.ThisUpdate),
+        return new(own.Any(static it => it.GetCertStatus() is RevokedStatus) ? [KeyOf(serial.ToByteArray())] : [],
+            own.Max(static it => it.ThisUpdate),
             own.Min(static it => it.GetCertStatus() is UnknownStatus ? default : it.NextUpdate ?? it.ThisUpdate + DefaultValidity));
     }
 
     /// <summary>Checks a certificate, a list or a response. Each begins with its content, an algorithm and a signature.</summary>
-    private static bool IsSigned(Asn1Encodable signed, Certificate signer)
+    private static bool IsSigned(Asn1Encodable signed, Certificate signer, ReadOnlyMemory<byte> content = default)
     {
         try
         {
@@ -181,7 +215,7 @@ internal static class Revocation
             var verifier = !algorithm.Algorithm.Equals(PkcsObjectIdentifiers.IdRsassaPss) ? SignerUtilities.GetSigner(algorithm.Algorithm)
                 : Pss(RsassaPssParameters.GetInstance(algorithm.Parameters));
             verifier.Init(forSigning: false, key);
-            verifier.BlockUpdate(parts[0].GetDerEncoded());
+            verifier.BlockUpdate(content.IsEmpty ? parts[0].GetDerEncoded() : content.Span);
             return !TrustAnchors.HasBrokenHash(algorithm.Algorithm.Id) && key is not RsaKeyParameters { Modulus.BitLength: < 1024 }
                 && verifier.VerifySignature(DerBitString.GetInstance(parts[2]).GetOctets());
         }
@@ -195,7 +229,7 @@ internal static class Revocation
             given.SaltLength.IntValueExact);
     }
 
-    private sealed record Answer(HashSet<BigInteger> Revoked, DateTime Issued, DateTime Expires, BigInteger? Number = null)
+    private sealed record Answer(HashSet<long> Revoked, DateTime Issued, DateTime Expires, BigInteger? Number = null)
     {
         /// <summary>Returns the newer of two answers. If their dates and numbers leave that open, the revocations of both count.</summary>
         public Answer With(Answer next) =>
@@ -203,11 +237,13 @@ internal static class Revocation
             {
                 > 0 => next.Over(this),
                 < 0 when Issued <= DateTime.UtcNow => Over(next),   // else the authority may have corrected its clock
-                _ => new([.. Revoked, .. next.Revoked], next.Issued > Issued ? next.Issued : Issued,
+                _ => new(RevokedWith(next), next.Issued > Issued ? next.Issued : Issued,
                     next.Expires > Expires ? next.Expires : Expires, Number?.Max(next.Number ?? Number)),
             };
 
         /// <summary>Only a valid answer lifts a revocation. Otherwise an older "good" of another source would count again.</summary>
-        private Answer Over(Answer older) => Expires > DateTime.UtcNow ? this : this with { Revoked = [.. Revoked, .. older.Revoked] };
+        private Answer Over(Answer older) => Expires > DateTime.UtcNow ? this : this with { Revoked = RevokedWith(older) };
+
+        private HashSet<long> RevokedWith(Answer other) => Revoked.IsSupersetOf(other.Revoked) ? Revoked : [.. Revoked, .. other.Revoked];
     }
 }

@@ -196,6 +196,39 @@ public sealed class RevocationTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_server_with_little_memory_reads_a_long_list_and_survives_a_longer_or_a_nested_one()
+    {
+        var (revoked, secure, builder) = (Listed("CN=revoked"), ServerProcess.FreePort(), new CertificateRevocationListBuilder());
+        for (var i = 0; i < 250_000; i++)
+            builder.AddEntry([1, .. BitConverter.GetBytes(i)]);
+        builder.AddEntry(revoked);
+        var list = builder.Build(_port.Authority.Authority, 1, DateTimeOffset.UtcNow.AddDays(7), HashAlgorithmName.SHA256);
+        byte[] nested = [.. Enumerable.Repeat<byte[]>([0x30, 0x80], 16_000).SelectMany(static it => it), .. new byte[32_000]];
+        _ = Answer(request => Task.FromResult(request.RawUrl switch { "/list" => list, "/longer" => new byte[8 << 20], _ => nested }));
+        await using var server = Command(secure);
+        server.Variables["DOTNET_GCHeapHardLimit"] = "6000000";   // 96 MiB, in hexadecimal
+        await server.Start(Cancel);
+        while (!await TlsPort.Serves(secure, TlsPort.As(Listed("CN=good"))))   // a busy machine may need longer than a handshake
+            Assert.DoesNotContain("no valid answer", server.Output, StringComparison.Ordinal);
+        _port.Authority.Extensions.Add(new X509AuthorityInformationAccessExtension([_url], null));
+        foreach (var refused in new[] { _port.Authority.Issue("CN=ocsp"), revoked, Listed("CN=a", "nested"), Listed("CN=b", "longer") })
+            Assert.False(await TlsPort.Serves(secure, TlsPort.As(refused)));
+        Assert.Equal(0, await server.Terminate(Cancel));
+        Assert.Contains("CN=revoked has been revoked", server.Output, StringComparison.Ordinal);
+        Assert.Contains("that limit grows with the server's memory", server.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_list_that_the_certificate_names_for_some_reasons_does_not_count()
+    {
+        var name = new DistributionPointName(new GeneralNames(new GeneralName(GeneralName.UniformResourceIdentifier, _url)));
+        var points = new CrlDistPoint([new DistributionPoint(name, new(ReasonFlags.Superseded), null)]);
+        _port.Authority.Extensions.Add(new(X509Extensions.CrlDistributionPoints.Id, points.GetEncoded(), critical: false));
+        _ = Answer(_ => Task.FromResult(List(_port.Authority)));
+        Assert.Contains("all reasons", await FaultOf(_port.Authority.Issue("CN=a"), _port.Authority.Authority), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Without_a_current_list_of_its_own_authority_a_certificate_is_refused()
     {
         using var namesake = new Certificates();
@@ -356,15 +389,7 @@ public sealed class RevocationTests : IAsyncDisposable
     public async Task The_command_serves_others_while_it_waits_for_a_list_and_downloads_nothing_for_strangers()
     {
         var secure = ServerProcess.FreePort();
-        _port.Trust(_port.Authority.Authority);
-        await using var server = new QuorateProcess(new Dictionary<string, string>
-        {
-            ["secureClientPort"] = $"{secure}",
-            ["secureClientPortAddress"] = "127.0.0.1",
-            ["ssl.keyStore.location"] = _port.Folder.Write("server.pem", Certificates.Pem(_port.Authority.Issue("CN=server"))),
-            ["ssl.trustStore.location"] = _port.Folder["trust.pem"],
-            ["ssl.crl"] = "true",
-        });
+        await using var server = Command(secure);
         await server.Start(Cancel);
         var asked = new List<(string?, bool)>();
         _ = Answer(async request =>
@@ -381,6 +406,19 @@ public sealed class RevocationTests : IAsyncDisposable
 
     private static Task<string?> FaultOf(X509Certificate2 certificate, X509Certificate2 issuer) =>
         Revocation.FindFault([certificate, issuer], 1, TimeSpan.Zero, TimeSpan.FromMinutes(1), isDoubtEnough: true, Cancel);
+
+    private QuorateProcess Command(int secure)
+    {
+        _port.Trust(_port.Authority.Authority);
+        return new(new Dictionary<string, string>
+        {
+            ["secureClientPort"] = $"{secure}",
+            ["secureClientPortAddress"] = "127.0.0.1",
+            ["ssl.keyStore.location"] = _port.Folder.Write("server.pem", Certificates.Pem(_port.Authority.Issue("CN=server"))),
+            ["ssl.trustStore.location"] = _port.Folder["trust.pem"],
+            ["ssl.crl"] = "true",
+        });
+    }
 
     private X509Certificate2 Listed(string name, string list = "list")
     {
