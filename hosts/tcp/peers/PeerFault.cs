@@ -67,7 +67,8 @@ internal sealed record UnlistedCall(ServerId Id, string From, Instant At);
 internal static class PeerFaults
 {
     /// <summary>What to do if the TLS handshake fails, or the peer gives no reason.</summary>
-    public const string CompareTls = "The log of that server may say more. If one uses TLS, sslQuorum must be the same on all members, "
+    public const string CompareTls = "The log of that server may say more. The first port in its server line must be its peer port, and "
+        + "none for clients or HTTP: correct a wrong line. If one uses TLS, sslQuorum must be the same on all members, "
         + "and each needs a certificate for its host from a trusted authority. Also compare ssl.quorum.protocol, ciphersuites and crl.";
 
     public const string ShareSecret = "Give all members the same secret (quorate.peerSecretFile), and restart those that had another one.";
