@@ -44,6 +44,11 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     }
 
     [Fact]
+    public Task The_advice_for_a_client_port_as_the_peer_port_names_the_line() => _operator.Until(async () =>
+        await _operator[1].Queries.Probe(new(3), $"127.0.0.1:{_operator[3].ClientPort}:2") is (_, { } remedy, _)
+        && remedy.Contains("The first port in its server line must be its peer port", StringComparison.Ordinal));
+
+    [Fact]
     public async Task A_member_without_its_client_port_is_not_ready()
     {
         var (cancel, port) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
