@@ -53,7 +53,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
                     + $"Choose another port: {one.AnotherPort}.");
     }
 
-    /// <summary>Returns whether a host leads to this machine. It can wait for a name server.</summary>
+    /// <summary>Returns whether a socket can bind an address of a host; false if it has none. It can wait for a name server.</summary>
     internal static bool IsLocal(string host)
     {
         try

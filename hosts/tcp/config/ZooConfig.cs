@@ -107,7 +107,7 @@ public sealed class ZooConfig
         if (_values.FindLast(static value => value.Key == DynamicFileKey) is { } dynamic)
             AddDynamicFile(dynamic);
         var last = _values.GroupBy(static value => value.Key).ToDictionary(static same => same.Key, static same => same.Last());
-        // In the order of the sources, so that the first error is reported.
+        // In the order of the sources, so that the first error is reported. Only an invalid dataDir comes earlier.
         foreach (var value in _values.Where(value => ReferenceEquals(last[value.Key], value)))
             Apply(value, dataDir: last.GetValueOrDefault("dataDir")?.Folder() ?? "data");
         // An operator may rely on a line that a later one overrides. The warning omits the values, because they can be secret.

@@ -85,7 +85,7 @@ internal static partial class FolderAccess
             : $"{create}chown -R {UserName} {tree} && chmod -R u+rwX {tree}";
     }
 
-    /// <summary>Returns to whom root hands its files in a folder, as the argument of chown; empty if this user keeps them.</summary>
+    /// <summary>Returns the owner and group that root gives to new files in a folder, as chown takes them; empty for none.</summary>
     public static string OwnersAfterRoot(string folder) =>
         FileStatus.Of(folder) is not { } status ? Path.GetDirectoryName(folder) is { } parent ? OwnersAfterRoot(parent) : ""
         : FileStatus.User() != Root || (status.IsForeign() && IsPlanted(folder, status.Owner)) ? ""
