@@ -53,7 +53,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
                     + $"Choose another port: {one.AnotherPort}.");
     }
 
-    /// <summary>Returns whether a socket can bind an address of a host; false if it has none. It can wait for a name server.</summary>
+    /// <summary>Returns whether this machine has an address of a host. It can wait for a name server.</summary>
     internal static bool IsLocal(string host)
     {
         try
@@ -135,6 +135,8 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
             if (address.Equals(IPAddress.IPv6Any))
                 socket.DualMode = true;
             socket.Bind(new IPEndPoint(address, Port));
+            if (LocalNames.IsForeign(address))
+                throw new SocketException((int)SocketError.AddressNotAvailable);
             socket.Listen(backlog < 0 ? int.MaxValue : Math.Max(1, backlog));
             return socket;
         }

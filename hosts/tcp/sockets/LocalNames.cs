@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Looks up names on which the server is to listen.</summary>
+/// <summary>Checks the names and addresses on which the server is to listen.</summary>
 /// <remarks>.NET adds the addresses of all interfaces to those of the machine's own name, and others would not reach those.</remarks>
 internal static unsafe partial class LocalNames
 {
@@ -19,6 +19,39 @@ internal static unsafe partial class LocalNames
                 : new(new ReadOnlySpan<byte>(it->Address + 8, 16), *(uint*)(it->Address + 24)));
         FreeAddressInfo(first);
         return [.. named.Distinct()];
+    }
+
+    /// <summary>Returns whether an address is known not to be one of this machine. It sends nothing, and does not wait.</summary>
+    /// <remarks>
+    /// Linux also binds broadcast and multicast addresses, and with ip_nonlocal_bind those of other machines. So this asks for a route
+    /// from the address to itself. The list of the interfaces would need netlink, which the systemd unit forbids.
+    /// </remarks>
+    public static bool IsForeign(IPAddress address) =>
+        !IPAddress.IsLoopback(address) && !address.Equals(IPAddress.Any) && !address.Equals(IPAddress.IPv6Any)
+        && (address.IsIPv6Multicast || address.GetAddressBytes() is [>= 224 and < 240, _, _, _] || RouteToSelf(address) switch
+        {
+            SocketError.AddressNotAvailable or SocketError.NetworkUnreachable or SocketError.HostUnreachable => true,
+            // A policy against UDP denies access, too.
+            SocketError.AccessDenied => RouteToSelf(address, mayBroadcast: true) is not SocketError.AccessDenied,
+            _ => false,
+        });
+
+    private static SocketError RouteToSelf(IPAddress address, bool mayBroadcast = false)
+    {
+        try
+        {
+            using var probe = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp) { EnableBroadcast = mayBroadcast };
+            // IPv6 would route from any source. Given the choice, it takes the destination if the machine has that (RFC 6724, rule 1).
+            if (address.AddressFamily is AddressFamily.InterNetwork)
+                probe.Bind(new IPEndPoint(address, 0));
+            probe.Connect(address, IPEndPoint.MaxPort);
+            return ((IPEndPoint)probe.LocalEndPoint!).Address.GetAddressBytes().SequenceEqual(address.GetAddressBytes())
+                ? SocketError.Success : SocketError.AddressNotAvailable;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode;
+        }
     }
 
     [LibraryImport("libc", EntryPoint = "getaddrinfo", StringMarshalling = StringMarshalling.Utf8)]

@@ -34,8 +34,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     /// <summary>The address on which the port listens; null while it is not bound.</summary>
     public IPAddress? Address => Volatile.Read(ref _current)?.Local.Address;
 
-    /// <summary>The bound port as host:port, with the host as it was asked for; empty while there is none.</summary>
-    public string Bound => Volatile.Read(ref _current) is null ? "" : $"{Volatile.Read(ref _address)}";
+    /// <summary>The bound port as host:port, with the requested host; empty while there is none, or its address is lost.</summary>
+    public string Bound => Address is not { } address || LocalNames.IsForeign(address) ? "" : $"{Volatile.Read(ref _address)}";
 
     /// <summary>Why the wanted port is not bound; null if it is.</summary>
     public string? Problem { get; private set; }
@@ -68,8 +68,9 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     }
 
     /// <summary>Says so if the host is a name with a loopback address, as that of the machine is on Debian; otherwise null.</summary>
-    public string? FindLoopbackName() => Address is { } address && IPAddress.IsLoopback(address) && !HostName.IsLoopback(HostName.Of(Bound))
-        ? $"Other machines cannot connect to {Bound}, because that name was {address} on this one at the last lookup. If that lasts, "
+    public string? FindLoopbackName() => Address is { } address && IPAddress.IsLoopback(address)
+        && !HostName.IsLoopback(_address?.Host ?? "")
+        ? $"Other machines cannot connect to {_address}, because that name was {address} on this one at the last lookup. If that lasts, "
             + $"correct /etc/hosts, or {(_address?.Key is "peer port" ? "set quorumListenOnAllIPs=true" : "make 0.0.0.0 its host")} "
             + "in the configuration of this server and restart it." : null;
 
@@ -85,7 +86,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
                 var hasOthers = _current is PeerListener { TakesEachAddress: true } && !found.ToHashSet().SetEquals(named.Found ?? found);
                 lock (_gate)
                     if (_isStale |= !isLoopback && !_isMoving && !HostName.IsLoopback(host)
-                        && (hasOthers || !found.Contains(Local.Address) || IsLost(Local.Address)))
+                        && (hasOthers || !found.Contains(Local.Address) || LocalNames.IsForeign(Local.Address)))
                         Move(_wanted!, mayBeSwapped: false);
                 return _misnamed = isLoopback && !IPAddress.IsLoopback(Local.Address) ? named : null;
             }
@@ -96,11 +97,11 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         });
 
     /// <summary>Says so if the machine or the name has lost the address, which the socket does not notice; otherwise null.</summary>
-    public string? FindLostAddress() => Address is { } address && IsLost(address)
-        ? $"No connection reaches {Bound}: this machine no longer has the address {address}. Restore it. If the host is a name, "
+    public string? FindLostAddress() => Address is { } address && LocalNames.IsForeign(address)
+        ? $"No connection reaches {_address}: this machine no longer has the address {address}. Restore it. If the host is a name, "
             + "let it lead to a present address. Otherwise configure another host, and restart the server."
         : _misnamed?.IsSameAs(_address) != true ? null
-        : $"The name in {Bound} no longer leads to {Address}, or leads to loopback first. A restart with that name would lose the port. "
+        : $"The name in {_address} no longer leads to {Address}, or leads to loopback first. A restart with that name would lose the port. "
             + "Correct DNS or /etc/hosts. Or configure another host for the port, and restart the server: this problem stays until then.";
 
     /// <summary>Begins to accept connections.</summary>
@@ -137,20 +138,6 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         {
             _isDisposed = true;
             _current?.Dispose();
-        }
-    }
-
-    private static bool IsLost(IPAddress address)
-    {
-        try
-        {
-            using var probe = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            probe.Bind(new IPEndPoint(address, 0));
-            return false;
-        }
-        catch (SocketException e)
-        {
-            return e.SocketErrorCode == SocketError.AddressNotAvailable;
         }
     }
 

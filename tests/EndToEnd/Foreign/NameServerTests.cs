@@ -12,6 +12,9 @@ public sealed class NameServerTests
     [Fact]
     public Task A_stale_address_is_passed_over_and_a_second_server_with_the_same_id_is_reported() => Run("stale_addresses.py");
 
+    [Fact]
+    public Task An_address_that_a_socket_binds_need_not_be_one_of_the_machine() => Run("foreign_addresses.py");
+
     private static async Task Run(string script)
     {
         var cancel = TestContext.Current.CancellationToken;
