@@ -32,11 +32,15 @@ internal static class Leader
                     output.Line($"Member {to} leads already.");
                     return 0;
                 }
-                if (!status.Members.Any(one => one.Id != old && (to == Anyone || one.Id == to)
-                    && one is { IsObserver: false, Mode: not null, HasOtherDisk: false } && one.Host?.IsStuck() != true))
-                    return await OperatorCommand.Refuse(
-                        (to == Anyone ? "No other member can lead." : $"Member {to} cannot lead.")
-                        + " A leader must be a voter, and answer. Its disk must work. See: quorate status");
+                string?[] obstacles = [.. status.Members.Where(one => to == Anyone ? one.Id != old : one.Id == to).Select(one => one switch
+                {
+                    { IsObserver: true } => $"Member {one.Id} is an observer.",
+                    { Mode: null } or { HasOtherDisk: true } => Diagnosis.ProblemOf(one, status),
+                    _ => one.Host?.IsStuck() == true ? $"The disk of member {one.Id} is full or fails: see quorate status." : null,
+                })];
+                if (!obstacles.Contains(null))
+                    return await OperatorCommand.Refuse("The leadership stays. " + (obstacles is not [] ? string.Join(' ', obstacles)
+                        : to == Anyone ? "There is no other member." : $"Server {to} is not a member."));
                 if (status.Members.FirstOrDefault(one => one.Id == to) is { NotConnectedTo: [_, ..] } cut)
                     return await OperatorCommand.Refuse($"The leadership stays. {Diagnosis.ProblemOf(cut, status)}");
                 var nextRequest = TimeSpan.Zero;

@@ -26,8 +26,9 @@ internal static class Diagnosis
     /// <param name="awaited">The servers in the configuration of such a server with which it is not connected.</param>
     public static IEnumerable<string> Problems(ServerStatus status, string? joinObstacle, IReadOnlyList<MemberStatus> awaited)
     {
-        var problems = new List<string?> { joinObstacle ?? OwnProblem(status) };
-        problems.AddRange(status.Members.Concat(awaited).Select(member => ProblemOf(member, status)));
+        // The cause comes first: a wrong secret or certificate also looks like a lost majority.
+        var others = status.Members.Concat(awaited).ToLookup(static it => it.Obstacle is not null, it => ProblemOf(it, status));
+        List<string?> problems = [.. others[true], joinObstacle ?? OwnProblem(status), .. others[false]];
         if (status.FailuresSurvived is null && problems.TrueForAll(static problem => problem is null))
             problems.Add("No leader has answered. An election may be under way: run quorate status again.");
         foreach (var member in status.Members.Where(member => member.Id != status.Id && member.Host is not null))

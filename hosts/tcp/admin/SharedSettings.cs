@@ -107,7 +107,8 @@ internal static class SharedSettings
             || key.Any(static it => it.Value?.StartsWith(TlsCertificates.Pinned, StringComparison.Ordinal) != true)
         select $"{Differ}{key.Key}: {string.Join("; ", values)}. One of them can then admit strangers or refuse requests, or be cut "
             + "off at the next restart or change. Make it the same on all members. A member reads a changed file itself or at a SIGHUP, "
-            + "and a changed key at a restart. Between such restarts: quorate status --changing KEY";
+            + "and a changed key at a restart. Between such restarts: quorate status --changing "
+            + WordsOf(key.Key).FirstOrDefault(static word => !word.All(char.IsLower), key.Key);
 
     /// <summary>Returns a key that decides whether clients need an identity, and in which two servers differ; null for none.</summary>
     public static string? FindOtherAccess(Dictionary<string, string> own, Dictionary<string, string>? other) =>
@@ -132,10 +133,12 @@ internal static class SharedSettings
 
     /// <summary>Whether a problem is that the members differ in one of some keys, or one that a restart with its new value ends.</summary>
     public static bool IsAbout(string problem, string[] keys) => IsDifference(problem)
-        ? problem[Differ.Length..].Split(':')[0].Split(' ', ',', '(', ')').Any(word => word.Length > 0 && keys.Contains(word))
+        ? WordsOf(problem[Differ.Length..].Split(':')[0]).Any(keys.Contains)
         : keys.Any(key => problem.EndsWith($"--changing {key}", StringComparison.Ordinal)
             // A member that has moved is not at its former address, which the others try until their restart.
             || (key.Split('.') is ["server", var id] && problem.StartsWith($"Member {id} has not been reached", StringComparison.Ordinal)));
+
+    private static string[] WordsOf(string setting) => setting.Split([' ', ',', '(', ')'], StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>Formats a value. A long one, such as hundreds of rules for principals, would not fit into a report.</summary>
     private static string Text(object? value) => value is bool flag ? flag ? "true" : "false"

@@ -175,7 +175,9 @@ internal sealed class DataFolder : IDisposable
         {
             throw new StartRefusedException($"{key}={path} cannot be created: {e.Message} "
                 + (DiskErrors.IsFull(e) ? MakeRoom : File.Exists(path) ? "It is a file. Name a folder."
-                    : "If it should be on a volume that is not mounted, mount that. Otherwise choose a folder this user may write to."), e);
+                    : "If it should be on a volume that is not mounted, mount that. Otherwise choose a folder this user may write to"
+                    + (e is UnauthorizedAccessException && !OperatingSystem.IsWindows()
+                        ? $", or run as root: {FolderAccess.CommandToOwn(path)}" : ".")), e);
         }
     }
 

@@ -71,7 +71,8 @@ internal static class PeerFaults
         + "none for clients or HTTP: correct a wrong line. If one uses TLS, sslQuorum must be the same on all members, "
         + "and each needs a certificate for its host from a trusted authority. Also compare ssl.quorum.protocol, ciphersuites and crl.";
 
-    public const string ShareSecret = "Give all members the same secret (quorate.peerSecretFile), and restart those that had another one.";
+    public const string ShareSecret = "Give all members the same secret (quorate.peerSecretFile). A member reads a changed file itself. "
+        + "Restart those whose configuration you change.";
 
     /// <summary>Comes before advice to change myid. Such members may serve, and would not start with another id than their data.</summary>
     public const string SwappedIds =

@@ -57,7 +57,7 @@ internal static class MemberListPorts
                 differences.Add($"server.{member.Id} is {listed} in the list and {configured} in {file}");
         foreach (var line in options.Settings.Ensemble)
             if (!list.Members.Any(member => member.Id == line.Id))
-                differences.Add($"server.{line.Id} is missing in the list");
+                differences.Add($"server.{line.Id} is in {file}, but is no member");
         if (differences.Count == 0)
             return Clients(options, list) is { Port: var port } && port != options.Clients!.Port
                 ? $"The member list has the client port {port} for this server, which is used. Set clientPort={port} in {file}." : null;

@@ -209,7 +209,8 @@ internal sealed class TlsCertificates
             : $"depends on an authority that has expired, or is not valid yet (in its chain or in {TrustKey})",
         _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) =>
             "is not valid for this use: keyUsage, extendedKeyUsage, nsCertType or requireExplicitPolicy forbids that, in this certificate "
-            + "or in that of an authority above it (anyExtendedKeyUsage alone permits nothing)",
+            + "or in that of an authority above it (an extendedKeyUsage needs serverAuth for a server, clientAuth for a client, and both "
+            + "for a member; anyExtendedKeyUsage alone permits nothing)",
         _ when faults.HasFlag(X509ChainStatusFlags.HasWeakSignature) =>
             "depends on MD5, on RSA or DSA below 1024 bits, or on a curve below 224 bits. Issue a new one",
         _ when faults.HasFlag(X509ChainStatusFlags.InvalidBasicConstraints) =>

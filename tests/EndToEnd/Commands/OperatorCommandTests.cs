@@ -65,7 +65,9 @@ public sealed class OperatorCommandTests
             Assert.Equal(0, (await Run(trio.Members[through], "leader", "move", $"{to}")).Code);
             await trio.Leader(cancel, trio.Members[to - 1]);
         }
-        Assert.Equal(1, (await Run(trio.Members[0], "leader", "move", "9")).Code);
+        var stranger = await QuorateProcess.Run(Cancel, "leader", "move", "9", "--dir", trio.Members[0].Data);
+        Assert.Equal(1, stranger.Code);
+        Assert.Contains("Server 9 is not a member.", stranger.Errors, StringComparison.Ordinal);
 
         var third = (await List(trio.Members[0]))[2].GetProperty("address").GetString();
         Assert.Equal(0, (await Run(trio.Members[0], "members", "remove", "3")).Code);

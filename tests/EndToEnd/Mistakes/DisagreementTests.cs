@@ -483,6 +483,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         Assert.Empty(SharedSettings.Differences(members));
         var problem = Assert.Single(SharedSettings.Differences([.. members, Member(3, line)]));
         Assert.Contains(line.Split('=')[0], problem, StringComparison.Ordinal);
+        Assert.True(SharedSettings.IsAbout(problem, [ZooConfig.KeyOf(problem.Split("--changing ")[1])]), problem);
     }
 
     private MemberStatus Member(int id, string lines, params Reloadable[] files)

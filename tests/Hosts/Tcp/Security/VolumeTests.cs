@@ -257,6 +257,7 @@ public sealed class VolumeTests : IDisposable
 
     [Theory]
     [InlineData("mkdir -m 600 data", "chmod -R u+rwX"), InlineData("install -d -o 1234 data data/postgresql", "/data/quorate, and run")]
+    [InlineData("chmod 555 .", "may write to, or run as root: mkdir -p")]
     [InlineData("install -d -o 1234 data", "not mounted, mount that. If the folder is right")]
     [InlineData("install -d -o 1234 data data/logs data/version-2", "run this command as the user of ZooKeeper")]
     [InlineData("mkdir -p data/backups; touch data/superblock; chmod 644 data", "If the folder is right, run as root: chown -R")]
