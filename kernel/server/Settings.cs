@@ -190,7 +190,7 @@ public sealed record Settings
     {
         Demand(Id.Value >= 1, "Id must be 1 to 255");
         Demand(Priority is >= 0 and <= 7, "Priority must be 0 to 7");
-        Demand(Ensemble.Count == 0 || IsAmong(Ensemble), $"Ensemble does not name this member, {Id}");
+        Demand(Ensemble.Count == 0 || Ensemble.Exists(member => member.Id == Id), $"Ensemble does not name this member, {Id}");
         Demand(MinSessionTimeout > TimeSpan.Zero && MinSessionTimeout <= MaxSessionTimeout,
             "MinSessionTimeout must be positive and at most MaxSessionTimeout");
         Demand(MaxSessionTimeout <= TimeSpan.FromMilliseconds(int.MaxValue), "MaxSessionTimeout must fit into 31 bits of milliseconds");
@@ -203,14 +203,6 @@ public sealed record Settings
             "SnapshotEveryEntries, SnapshotEveryBytes and SnapshotsKept must be at least 1");
         Demand(SegmentBytes >= 4096, "SegmentBytes must be at least 4096");
         return this;
-    }
-
-    private bool IsAmong(IReadOnlyList<EnsembleMember> ensemble)
-    {
-        foreach (var member in ensemble)
-            if (member.Id == Id)
-                return true;
-        return false;
     }
 
     private static void Demand(bool holds, string rule)

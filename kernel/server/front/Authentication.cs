@@ -6,10 +6,10 @@ internal sealed class Authentication(
     Settings settings, Limits limits, Connections connections, ServerStatistics statistics, AuditTrail audit)
 {
     private readonly AuthenticationProviders _providers = new(settings);
-    private readonly byte[][] _required = Encode(settings.RequiredSchemes);
-    private readonly bool _requiresSasl = Contains(settings.RequiredSchemes, "sasl");
-    private readonly bool _toleratesFailedSasl = settings.ServesAfterFailedSasl && !Contains(settings.RequiredSchemes, "sasl");
-    private readonly byte[][]? _ensembleNames = settings.EnsembleNames is { } names ? Encode(names) : null;
+    private readonly byte[][] _required = AuthenticationProviders.Encode(settings.RequiredSchemes);
+    private readonly bool _requiresSasl = settings.RequiredSchemes.Exists(IsSasl);
+    private readonly bool _toleratesFailedSasl = settings.ServesAfterFailedSasl && !settings.RequiredSchemes.Exists(IsSasl);
+    private readonly byte[][]? _ensembleNames = settings.EnsembleNames is { } names ? AuthenticationProviders.Encode(names) : null;
     private readonly Arena _proven = new(256, 64 << 10);
 
     /// <summary>Sets the initial identities of a connection: its address and the identities that the host has verified.</summary>
@@ -203,19 +203,5 @@ internal sealed class Authentication(
         connections.Refuse(connection, fault, effects);
     }
 
-    private static bool Contains(IReadOnlyList<string> schemes, string scheme)
-    {
-        foreach (var candidate in schemes)
-            if (candidate == scheme)
-                return true;
-        return false;
-    }
-
-    private static byte[][] Encode(IReadOnlyList<string> schemes)
-    {
-        var encoded = new byte[schemes.Count][];
-        for (var i = 0; i < encoded.Length; i++)
-            encoded[i] = Encoding.UTF8.GetBytes(schemes[i]);
-        return encoded;
-    }
+    private static bool IsSasl(string scheme) => scheme == "sasl";
 }

@@ -23,10 +23,10 @@ internal sealed class AuthenticationProviders
         _hash = Algorithm(settings.DigestAlgorithm);
         _superDigest = settings.SuperDigest is { } digest ? Encoding.UTF8.GetBytes(digest) : null;
         _superX509 = settings.SuperX509 is { } name ? Encoding.UTF8.GetBytes(name) : null;
-        _superSasl = new byte[settings.SuperSasl.Count][];
-        for (var i = 0; i < _superSasl.Length; i++)
-            _superSasl[i] = Encoding.UTF8.GetBytes(settings.SuperSasl[i]);
+        _superSasl = Encode(settings.SuperSasl);
     }
+
+    public static byte[][] Encode(IReadOnlyList<string> names) => [.. new List<string>(names).ConvertAll(Encoding.UTF8.GetBytes)];
 
     /// <summary>Checks an auth packet and appends the new identities that it proves.</summary>
     /// <param name="scheme">The packet's scheme; empty when null.</param>

@@ -46,13 +46,7 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
         return true;
     }
 
-    public bool IsAllowed(string word)
-    {
-        foreach (var allowed in settings.FourLetterWordsAllowed)
-            if (allowed == word || allowed == "*")
-                return true;
-        return false;
-    }
+    public bool IsAllowed(string word) => settings.FourLetterWordsAllowed.Exists(allowed => allowed == word || allowed == "*");
 
     private void Write(string word, ReadOnlySpan<byte> argument, IAdminView view, AdminText text, Predicate<ReadOnlySpan<byte>>? maySee)
     {

@@ -14,13 +14,7 @@ internal sealed class AddressExchange(ServerContext context)
     private readonly Member?[] _reportedAddresses = new Member?[byte.MaxValue + 1];
 
     /// <summary>Returns the server line of a member; null if the configuration has none.</summary>
-    private EnsembleMember? LineOf(ServerId id)
-    {
-        foreach (var line in _settings.Ensemble)
-            if (line.Id == id)
-                return line;
-        return null;
-    }
+    private EnsembleMember? LineOf(ServerId id) => _settings.Ensemble.Find(line => line.Id == id);
 
     /// <summary>The number of answers so far.</summary>
     public int Answers { get; private set; }
@@ -72,15 +66,6 @@ internal sealed class AddressExchange(ServerContext context)
     /// Returns the address of this member received from others. If their configurations differ, the listed address is kept while any of
     /// them has it; otherwise the member with the lowest id decides.
     /// </summary>
-    private Member? ReportedAddress(string listed)
-    {
-        Member? first = null;
-        foreach (var reported in _reportedAddresses)
-        {
-            if (reported?.PeerAddress == listed)
-                return reported;
-            first ??= reported;
-        }
-        return first;
-    }
+    private Member? ReportedAddress(string listed) =>
+        Array.Find(_reportedAddresses, it => it?.PeerAddress == listed) ?? Array.Find(_reportedAddresses, static it => it is not null);
 }

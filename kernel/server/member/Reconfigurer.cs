@@ -209,7 +209,7 @@ internal sealed class Reconfigurer(
         next = wanted.With(server => BirthOf(server.Member, wanted.HasNewDisk(server.Member.Id)));
         // ZooKeeper's clients may add a voter that is down. An operator who does so has usually made a mistake.
         var canTakeOver = CanTakeOver(next) && !(new Identities(command.Identities).IsLocalOperator && AddsMissingVoter(next));
-        var withoutAddress = next.Members.Count > 1 ? WithoutAddress(next) : null;
+        var withoutAddress = next.Members.Count > 1 ? next.Members.Find(static member => member.PeerAddress.Length == 0) : null;
         if (!(canTakeOver && withoutAddress is null && HaveJoinersCome(wanted)) && IsPatient(wanted))
             return WaitBeforeRound();
         if (canTakeOver && withoutAddress is not null)
@@ -277,34 +277,15 @@ internal sealed class Reconfigurer(
         return areAllNear ? null : near;
     }
 
-    private static Member? WithoutAddress(Membership membership)
-    {
-        foreach (var member in membership.Members)
-            if (member.PeerAddress.Length == 0)
-                return member;
-        return null;
-    }
-
-    private bool HaveJoinersCome(Reconfiguration wanted)
-    {
-        foreach (var server in wanted.Servers)
-            if (IsAwaited(server.Member))
-                return false;
-        return true;
-    }
+    private bool HaveJoinersCome(Reconfiguration wanted) => !wanted.Servers.Exists(server => IsAwaited(server.Member));
 
     private bool IsAwaited(Member server) => server.Birth == 0 && !_raft.IsSynced(server.Id, nonMembers.BirthSinceChange(server.Id));
 
     /// <summary>Whether a majority of the new voters is connected and up to date.</summary>
     private bool CanTakeOver(Membership next) => next.SpareVoters(voter => _raft.IsSynced(voter.Id, voter.Birth)) >= 0;
 
-    private bool AddsMissingVoter(Membership next)
-    {
-        foreach (var voter in next.Voters)
-            if (!_raft.Membership.IsVoter(voter.Id) && (voter.Birth == 0 || !_raft.KeepsUp(voter.Id, context.Now.Instant)))
-                return true;
-        return false;
-    }
+    private bool AddsMissingVoter(Membership next) => next.Voters.Exists(voter =>
+        !_raft.Membership.IsVoter(voter.Id) && (voter.Birth == 0 || !_raft.KeepsUp(voter.Id, context.Now.Instant)));
 
     /// <summary>
     /// Returns whether the wait for joining servers continues. A server that is up to date does not prolong it, although its log grows with

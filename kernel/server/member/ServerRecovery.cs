@@ -209,13 +209,8 @@ internal sealed class ServerRecovery : IRecoverySink
     }
 
     /// <summary>Returns the member that has the birth id of this data folder; null if none has.</summary>
-    private ServerId? OwnerOf(SuperblockState state)
-    {
-        foreach (var member in Membership.Decode(HardState.MembershipOf(_context.Machine, state)).Members)
-            if (member.Birth == state.Birth)
-                return member.Id;
-        return null;
-    }
+    private ServerId? OwnerOf(SuperblockState state) =>
+        Membership.Decode(HardState.MembershipOf(_context.Machine, state)).Members.Find(member => member.Birth == state.Birth)?.Id;
 
     /// <summary>Starts a new incarnation. It is durable before anything is proposed under it (docs/design.md#member-proposals).</summary>
     private void Begin(

@@ -98,13 +98,7 @@ internal sealed record SuperblockState
     }
 
     /// <summary>Returns whether a snapshot is the newest or one of the older ones that are kept.</summary>
-    public bool Keeps(ulong snapshot)
-    {
-        var keeps = Snapshot.Number == snapshot;
-        foreach (var older in OlderSnapshots)
-            keeps |= older.Number == snapshot;
-        return keeps;
-    }
+    public bool Keeps(ulong snapshot) => Snapshot.Number == snapshot || OlderSnapshots.Exists(older => older.Number == snapshot);
 
     /// <summary>The last entry of the oldest snapshot. Earlier entries of the journal are not needed.</summary>
     public LogIndex OldestSnapshotIndex => OlderSnapshots.Count == 0 ? Snapshot.Position.Index : OlderSnapshots[^1].Position.Index;
