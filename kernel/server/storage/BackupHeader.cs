@@ -79,11 +79,9 @@ internal sealed record BackupHeader
     public static BlockCondition Read(ReadOnlySpan<byte> block, out BackupHeader? header)
     {
         header = null;
-        var condition = SealedBlock.Read(block, Magic, out var payload);
+        var condition = SealedBlock.Read(block, Magic, out var payload, FixedBytes);
         if (condition != BlockCondition.Valid)
             return condition;
-        if (payload.Length < FixedBytes)
-            return BlockCondition.Damaged;
         var fields = new FieldReader(payload);
         var (ensemble, member, flags) = (fields.ULong(), new ServerId(fields.Byte()), fields.Byte());
         header = new()

@@ -50,8 +50,8 @@ internal static class SealedBlock
         BinaryPrimitives.WriteUInt32LittleEndian(block[ChecksumAt..], Checksum(block, length));
     }
 
-    /// <summary>Checks a block, and returns its payload if it is valid.</summary>
-    public static BlockCondition Read(ReadOnlySpan<byte> block, ulong magic, out ReadOnlySpan<byte> payload)
+    /// <summary>Checks a block, and returns its payload if it is valid. A payload that is too short counts as damage.</summary>
+    public static BlockCondition Read(ReadOnlySpan<byte> block, ulong magic, out ReadOnlySpan<byte> payload, int payloadBytesMin = 0)
     {
         payload = default;
         if (!block.ContainsAnyExcept((byte)0))
@@ -65,7 +65,7 @@ internal static class SealedBlock
         if (VersionOf(block) > FormatVersion.Newest)
             return BlockCondition.Newer;
         payload = block.Slice(PrefixBytes, length);
-        return BlockCondition.Valid;
+        return length < payloadBytesMin ? BlockCondition.Damaged : BlockCondition.Valid;
     }
 
     /// <summary>Returns the format version in a block, without checking the block.</summary>

@@ -61,11 +61,9 @@ internal readonly record struct SegmentHeader(ulong Number, ulong Birth, LogPosi
     public static BlockCondition Read(ReadOnlySpan<byte> preamble, ulong number, out SegmentHeader header)
     {
         header = default;
-        var condition = SealedBlock.Read(SealedBlock.At(preamble, 0, Bytes), Magic, out var payload);
+        var condition = SealedBlock.Read(SealedBlock.At(preamble, 0, Bytes), Magic, out var payload, PayloadBytes);
         if (condition != BlockCondition.Valid)
             return condition;
-        if (payload.Length < PayloadBytes)
-            return BlockCondition.Damaged;
         var fields = new FieldReader(payload);
         header = new(fields.ULong(), fields.ULong(), fields.Position(), new(fields.ULong()));
         return header.Number == number ? BlockCondition.Valid : BlockCondition.Damaged;

@@ -41,28 +41,25 @@ internal sealed class SnapshotReader(ulong snapshot, ISnapshotContent content)
                     Version = SnapshotChunk.VersionOf(bytes);
                     return SnapshotReadResult.Newer;
                 case not BlockCondition.Valid:
-                    return Damage(Place(scan, bytes.IsEmpty ? "is missing: the file ends there" : "is damaged: its header is not valid"));
+                    return Damage(scan, bytes.IsEmpty ? "is missing: the file ends there" : "is damaged: its header is not valid");
             }
             if (!_checks.IsNext(chunk))
-                return Damage(Place(scan, SnapshotChecks.Unexpected));
+                return Damage(scan, SnapshotChecks.Unexpected);
             if (scan.Remaining < SnapshotChunk.HeaderBytes + (long)chunk.PayloadBytes)
-                return Damage(Place(scan, "is incomplete: the file ends within it"));
+                return Damage(scan, "is incomplete: the file ends within it");
             if (bytes.Length < SnapshotChunk.HeaderBytes + chunk.PayloadBytes)
                 return SnapshotReadResult.NeedsMore;
             if (_checks.Take(chunk, bytes.Slice(SnapshotChunk.HeaderBytes, chunk.PayloadBytes)) is { } problem)
-                return Damage(Place(scan, problem));
+                return Damage(scan, problem);
             if (chunk.Kind == SnapshotChunkKind.Trailer)
                 return SnapshotReadResult.Complete;
             scan.Consume(SnapshotChunk.HeaderBytes + chunk.PayloadBytes);
         }
     }
 
-    private string Place(FileScan scan, string what) => string.Create(
-        CultureInfo.InvariantCulture, $"snapshot {snapshot}, offset {scan.Offset}: chunk {_checks.Next} {what}.");
-
-    private SnapshotReadResult Damage(string problem)
+    private SnapshotReadResult Damage(FileScan scan, string what)
     {
-        Problem = problem;
+        Problem = string.Create(CultureInfo.InvariantCulture, $"snapshot {snapshot}, offset {scan.Offset}: chunk {_checks.Next} {what}.");
         return SnapshotReadResult.Damaged;
     }
 }

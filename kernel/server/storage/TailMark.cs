@@ -35,11 +35,9 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
     public static BlockCondition Read(ReadOnlySpan<byte> slot, out TailMarkState state)
     {
         state = default;
-        var condition = SealedBlock.Read(slot, Magic, out var payload);
+        var condition = SealedBlock.Read(slot, Magic, out var payload, PayloadBytes);
         if (condition != BlockCondition.Valid)
             return condition;
-        if (payload.Length < PayloadBytes)
-            return BlockCondition.Damaged;
         var fields = new FieldReader(payload);
         state = new(fields.ULong(), fields.Position(), fields.ULong());
         return BlockCondition.Valid;
