@@ -440,8 +440,7 @@ internal sealed partial class ClientSession
         _timers.EndFence();
         SetState(state, effects);
         FailOutstanding(error, effects);
-        while (_credentials.TryDrop(out var ticket))
-            effects.Complete(ticket, OpCode.Auth, RequestOutcome.NotExecuted, error);
+        _credentials.Drop(error, effects);
     }
 
     /// <summary>Completes all outstanding requests. Only writes that were sent have an unknown outcome.</summary>

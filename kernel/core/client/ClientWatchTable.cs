@@ -105,7 +105,11 @@ internal sealed class ClientWatchTable(ulong hashKey)
         if (number != None)
             _free = _entries[number].Next;
         else
-            number = Append();
+        {
+            if (Entries == _entries.Length)
+                Grow();
+            number = Entries++;
+        }
         ref var entry = ref _entries[number];
         if (entry.Path is null || entry.Path.Length < path.Length)
             entry.Path = new byte[path.Length];
@@ -116,13 +120,6 @@ internal sealed class ClientWatchTable(ulong hashKey)
         bucket = number + 1;
         Count++;
         return number;
-    }
-
-    private int Append()
-    {
-        if (Entries == _entries.Length)
-            Grow();
-        return Entries++;
     }
 
     private void Free(int number)

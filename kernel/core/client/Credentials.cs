@@ -41,18 +41,12 @@ internal sealed class Credentials(int max)
         return true;
     }
 
-    /// <summary>Removes the oldest credential whose request is not complete yet.</summary>
-    public bool TryDrop(out ulong ticket)
+    /// <summary>Removes all credentials, and fails those whose request is not complete yet, the oldest first.</summary>
+    public void Drop(ErrorCode error, ClientEffects effects)
     {
-        ticket = 0;
-        while (_credentials.Count > 0)
-        {
-            var oldest = _credentials[0];
-            _credentials.RemoveAt(0);
-            ticket = oldest.Ticket;
-            if (!oldest.IsCompleted)
-                return true;
-        }
-        return false;
+        foreach (var credential in _credentials)
+            if (!credential.IsCompleted)
+                effects.Complete(credential.Ticket, OpCode.Auth, RequestOutcome.NotExecuted, error);
+        _credentials.Clear();
     }
 }
