@@ -3,7 +3,6 @@ namespace Quorate;
 /// <summary>A contender for a lock or a leadership, with the caller that waits for it to be acquired, lost or released.</summary>
 internal sealed class ContenderHandle : ICompletion, IDisposable
 {
-    private readonly Contender _contender;
     private readonly string _queue;
     private readonly TaskCompletionSource<ContenderHandle?> _acquired = new();
     private readonly TaskCompletionSource<ContenderHandle> _left = new();
@@ -23,10 +22,10 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
     public ContenderHandle(ZooClient client, string queue, LockMode mode, LeaseOptions options, TimeSpan? timeout)
     {
         (Client, _queue, Ended) = (client, queue, _ended.Token);
-        _contender = new(options.Settings(client, queue, mode, timeout), client.NewSeed());
+        Contender = new(options.Settings(client, queue, mode, timeout), client.NewSeed());
     }
 
-    public Recipe Recipe => _contender;
+    public Contender Contender { get; }
 
     public ZooClient Client { get; }
 
@@ -36,7 +35,7 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
     public string Path { get; private set; } = "";
 
     /// <summary>Creates a transaction that fails if the contender's znode no longer exists. Only valid once the lock is acquired.</summary>
-    public ZooTransaction Transaction() => Client.Transaction().BeginGuarded(_contender.Guard!, this);
+    public ZooTransaction Transaction() => Client.Transaction().BeginGuarded(Contender.Guard!, this);
 
     /// <summary>Why the lock has ended. A caller that sees the fence reached before the client has processed it gets that reason.</summary>
     public LeaseEndReason EndReason
@@ -65,7 +64,7 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
 
     public CancellationToken Ended { get; }
 
-    public bool MayAct => Volatile.Read(ref _isReleased) == 0 && Client.MayAct(_contender);
+    public bool MayAct => Volatile.Read(ref _isReleased) == 0 && Client.MayAct(Contender);
 
     /// <summary>Whether it is too late to cancel.</summary>
     public bool IgnoresLeave => _isAcquired && Volatile.Read(ref _isReleased) == 0;
@@ -122,7 +121,7 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
         switch (effect.Kind)
         {
             case RecipeEffectKind.Acquired:
-                (Token, Path) = (effect.Token, $"{_queue}/{Encoding.UTF8.GetString(_contender.Name)}");
+                (Token, Path) = (effect.Token, $"{_queue}/{Encoding.UTF8.GetString(Contender.Name)}");
                 _isAcquired = true;
                 Client.Deliver(new TaskResult<ContenderHandle?>(_acquired, this));
                 break;
@@ -156,7 +155,7 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
     /// <summary>Returns the exception for a caller that waits; null if others held the lock until its timeout.</summary>
     private Exception? ReasonOf(in RecipeEffect effect) => effect.Reason switch
     {
-        LeaseEndReason.TimedOut => _contender.HasSeenQueue ? null : ClientErrors.NotAnswered(_queue),
+        LeaseEndReason.TimedOut => Contender.HasSeenQueue ? null : ClientErrors.NotAnswered(_queue),
         LeaseEndReason.Released =>
             new OperationCanceledException($"The wait for {_queue} ended: it was canceled, or its election was disposed.", _cancellation),
         LeaseEndReason.Refused when IsRefusedHere => ClientErrors.OfThisClient(effect.Error, OpCode.Create, _queue),

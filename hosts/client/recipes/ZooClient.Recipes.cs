@@ -76,7 +76,7 @@ public sealed partial class ZooClient
         {
             var due = Instant.Never;
             foreach (var run in _runs)
-                due = Instant.Earlier(due, run.Recipe.DueAt(_client.FenceAt));
+                due = Instant.Earlier(due, run.Contender.DueAt(_client.FenceAt));
             return due;
         }
     }
@@ -90,7 +90,7 @@ public sealed partial class ZooClient
         if (GuardedDue <= now)
             WithdrawGuarded(now);
         for (var i = _runs.Count - 1; i >= 0; i--)
-            if (_runs[i].Recipe.DueAt(_client.FenceAt) <= now)
+            if (_runs[i].Contender.DueAt(_client.FenceAt) <= now)
                 Feed(_runs[i], Input(RecipeInputKind.Tick, now));
     }
 
@@ -156,7 +156,7 @@ public sealed partial class ZooClient
 
     private void Feed(ContenderHandle run, in RecipeInput input)
     {
-        run.Recipe.Step(input, _recipeEffects);
+        run.Contender.Step(input, _recipeEffects);
         for (var i = 0; i < _recipeEffects.Count; i++)
         {
             var effect = _recipeEffects[i];
@@ -166,7 +166,7 @@ public sealed partial class ZooClient
                 run.Handle(effect);
         }
         _recipeEffects.Clear();
-        if (run.Recipe.IsOver)
+        if (run.Contender.IsOver)
             _runs.Remove(run);
     }
 

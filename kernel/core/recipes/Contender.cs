@@ -10,8 +10,20 @@ namespace Quorate.Kernel.Recipes;
 /// <para>An outdated list is safe: once it contains the contender's znode, the set of predecessors can only shrink. A znode belongs to the
 /// contender only if this session owns it, whatever its name. A znode left by an earlier session is not reused
 /// (simulation/docs/incidents.md#s-46-lock-znode-of-an-old-session). The token is the zxid that created the contender's znode.</para>
+/// <para>A contender is a recipe: a task that a session performs for its owner with requests and watches. It uses no sockets, clocks or
+/// tasks, and no <see cref="Clients.ClientSession"/>: the driver passes inputs and performs the effects.</para>
+/// A recipe has exactly one session, like a client (simulation/docs/incidents.md#s-57-request-from-an-old-session). The driver has these
+/// duties:
+/// <list type="number">
+/// <item>The first input is a tick. A due tick (<see cref="DueAt"/>) comes before other inputs, with the fence as it was then. So the
+/// recipe notices a reached fence even if the next input would advance it.</item>
+/// <item>Requests are sent in order, on the session for which they were made, and each is completed once.</item>
+/// <item>The recipe receives every change of the session's state and every watch event. It ignores those that it does not need.</item>
+/// <item>Effects are performed in order. So the owner gives up a lock before the request that releases it is sent
+/// (docs/design.md#recipes).</item>
+/// </list>
 /// </remarks>
-internal sealed partial class Contender : Recipe
+internal sealed partial class Contender
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
@@ -64,14 +76,14 @@ internal sealed partial class Contender : Recipe
     /// <summary>The name of the contender's znode below the queue's path; empty while no znode is known.</summary>
     public ReadOnlySpan<byte> Name => _ownName;
 
-    /// <inheritdoc/>
-    public override bool IsOver => _phase == Phase.Finished;
+    /// <summary>Whether the recipe has ended and needs no more steps.</summary>
+    public bool IsOver => _phase == Phase.Finished;
 
     /// <summary>Whether the contender holds the lock and the fence is not reached.</summary>
     public bool MayAct(Instant now, Instant fenceAt) => _phase == Phase.Holding && !Fence.IsReached(now, fenceAt);
 
-    /// <inheritdoc/>
-    public override Instant DueAt(Instant fenceAt) =>
+    /// <summary>Returns the latest instant at which a tick is due, if the session's fence is at <paramref name="fenceAt"/>.</summary>
+    public Instant DueAt(Instant fenceAt) =>
         _isOverloaded ? Instant.Earlier(_pausesUntil, DueByPhase(fenceAt)) : DueByPhase(fenceAt);
 
     private Instant DueByPhase(Instant fenceAt) => _phase switch
@@ -91,8 +103,8 @@ internal sealed partial class Contender : Recipe
 
     private Instant GivesUpAt => _isWaitOver ? _settings.TryUntil : _settings.WaitUntil;
 
-    /// <inheritdoc/>
-    public override void Step(in RecipeInput input, RecipeEffects effects)
+    /// <summary>Processes an input and appends the resulting actions to <paramref name="effects"/>.</summary>
+    public void Step(in RecipeInput input, RecipeEffects effects)
     {
         if (_phase == Phase.Finished)
             return;
