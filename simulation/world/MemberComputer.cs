@@ -213,84 +213,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Wake();
     }
 
-    public void Send(ServerId to, ReadOnlySpan<byte> frame)
-    {
-        World.Digest.Add(Node, (int)EffectKind.Send, to.Value, 0, frame);
-        if (to.Value > World.Members.Length)
-            return;   // a reconfig may name a server that does not exist
-        World.Load.Sent(frame.Length);
-        World.Liveness.Sends(this, frame);
-        World.DiskFirst?.Sends(Id, to, frame);
-        World.QuorumRule?.Sends(this, to, frame);
-        World.RecoveryRule?.Sends(this, frame);
-        Processor.CountSend(ulong.MaxValue - to.Value);
-        World.Network.Between(Node, World.NodeOf(to)).Send(Node, frame);
-    }
-
-    public void Reply(ConnectionId to, ReadOnlySpan<byte> frames)
-    {
-        World.Digest.Add(Node, (int)EffectKind.Reply, to.Value, 0, frames);
-        World.EventDelay?.Sends(this, frames);
-        if (!_connections.TryGetValue(to.Value, out var link))
-            return;
-        Processor.CountSend(to.Value);
-        World.Liveness.CountDemand(frames.Length);
-        link.Reply(frames);
-        _scheduler!.Replied(link);
-    }
-
-    public void HangUp(ConnectionId connection)
-    {
-        World.Digest.Add(Node, (int)EffectKind.HangUp, connection.Value, 0, default);
-        if (!_connections.TryGetValue(connection.Value, out var link))
-            return;
-        World.HistoryCheckers.Expiry.HungUp(link.Session, connection);
-        World.Liveness.HangsUp(link);
-        link.HangUp(BeforeBatch.Zxid);
-        _scheduler!.HungUp(link);
-    }
-
-    public void Throttle(ConnectionId connection, bool hold)
-    {
-        World.Digest.Add(Node, (int)(hold ? EffectKind.Hold : EffectKind.Release), connection.Value, 0, default);
-        if (!_connections.TryGetValue(connection.Value, out var link))
-            return;
-        link.RecordThrottle();
-        _scheduler!.Throttle(link, hold);
-    }
-
-    /// <summary>Delivers an input from the scheduler.</summary>
-    public void Serve(ClientLink? link, in Input input)
-    {
-        Deliver(in input);
-        if (input.Kind is InputKind.ClientFrame or InputKind.ClientAuth or InputKind.ClientFourLetterWord)
-            link!.RecordServed();
-        else if (input.Kind == InputKind.ClientClosed)
-            _connections.Remove(input.Subject);
-    }
-
-    /// <summary>Evaluates a sasl packet. The result goes through the inbox, as that of another thread does.</summary>
-    public bool TryBeginSasl(ClientLink link, ReadOnlySpan<byte> frame)
-    {
-        if (!World.Scenario.Settings.SaslEnabled || SimSasl.Evaluate(frame) is not { } step)
-            return false;
-        link.RecordServed();
-        Post(new((int)InputKind.ClientSasl, link.Id.Value, default, World.Pool.Copy(step.Written)));
-        return true;
-    }
-
-    public void Request(in Effect request, ReadOnlySpan<byte> bytes)
-    {
-        World.Digest.Add(Node, (int)request.Kind, request.Ticket.Value, request.Place.Offset, bytes);
-        World.Load.Flushes += request.Kind == EffectKind.DiskFlush ? 1 : 0;
-        World.DiagramData?.Asked(Node, request);
-        World.DiskFirst?.Asked(Id, request, bytes);
-        World.FormatRule.Check(this, request);
-        World.LastCopy?.Asked(this, request);
-        World.Liveness.CountLoad();
-        Disk.Take(request, bytes, after: Processor.Spent);
-    }
-
     void IDiskOwner.DiskDone(DiskTicket ticket, DiskOutcome outcome, PooledBytes found)
     {
         World.DiagramData?.Done(Node, ticket, outcome);
@@ -528,5 +450,89 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         (AppliedIndex, _idleCalls) = (entry.Index, 0);
         IsWiped &= World.Cutovers.Count == 0;
         World.Checkers.Applied(Id, entry);
+    }
+
+    /// <summary>The host functions that a simulated server and its scheduler call. The calls of the server only schedule events.</summary>
+    private readonly struct SimPorts(MemberComputer member) : IPorts, IClientPorts
+    {
+        private World World => member.World;
+
+        public void Send(ServerId to, ReadOnlySpan<byte> frame)
+        {
+            World.Digest.Add(member.Node, (int)EffectKind.Send, to.Value, 0, frame);
+            if (to.Value > World.Members.Length)
+                return;   // a reconfig may name a server that does not exist
+            World.Load.Sent(frame.Length);
+            World.Liveness.Sends(member, frame);
+            World.DiskFirst?.Sends(member.Id, to, frame);
+            World.QuorumRule?.Sends(member, to, frame);
+            World.RecoveryRule?.Sends(member, frame);
+            member.Processor.CountSend(ulong.MaxValue - to.Value);
+            World.Network.Between(member.Node, World.NodeOf(to)).Send(member.Node, frame);
+        }
+
+        public void Reply(ConnectionId to, ReadOnlySpan<byte> frames)
+        {
+            World.Digest.Add(member.Node, (int)EffectKind.Reply, to.Value, 0, frames);
+            World.EventDelay?.Sends(member, frames);
+            if (!member._connections.TryGetValue(to.Value, out var link))
+                return;
+            member.Processor.CountSend(to.Value);
+            World.Liveness.CountDemand(frames.Length);
+            link.Reply(frames);
+            member._scheduler!.Replied(link);
+        }
+
+        public void HangUp(ConnectionId connection)
+        {
+            World.Digest.Add(member.Node, (int)EffectKind.HangUp, connection.Value, 0, default);
+            if (!member._connections.TryGetValue(connection.Value, out var link))
+                return;
+            World.HistoryCheckers.Expiry.HungUp(link.Session, connection);
+            World.Liveness.HangsUp(link);
+            link.HangUp(member.BeforeBatch.Zxid);
+            member._scheduler!.HungUp(link);
+        }
+
+        public void Throttle(ConnectionId connection, bool hold)
+        {
+            World.Digest.Add(member.Node, (int)(hold ? EffectKind.Hold : EffectKind.Release), connection.Value, 0, default);
+            if (!member._connections.TryGetValue(connection.Value, out var link))
+                return;
+            link.RecordThrottle();
+            member._scheduler!.Throttle(link, hold);
+        }
+
+        /// <summary>Delivers an input from the scheduler.</summary>
+        public void Deliver(ScheduledConnection? connection, in Input input)
+        {
+            member.Deliver(in input);
+            if (input.Kind is InputKind.ClientFrame or InputKind.ClientAuth or InputKind.ClientFourLetterWord)
+                ((ClientLink)connection!).RecordServed();
+            else if (input.Kind == InputKind.ClientClosed)
+                member._connections.Remove(input.Subject);
+        }
+
+        /// <summary>Evaluates a sasl packet. The result goes through the inbox, as that of another thread does.</summary>
+        public bool TryBeginSasl(ScheduledConnection connection, ReadOnlySpan<byte> frame)
+        {
+            if (!World.Scenario.Settings.SaslEnabled || SimSasl.Evaluate(frame) is not { } step)
+                return false;
+            ((ClientLink)connection).RecordServed();
+            member.Post(new((int)InputKind.ClientSasl, connection.Id.Value, default, World.Pool.Copy(step.Written)));
+            return true;
+        }
+
+        public void Disk(in Effect request, ReadOnlySpan<byte> bytes)
+        {
+            World.Digest.Add(member.Node, (int)request.Kind, request.Ticket.Value, request.Place.Offset, bytes);
+            World.Load.Flushes += request.Kind == EffectKind.DiskFlush ? 1 : 0;
+            World.DiagramData?.Asked(member.Node, request);
+            World.DiskFirst?.Asked(member.Id, request, bytes);
+            World.FormatRule.Check(member, request);
+            World.LastCopy?.Asked(member, request);
+            World.Liveness.CountLoad();
+            member.Disk.Take(request, bytes, after: member.Processor.Spent);
+        }
     }
 }
