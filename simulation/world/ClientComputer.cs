@@ -6,8 +6,6 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
     /// <summary>The kinds of messages in the inbox.</summary>
     protected enum Kind { Connected, Received, Closed, Finish }
 
-    private int _downFaults;
-
     public abstract bool IsFinished { get; }
 
     /// <summary>The member at the other end of the newest connection, or null.</summary>
@@ -37,29 +35,23 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
     /// <summary>Discards the program.</summary>
     protected abstract void Unload();
 
-    public void Start()
+    public override void Start()
     {
         Witness?.Start();
-        if (IsUp || _downFaults > 0)
+        if (IsUp || DownFaults > 0)
             return;
         Load();
         Begin();
     }
 
-    /// <summary>Cuts the power of the computer until <see cref="AllowUp"/>.</summary>
+    /// <summary>Cuts the power of the computer until <see cref="Computer.AllowUp"/>.</summary>
     public void ForceDown()
     {
-        _downFaults++;
+        DownFaults++;
         if (!IsUp)
             return;
         World.Counts.Fired(FaultClass.ClientCrash);
         SwitchOff();
-    }
-
-    public void AllowUp()
-    {
-        _downFaults--;
-        Start();
     }
 
     protected void SwitchOff()

@@ -53,6 +53,9 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
     public int InboxCount => _inbox.Count;
     public long InboxBytes { get; private set; }
 
+    /// <summary>The active faults that keep it down.</summary>
+    protected int DownFaults { get; set; }
+
     protected virtual bool HasWork => _inbox.Count > 0;
 
     /// <summary>The next deadline of the process, by the computer's clock.</summary>
@@ -60,6 +63,15 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
 
     /// <summary>Processes the inbox or a deadline. Returns how long that takes.</summary>
     protected abstract TimeSpan Process(in ClockReading now);
+
+    public abstract void Start();
+
+    /// <summary>Ends a fault that kept the computer down.</summary>
+    public void AllowUp()
+    {
+        DownFaults--;
+        Start();
+    }
 
     /// <summary>Adds a message to the inbox. Unless the process itself does this, call <see cref="Wake"/> afterwards.</summary>
     public void Post(in Message message)

@@ -11,7 +11,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     private RandomStream _seeds;
     private RandomStream _crashChance;
     private TrueTime _snapshotUntil;  // how long it counts as receiving a snapshot
-    private int _downFaults;          // active faults that keep it down
     private int _downgrades;          // active faults that install the previous release
     private int _failedStarts;     // consecutive failed starts
     private int _idleCalls;    // consecutive calls for a deadline that was due again at once
@@ -111,9 +110,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     protected override Instant NextDeadline => _driver!.Server.NextDeadline;
 
     /// <summary>Starts a server on the current disk, unless a fault keeps the computer down, or its release refuses the disk.</summary>
-    public void Start()
+    public override void Start()
     {
-        if (IsUp || _downFaults > 0 || IsGivenUp || (_downgrades > 0 && FormatRule.KeepsPreviousOut(this, isDurable: false)))
+        if (IsUp || DownFaults > 0 || IsGivenUp || (_downgrades > 0 && FormatRule.KeepsPreviousOut(this, isDurable: false)))
             return;
         (Role, Term, KnownLeader, _hasRecovered) = (Role.Follower, default, default, false);
         World.FaultAtlas.Starting(this);
@@ -129,11 +128,11 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.QuorumHealth.Update();
     }
 
-    /// <summary>Takes the computer down until <see cref="AllowUp"/>.</summary>
+    /// <summary>Takes the computer down until <see cref="Computer.AllowUp"/>.</summary>
     /// <param name="mode">What happens to unflushed writes, or null if only the process is killed.</param>
     public void ForceDown(CrashMode? mode)
     {
-        _downFaults++;
+        DownFaults++;
         if (!IsUp)
             return;
         if (mode is { } crash)
@@ -148,13 +147,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             Stop(powered: true);
             Disk.Kill();
         }
-    }
-
-    /// <summary>Ends a fault that kept the computer down.</summary>
-    public void AllowUp()
-    {
-        _downFaults--;
-        Start();
     }
 
     /// <summary>Begins or ends a fault that installs the previous release, and restarts the server in order.</summary>
@@ -383,7 +375,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             IsGivenUp = true;
             return;
         }
-        _downFaults++;
+        DownFaults++;
         World.Events.Add(World.Now + _crashChance.Between(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(2)), this, RestartEvent);
     }
 
