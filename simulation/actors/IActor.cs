@@ -29,7 +29,7 @@ internal interface IActor
     void Start();
 
     /// <summary>Handles the requested connection when it is established.</summary>
-    void Connected();
+    void Connected() { }
 
     /// <summary>Handles received bytes, which can begin and end anywhere in a frame. The span is valid only during the call.</summary>
     void Received(ReadOnlySpan<byte> bytes);

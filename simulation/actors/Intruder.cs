@@ -14,8 +14,6 @@ internal sealed class Intruder(ClientPlan plan, IActorPorts ports, SessionExpiry
 
     public void Start() => Tick();
 
-    public void Connected() { }
-
     public void Closed() { }
 
     public void Finish() { }

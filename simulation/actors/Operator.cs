@@ -58,11 +58,8 @@ internal sealed class Operator(ClientPlan plan, IActorPorts ports, ReconfigQueue
         SendRequest(OpCode.Reconfig, record.Written);
     }
 
-    protected override void Answered(ReadOnlySpan<byte> frame)
+    protected override void Answered(int xid, Zxid zxid, ErrorCode error, ReadOnlySpan<byte> body)
     {
-        base.Answered(frame);
-        var reader = new JuteReader(frame);
-        var (xid, _, error) = (reader.Int(), reader.Long(), (ErrorCode)reader.Int());
         if (xid < 0)
             return;
         checkers.Write($"the operator receives {error}.");

@@ -30,8 +30,6 @@ internal sealed class Probe(ClientPlan plan, IActorPorts ports, Checkers checker
 
     public void Start() => Dial();
 
-    public void Connected() { }
-
     public void Closed() => Pause();
 
     public void Finish() => _finishing = true;

@@ -83,7 +83,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
         _frames.Add(bytes);
         while (_frames.TryTakeFrame(out var frame))
             if (IsUp)
-                Answered(frame);
+                TakeReply(frame);
             else
                 Attached(frame);
     }
@@ -159,14 +159,17 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     }
 
     /// <summary>Handles a reply or a watch event.</summary>
-    protected virtual void Answered(ReadOnlySpan<byte> frame)
+    protected virtual void Answered(int xid, Zxid zxid, ErrorCode error, ReadOnlySpan<byte> body) { }
+
+    private void TakeReply(ReadOnlySpan<byte> frame)
     {
         var reader = new JuteReader(frame);
-        var xid = reader.Int();
-        _zxid = Math.Max(_zxid, reader.Long());
+        var (xid, zxid, error) = (reader.Int(), reader.Long(), (ErrorCode)reader.Int());
+        _zxid = Math.Max(_zxid, zxid);
         if (xid == PingXid)
             (Confirmed, _pinged) = (_pinged, Instant.Never);
         else if (xid != Notification.Xid)
             Unanswered--;
+        Answered(xid, new(zxid), error, reader.Rest);
     }
 }

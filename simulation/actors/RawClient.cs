@@ -56,11 +56,10 @@ internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario sce
             SendRequest(Login);
     }
 
-    protected override void Answered(ReadOnlySpan<byte> frame)
+    protected override void Answered(int xid, Zxid zxid, ErrorCode error, ReadOnlySpan<byte> body)
     {
-        if (BinaryPrimitives.ReadInt32BigEndian(frame) == UnanswerableXid)
+        if (xid == UnanswerableXid)
             checkers.Report("Protocol", $"client {Plan.Number} got a reply after a frame that must end the connection.");
-        base.Answered(frame);
     }
 
     private void TakeStep()

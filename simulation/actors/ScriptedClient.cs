@@ -23,11 +23,8 @@ internal sealed class ScriptedClient(ClientPlan plan, IActorPorts ports, Workloa
         Ping(Plan.ThinkTime);
     }
 
-    protected override void Answered(ReadOnlySpan<byte> frame)
+    protected override void Answered(int xid, Zxid zxid, ErrorCode error, ReadOnlySpan<byte> body)
     {
-        base.Answered(frame);
-        var reader = new JuteReader(frame);
-        var (xid, _, error) = (reader.Int(), reader.Long(), (ErrorCode)reader.Int());
         if (xid < 0 || _awaited?.Expected is not { } expected)
             return;
         progress.Step++;

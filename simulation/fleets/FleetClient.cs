@@ -100,11 +100,8 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
         Ask(_outstanding);
     }
 
-    protected override void Answered(ReadOnlySpan<byte> frame)
+    protected override void Answered(int xid, Zxid zxid, ErrorCode error, ReadOnlySpan<byte> body)
     {
-        base.Answered(frame);
-        var reader = new JuteReader(frame);
-        var (xid, zxid, error) = (reader.Int(), new Zxid(reader.Long()), (ErrorCode)reader.Int());
         if (xid == Notification.Xid)
         {
             _watching = null;
@@ -114,7 +111,7 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
             _replied = zxid;
         if (xid > 0 && _outstanding is Request.Read { Watch: true })
             Continue(_outstanding, new(error, zxid));   // the checkers read the content
-        else if (xid > 0 && AnswerReader.TryRead(_outstanding!, zxid, error, reader.Rest, out var answer))
+        else if (xid > 0 && AnswerReader.TryRead(_outstanding!, zxid, error, body, out var answer))
             Continue(_outstanding!, answer);
     }
 
