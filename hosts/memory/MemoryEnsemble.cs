@@ -331,10 +331,8 @@ public sealed class MemoryEnsemble : IDisposable
     {
         if (members == 1)
             return settings;
-        var all = new EnsembleMember[members];
-        for (byte other = 1; other <= members; other++)
-            all[other - 1] = new(new(other), $"member-{other}:2888:3888");
-        return settings with { Id = new(id), Ensemble = all };
+        var all = Enumerable.Range(1, members).Select(static other => new EnsembleMember(new((byte)other), $"member-{other}:2888:3888"));
+        return settings with { Id = new(id), Ensemble = all.ToArray() };
     }
 
     private static MemoryDisk DiskOf(MemoryOptions options, byte id) =>

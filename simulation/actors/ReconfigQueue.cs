@@ -102,9 +102,7 @@ internal sealed class ReconfigQueue(World world)
     {
         if (world.Leader?.Server?.Membership is not { IsJoint: false } membership || membership.Voters.Count < VotersMin)
             return false;
-        foreach (var voter in membership.Voters)
-            if (world.Members[world.NodeOf(voter.Id)] is not { IsUp: true, Server.Membership: var own } || !own.Equals(membership))
-                return false;
-        return membership.Find(id) is not null;
+        return membership.Find(id) is not null && membership.Voters.All(voter =>
+            world.Members[world.NodeOf(voter.Id)] is { IsUp: true, Server.Membership: var own } && own.Equals(membership));
     }
 }

@@ -126,13 +126,8 @@ internal sealed partial class RequestGenerator
 
     private static bool One(SeededRandom random, ulong of) => random.Below(of) == 0;
 
-    private static T[] Several<T>(SeededRandom random, Func<SeededRandom, T> draw)
-    {
-        var parts = new T[1 + random.Below(4)];
-        for (var i = 0; i < parts.Length; i++)
-            parts[i] = draw(random);
-        return parts;
-    }
+    private static T[] Several<T>(SeededRandom random, Func<SeededRandom, T> draw) =>
+        [.. Enumerable.Range(0, 1 + (int)random.Below(4)).Select(_ => draw(random))];
 
     private static int Version(SeededRandom random) => One(random, 3) ? (int)random.Below(4) : -1;
 

@@ -34,10 +34,8 @@ internal sealed class LocalMember(byte id, string folder)
     /// <summary>Returns the members that have a folder in a directory, sorted by id.</summary>
     public static List<LocalMember> Found(string directory)
     {
-        var found = new List<LocalMember>();
-        for (byte id = 1; id < byte.MaxValue; id++)
-            if (At(directory, id) is var member && File.Exists(member.Config))
-                found.Add(member);
+        var found = Enumerable.Range(1, byte.MaxValue - 1).Select(id => At(directory, (byte)id))
+            .Where(static member => File.Exists(member.Config)).ToList();
         found.ForEach(static member => PrivateFiles.RefuseLink(member.Folder));
         found.ForEach(static member => PrivateFiles.RefuseLink(member.Config));
         return found.Find(static member => FileStatus.Of(member.Config)?.IsForeign() == true) is not { } foreign ? found
