@@ -21,10 +21,7 @@ internal sealed class JobOptions
         command.SetAction(async (parsed, _) =>
         {
             if (!OperatingSystem.IsLinux())
-            {
-                Console.Error.WriteLine($"quorate: {command.Name} needs Linux, which can follow a program's processes. Use a container.");
-                return Failed;
-            }
+                return CommandLines.Fail($"{command.Name} needs Linux, which can follow a program's processes. Use a container.", Failed);
             var words = parsed.GetRequiredValue(Program);
             if (IsMixedWithOptions(words, parsed.Tokens))
                 return Fail($"'{words[0]}' is no option of {command.Name}. Put its options before --, and the whole program after it.");

@@ -15,11 +15,8 @@ internal static class Register
         {
             Description = "The address at which clients reach the program, as in http://10.0.0.7:8080.",
         };
-        var check = new Option<string?>("--check")
-        {
-            Description = "The program is ready while a GET of this URL has a status below 400. Without it, while its port accepts.",
-            HelpName = "URL",
-        };
+        var check = ValueOption.Of<string?>("--check", "URL",
+            "The program is ready while a GET of this URL has a status below 400. Without it, while its port accepts.");
         var drain = JobOptions.Seconds("--drain", "How long callers get to notice that the instance is gone. The default is 3.");
         var weight = new Option<int?>("--weight") { Description = "Its share of calls, from 1 to 65535. The default is 1." };
         var zone = new Option<string?>("--zone") { Description = "Its zone, such as a data center. Callers prefer their own." };
