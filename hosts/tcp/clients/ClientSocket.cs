@@ -325,8 +325,6 @@ internal sealed class ClientSocket : ScheduledConnection
         var arena = new Arena(64);
         ClientOrigin.Write(arena, Encoding.UTF8.GetBytes(Remote.ToString()), Encoding.UTF8.GetBytes(Remote.Address.ToString()));
         arena.Append(TlsIdentities.Span);
-        var buffer = ReceiveBuffers.Rent(arena.Length);
-        arena.Written.CopyTo(buffer);
-        return QueuedInput.Of(InputKind.ClientOpened, this, buffer, arena.Length);
+        return QueuedInput.Of(InputKind.ClientOpened, this).WithCopyOf(arena.Written);
     }
 }

@@ -28,13 +28,15 @@ internal readonly record struct QueuedInput(
     public static QueuedInput Of(OperatorRequest request, byte[]? buffer = null, int length = 0) =>
         new(InputKind.Operator, null, null, (ulong)request, DiskOutcome.Done, buffer, length);
 
-    public static QueuedInput Of(OperatorRequest request, ReadOnlySpan<byte> bytes)
-    {
-        var buffer = ReceiveBuffers.Rent(bytes.Length);
-        bytes.CopyTo(buffer);
-        return Of(request, buffer, bytes.Length);
-    }
+    public static QueuedInput Of(OperatorRequest request, ReadOnlySpan<byte> bytes) => Of(request).WithCopyOf(bytes);
 
     public static QueuedInput Of(DiskTicket ticket, DiskOutcome outcome, byte[]? found = null, int length = 0) =>
         new(InputKind.DiskDone, null, null, ticket.Value, outcome, found, length);
+
+    public QueuedInput WithCopyOf(ReadOnlySpan<byte> bytes)
+    {
+        var buffer = ReceiveBuffers.Rent(bytes.Length);
+        bytes.CopyTo(buffer);
+        return this with { Buffer = buffer, Length = bytes.Length };
+    }
 }

@@ -46,9 +46,7 @@ internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mai
             SaslStep.WriteFailure(step, xid, Encoding.UTF8.GetBytes(fault), Encoding.UTF8.GetBytes(answer.Claimed ?? ""));
         else
             SaslStep.Write(step, xid, answer.Token, Encoding.UTF8.GetBytes(answer.Identity ?? ""));
-        var buffer = ReceiveBuffers.Rent(step.Length);
-        step.Written.CopyTo(buffer);
-        mailbox.PutUrgent(QueuedInput.Of(InputKind.ClientSasl, client, buffer, step.Length));
+        mailbox.PutUrgent(QueuedInput.Of(InputKind.ClientSasl, client).WithCopyOf(step.Written));
     }
 
     private SaslAnswer Evaluate(ClientSocket client, byte[] token)
