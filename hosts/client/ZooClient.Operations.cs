@@ -282,7 +282,7 @@ public sealed partial class ZooClient
         }
     }
 
-    private static string[] Names(PathList list, int chrootBytes, bool areNames = false)
+    internal static string[] Names(PathList list, int chrootBytes, bool areNames = false)
     {
         var names = new string[list.Count];
         var at = 0;

@@ -87,19 +87,13 @@ public sealed class ReadResult
     /// <exception cref="ZooException">The read failed.</exception>
     public IReadOnlyList<string> Children => Given(_children);
 
-    internal static ReadResult Of(in MultiResult result)
+    internal static ReadResult Of(in MultiResult result) => new()
     {
-        var names = new List<string>(result.Children.Count);
-        foreach (var name in result.Children)
-            names.Add(Encoding.UTF8.GetString(name));
-        return new()
-        {
-            Error = result.Op == OpCode.Error ? result.Error : ErrorCode.Ok,
-            _data = result.Data.ToArray(),
-            _children = names,
-            _stat = result.Stat,
-        };
-    }
+        Error = result.Op == OpCode.Error ? result.Error : ErrorCode.Ok,
+        _data = result.Data.ToArray(),
+        _children = ZooClient.Names(result.Children, chrootBytes: 0, areNames: true),
+        _stat = result.Stat,
+    };
 
     internal void Asked(OpCode op, string path) => (Operation, Path) = (op, path);
 
