@@ -185,14 +185,8 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
         return configuredMembers.ToArray();
     }
 
-    private string IdsWhere(Func<ServerId, bool> matches)
-    {
-        var ids = "";
-        foreach (var member in configured)
-            if (matches(member.Id))
-                ids += (ids.Length > 0 ? ", " : "") + member.Id;
-        return ids;
-    }
+    private string IdsWhere(Func<ServerId, bool> matches) =>
+        string.Join(", ", configured.FindAll(member => matches(member.Id)).ConvertAll(static member => member.Id));
 
     private ulong BirthOf(ServerId member) => member == self ? birth : _births[member.Value];
 

@@ -72,10 +72,7 @@ internal sealed partial class Raft
 
     private bool IsContradictedByMajority()
     {
-        var count = 0;
-        foreach (var voter in Membership.Voters)
-            if (_contradictedBy[voter.Id.Value])
-                count++;
+        var count = Membership.Voters.FindAll(voter => _contradictedBy[voter.Id.Value]).Count;
         return count >= Math.Max(ContradictingMin, Quorum.Majority(Membership.Voters.Count));
     }
 

@@ -48,16 +48,7 @@ internal sealed class Reconfiguration
         return new(voters.ToArray(), observers.ToArray());
     }
 
-    private int Voters
-    {
-        get
-        {
-            var voters = 0;
-            foreach (var (_, server) in _servers)
-                voters += server.IsObserver ? 0 : 1;
-            return voters;
-        }
-    }
+    private int Voters => Servers.FindAll(static server => !server.IsObserver).Count;
 
     /// <summary>Removes members. The ids of servers that are not members are ignored.</summary>
     private ErrorCode Leave(string ids)

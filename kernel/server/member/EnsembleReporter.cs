@@ -103,14 +103,8 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         return ids.ToArray();
     }
 
-    private byte[] OtherMembers(Predicate<ServerId> matches)
-    {
-        var ids = new List<byte>();
-        foreach (var member in _raft.Membership.Members)
-            if (member.Id != context.Settings.Id && matches(member.Id))
-                ids.Add(member.Id.Value);
-        return [.. ids];
-    }
+    private byte[] OtherMembers(Predicate<ServerId> matches) =>
+        [.. _raft.Membership.Members.FindAll(it => it.Id != context.Settings.Id && matches(it.Id)).ConvertAll(static it => it.Id.Value)];
 
     public EnsembleReport Report()
     {

@@ -267,14 +267,8 @@ internal sealed class Reconfigurer(
     /// <summary>Returns a member with a loopback address if other members have network addresses.</summary>
     private static Member? UnreachableFromElsewhere(Membership membership)
     {
-        Member? near = null;
-        var areAllNear = true;
-        foreach (var member in membership.Members)
-            if (HostName.IsLoopback(HostName.Of(member.PeerAddress)))
-                near ??= member;
-            else
-                areAllNear = false;
-        return areAllNear ? null : near;
+        var near = membership.Members.FindAll(static member => HostName.IsLoopback(HostName.Of(member.PeerAddress)));
+        return near.Count > 0 && near.Count < membership.Members.Count ? near[0] : null;
     }
 
     private bool HaveJoinersCome(Reconfiguration wanted) => !wanted.Servers.Exists(server => IsAwaited(server.Member));
