@@ -56,12 +56,8 @@ internal readonly ref struct SetDataTxn
     public bool DataIsNull { get; private init; }
     public int Version { get; private init; }
 
-    public static SetDataTxn Read(scoped ref JuteReader reader)
-    {
-        var path = reader.NonNull();
-        var data = reader.Buffer(out var dataIsNull);
-        return new() { Path = path, Data = data, DataIsNull = dataIsNull, Version = reader.Int() };
-    }
+    public static SetDataTxn Read(scoped ref JuteReader reader) =>
+        new() { Path = reader.NonNull(), Data = reader.Buffer(out var isNull), DataIsNull = isNull, Version = reader.Int() };
 }
 
 /// <summary>A change of an ACL, with the new ACL version.</summary>
@@ -71,12 +67,8 @@ internal readonly ref struct SetAclTxn
     public AclList Acl { get; private init; }
     public int Aversion { get; private init; }
 
-    public static SetAclTxn Read(scoped ref JuteReader reader)
-    {
-        var path = reader.NonNull();
-        var acl = AclList.Read(ref reader);
-        return new() { Path = path, Acl = acl, Aversion = reader.Int() };
-    }
+    public static SetAclTxn Read(scoped ref JuteReader reader) =>
+        new() { Path = reader.NonNull(), Acl = AclList.Read(ref reader), Aversion = reader.Int() };
 }
 
 /// <summary>
