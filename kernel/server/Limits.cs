@@ -255,7 +255,7 @@ public sealed record Limits
         Demand(PeerFrameBytes >= FrameBytes + (long)IdentityBytes + 1024,
             "PeerFrameBytes must hold one frame of FrameBytes with IdentityBytes of identities");
         Demand(InflightFrames >= 1 && InflightBytes >= 1, "InflightFrames and InflightBytes must be at least 1");
-        Demand(LogRingEntries >= 16, "LogRingEntries must be at least 16");
+        Demand(LogRingEntries is >= 16 and <= 1 << 24, "LogRingEntries must be 16 to 16777216");
         Demand(RequestBytesPerConnection >= FrameBytes, "RequestBytesPerConnection must hold one frame of FrameBytes");
         Demand(RequestBufferBytes >= FrameBytes, "RequestBufferBytes must hold one frame of FrameBytes");
         Demand(UnflushedBytes >= 0, "UnflushedBytes must not be negative");
