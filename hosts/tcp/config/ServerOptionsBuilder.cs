@@ -248,6 +248,8 @@ internal sealed class ServerOptionsBuilder
     private TlsOptions BuildTls()
     {
         var tls = Tls.Build(SecureClientPort > 0 ? "secureClientPort is set" : "client.portUnification=true");
+        if (tls.Clients is ClientCertificates.None && (tls.CheckRevocation || tls.VerifiesClientHosts))
+            Note(LogLevel.Warning, "With ssl.clientAuth=none, clients show no certificates, so none is checked for revocation or host.");
         return tls is not { TrustStore: null, Clients: not ClientCertificates.None } ? tls : throw Refused(
             "ssl.trustStore.location is not set, so a client with a certificate of any public authority would be admitted. "
             + "Name the file with your own authority. If clients have no certificates, set ssl.clientAuth=none");

@@ -50,7 +50,8 @@ internal sealed record LinkFailure(PeerAddress Address, string Why, string? Reme
 
     /// <summary>Describes the exception that has ended an attempt.</summary>
     public static LinkFailure Of(PeerAddress address, Exception e, bool wasEndedByPeer) =>
-        e is AuthenticationException ? new(address, e.Message, PeerFaults.CompareTls) { IsOwnRefusal = e is InvalidCredentialException }
+        e is InvalidCredentialException ? new(address, e.Message, PeerFaults.RenewCertificate) { IsOwnRefusal = true }
+        : e is AuthenticationException ? new(address, e.Message, PeerFaults.CompareTls)
         : wasEndedByPeer ? new(address, PeerFaults.Describe(PeerFault.Incomplete), PeerFaults.CompareTls)
         : new(address, e is SocketException { SocketErrorCode: not SocketError.OperationAborted } ? e.Message.TrimEnd('.')
             : "it does not answer", null)
@@ -70,6 +71,10 @@ internal static class PeerFaults
     public const string CompareTls = "The log of that server may say more. The first port in its server line must be its peer port, and "
         + "none for clients or HTTP: correct a wrong line. If one uses TLS, sslQuorum must be the same on all members, "
         + "and each needs a certificate for its host from a trusted authority. Also compare ssl.quorum.protocol, ciphersuites and crl.";
+
+    public const string RenewCertificate = "If that is not its peer port, correct its line. Otherwise give it a certificate for its host "
+        + "from a trusted authority. If it has a valid one, check the member that refuses it: its trust store, its clock, and with "
+        + "ssl.quorum.crl its access to the authority.";
 
     public const string ShareSecret = "Give all members the same secret (quorate.peerSecretFile). A member reads a changed file itself. "
         + "Restart those whose configuration you change.";

@@ -159,11 +159,12 @@ internal static partial class TlsFiles
 
     private static X509Certificate2Collection Jks(byte[] bytes, string? password, string key, bool wantsKey)
     {
-        var store = new JksStore();
+        var (store, isIntact) = (new JksStore(), false);
         try
         {
             // As in Java, certificates can be read without the password.
             store.Load(new MemoryStream(bytes), string.IsNullOrEmpty(password) ? null : password.ToCharArray());
+            isIntact = !string.IsNullOrEmpty(password);
             var aliases = store.Aliases.Order(StringComparer.Ordinal);
             X509Certificate2 Certificate(string alias) => X509CertificateLoader.LoadCertificate(store.GetCertificate(alias).GetEncoded());
             if (!wantsKey || aliases.Where(store.IsKeyEntry).MinBy(alias => TlsCertificates.Flaws(Certificate(alias))) is not { } own)
@@ -173,6 +174,11 @@ internal static partial class TlsFiles
                 [.. store.GetCertificateChain(own).Select(static it => X509CertificateLoader.LoadCertificate(it.GetEncoded()))],
                 PemEncoding.WriteString("PRIVATE KEY", secret.GetEncoded()), null, key);
         }
+        catch (IOException) when (isIntact)
+        {
+            throw new FormatException("the key has another password than the JKS file. Give it the same: keytool -keypasswd -keystore FILE "
+                + "-alias NAME");
+        }
         catch (IOException) when (bytes.AsSpan().TrimEnd("\r\n"u8).Length is var end && bytes.Length - end is > 0 and <= LineEndBytesMax)
         {
             // Java ignores a line end that a tool has appended. The checksum itself can end in such bytes, so they go one by one.
@@ -180,7 +186,7 @@ internal static partial class TlsFiles
         }
         catch (Exception e) when (e is IOException or OutOfMemoryException or ArgumentException)   // the reader believes any length
         {
-            throw new FormatException($"{key}.password is wrong for this JKS file or its key, or the file is damaged or has bytes "
+            throw new FormatException($"{key}.password is wrong for this JKS file, or the file is damaged or has bytes "
                 + $"after its end ({e.GetBaseException().Message})", e);
         }
     }

@@ -38,6 +38,8 @@ public sealed class KeyFileTests : IDisposable
             Assert.Contains("password is wrong for this JKS file", Refusal(store, wrong), StringComparison.Ordinal);
         await File.AppendAllTextAsync(store, "\r\n", cancel);
         Assert.True(TlsFiles.Identity(store, Password, Key).Own.HasPrivateKey);
+        await Script.Run(new(Tools.Keytool!, ["-storepasswd", "-keystore", store, "-storepass", Password, "-new", "of-the-file"]), cancel);
+        Assert.Contains("the key has another password", Refusal(store, "of-the-file"), StringComparison.Ordinal);
     }
 
     [Fact]
