@@ -111,7 +111,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _links?.Configure(settings.Ensemble);
         var sasl = options.Sasl is null ? null : new SaslExchanges(options.Sasl, options.Limits.SaslExchanges, _mailbox, _clientLog);
         var digests = options.DigestFile is null ? null : DigestFile.Read(options.DigestFile, settings.DigestAlgorithm);
-        Files = new([.. ((Reloadable?[])[tls?.Certificates, sasl?.Accounts, digests]).OfType<Reloadable>(), .. _links?.Files ?? []], log);
+        Files = new([.. ((Reloadable?[])[tls?.Certificates, sasl?.Accounts, digests]).OfType<Reloadable>(), .. _links?.Files ?? []], log,
+            value => RestartCheck.IsSuperseded(value, options));
         var services = new ClientServices(_mailbox, _budget, options.Limits.FrameBytes, _clientLog)
         {
             IsListedDigest = digests is null ? null : id => digests.Current.Contains(id),

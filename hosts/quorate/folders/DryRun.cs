@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging.Abstractions;
 using static Quorate.Hosts.Tcp.JvmOptions;
 
 namespace Quorate.Cli;
@@ -44,22 +43,12 @@ internal static class DryRun
         {
             options = Serve.Configure(config, [.. inJvm.Select(static it => (it.Key, it.Value, (string?)"the JVM of ZooKeeper"))]);
             problems.AddRange(options.Notes.Where(static note => note.Level >= LogLevel.Warning).Select(static note => note.Text));
-            ReadSecurityFiles(options);
+            RestartCheck.ReadSecurityFiles(options);
         }
         catch (StartRefusedException e)
         {
             problems.Add(e.Message);
         }
         return options;
-    }
-
-    /// <summary>Reads the certificates and secrets, as a server does at its start.</summary>
-    public static void ReadSecurityFiles(ServerOptions options)
-    {
-        _ = options.Tls is null ? null : new TlsAcceptor(options.Tls, options.Settings.HandshakeTimeout, 1, NullLogger.Instance);
-        _ = options.Sasl is null ? null : SaslAccounts.Read(options.Sasl);
-        _ = options.DigestFile is null ? null : DigestFile.Read(options.DigestFile, options.Settings.DigestAlgorithm);
-        _ = options.Peers?.SecretFile is null ? null : PeerSecrets.Read(options.Peers.SecretFile);
-        _ = options.Peers?.Tls is null ? null : new PeerTls(options.Peers.Tls, options.Peers.VerifyHostNames);
     }
 }

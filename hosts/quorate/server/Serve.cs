@@ -123,27 +123,8 @@ internal static class Serve
         foreach (var (key, value, option) in given)
             config.AddOption(key, value, option);
         // A pipe can be read only once.
-        return config.Build() with { FindRefusal = file is not null && FileStatus.Of(file) is { IsRegular: true } ? FindRefusal : null };
-
-        string? FindRefusal(Action<ServerOptions> check)
-        {
-            try
-            {
-                var next = Configure(file, given, ignoresJvm);
-                // Reading a JAAS file would replace the Kerberos keys of this process.
-                DryRun.ReadSecurityFiles(next with { Sasl = null });
-                if (next.Sasl is { } sasl)
-                    SaslAccounts.Check(sasl);
-                check(next);
-                return null;
-            }
-            catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)
-            {
-                return e is StartRefusedException
-                    ? $"A restart of this server would fail, or leave it unreachable. Correct this first: {e.Message}"
-                    : $"The configuration could not be checked, so a restart may fail: {e.Message} Check its files and the working folder.";
-            }
-        }
+        var isFile = file is not null && FileStatus.Of(file) is { IsRegular: true };
+        return config.Build() with { ReadAgain = isFile ? () => Configure(file, given, ignoresJvm) : null };
     }
 
     private static IConfigurationSection ReadSettings(string path)

@@ -182,8 +182,9 @@ internal sealed class OperatorQueries(
         var (next, forPeers, forClients) = (options, default(string), default(string));
         // A hanging disk, a changed myid and a refused file would only be found again, with worse advice.
         var mayPass = !present.Any(static it => it is Hangs || it.Contains(HostReporter.IdLost, StringComparison.Ordinal))
-            && files.Values.All(static it => it.Problem is not { } known || SharedSettings.IsAbout(known, [TlsCertificates.KeyStoreKey]));
-        if (mayPass && await InTime(_rereading, LookupTimeout, Unchecked, () => options.FindRefusal?.Invoke(Verify)) is { } refusal)
+            && files.Values.All(static it =>
+                it is not { Problem: { } known, IsSuperseded: false } || SharedSettings.IsAbout(known, [TlsCertificates.KeyStoreKey]));
+        if (mayPass && await InTime(_rereading, LookupTimeout, Unchecked, () => RestartCheck.FindRefusal(options, Verify)) is { } refusal)
             return (next, [refusal, .. present]);
         if (links is null)
             return (next, [.. present, forClients]);
@@ -196,7 +197,7 @@ internal sealed class OperatorQueries(
         {
             forPeers = new RestartCheck(options, next = read, list).Verify(linked, others);
             forClients = read.Tls is null ? null : files.Values.OfType<Reloadable<TlsCertificates>>()
-                .FirstOrDefault(static it => it is { Problem: null, Current.TrustKey: not PeerTls.TrustStoreKey })
+                .FirstOrDefault(static it => (it.Problem is null || it.IsSuperseded) && it.Current.TrustKey != PeerTls.TrustStoreKey)
                 ?.FaultOf(TlsCertificates.Read(read.Tls, "ssl.").Current);
         }
     }

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using Quorate.Kernel.Consensus;
 
 namespace Quorate.Hosts.Tcp;
@@ -5,6 +6,61 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The comparison of a running server with the configuration that its next start would read.</summary>
 internal sealed class RestartCheck(ServerOptions now, ServerOptions next, MemberList? list)
 {
+    /// <summary>Reads the certificates and secrets, as a server does at its start.</summary>
+    public static void ReadSecurityFiles(ServerOptions options)
+    {
+        _ = options.Tls is null ? null : new TlsAcceptor(options.Tls, options.Settings.HandshakeTimeout, 1, NullLogger.Instance);
+        _ = options.Sasl is null ? null : SaslAccounts.Read(options.Sasl);
+        _ = options.DigestFile is null ? null : DigestFile.Read(options.DigestFile, options.Settings.DigestAlgorithm);
+        _ = options.Peers?.SecretFile is null ? null : PeerSecrets.Read(options.Peers.SecretFile);
+        _ = options.Peers?.Tls is null ? null : new PeerTls(options.Peers.Tls, options.Peers.VerifyHostNames);
+    }
+
+    /// <summary>Reads the configuration again, and returns why a restart would refuse it, or null. It may block.</summary>
+    /// <remarks>The check gets the new options, and throws a <see cref="StartRefusedException"/> if they do not fit the data.</remarks>
+    public static string? FindRefusal(ServerOptions options, Action<ServerOptions> check)
+    {
+        try
+        {
+            if (options.ReadAgain?.Invoke() is not { } next)
+                return null;
+            // Reading a JAAS file would replace the Kerberos keys of this process.
+            ReadSecurityFiles(next with { Sasl = null });
+            if (next.Sasl is { } sasl)
+                SaslAccounts.Check(sasl);
+            check(next);
+            return null;
+        }
+        catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)
+        {
+            return e is StartRefusedException
+                ? $"A restart of this server would fail, or leave it unreachable. Correct this first: {e.Message}"
+                : $"The configuration could not be checked, so a restart may fail: {e.Message} Check its files and the working folder.";
+        }
+    }
+
+    /// <summary>Returns whether a restart would read a value from other files, in another way, or not at all. It may block.</summary>
+    public static bool IsSuperseded(Reloadable value, ServerOptions options)
+    {
+        try
+        {
+            return options.ReadAgain is { } read && !Equals(SourceIn(options), SourceIn(read()));
+        }
+        catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+
+        object? SourceIn(ServerOptions it) => value switch
+        {
+            Reloadable<TlsCertificates> { Current.TrustKey: PeerTls.TrustStoreKey } => (SourceOf(it.Peers?.Tls), it.Peers?.VerifyHostNames),
+            Reloadable<TlsCertificates> => SourceOf(it.Tls),
+            Reloadable<PeerSecrets> => it.Peers?.SecretFile,
+            Reloadable<SaslAccounts> => (it.Sasl?.JaasFile, it.Sasl?.Section),
+            _ => (it.DigestFile, it.Settings.DigestAlgorithm),
+        };
+    }
+
     /// <summary>Checks that the configuration fits the machine, the member list and the links, if any. It may block.</summary>
     /// <returns>The problem that its peer port would leave an address that members use, which may be planned; otherwise null.</returns>
     /// <exception cref="StartRefusedException">The server would not start, or the other members would refuse it.</exception>
@@ -59,6 +115,11 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
             yield return "After a restart, a port for clients would listen only on loopback, and clients on other machines could not "
                 + $"connect. Undo the change of its host. If you make it on all members: quorate status --changing {key}Address";
     }
+
+    /// <summary>Returns the settings that decide which certificates are read, and whether they can be used. Compare by Equals.</summary>
+    private static object? SourceOf(TlsOptions? it) => it is null ? null : (it.KeyStore, it.KeyStorePassword, it.KeyStorePasswordFile,
+        it.TrustStore, it.TrustStorePassword, it.TrustStorePasswordFile, it.CheckRevocation, it.Protocols,
+        OperatingSystem.IsWindows() ? "" : string.Join(',', it.CipherSuites?.AllowedCipherSuites ?? []));
 
     private static bool HasAddress(IEnumerable<EnsembleMember> members, EnsembleMember line) =>
         members.Any(it => it.Id == line.Id && it.PeerAddress == line.PeerAddress);
@@ -115,14 +176,13 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
             && PeerAddress.TryParse(next.Settings.Ensemble.FirstOrDefault(it => it.Id == next.Settings.Id)?.PeerAddress ?? "", out var own)
             && new PeerTls(tls, after.VerifyHostNames) { OwnHost = own.Host }.Problem is { } problem)
             throw new StartRefusedException(problem);
-        // Files that are not watched may have changed under their names. Cipher suites are compared by reference, so always tried.
-        if (after is { Tls: not null, DialsPlain: false } && (Demands(before) != Demands(after) || before.Tls?.WatchesFiles == false)
+        // Files that are not watched may have changed under their names.
+        if (after is { Tls: not null, DialsPlain: false } && (!Demands(before).Equals(Demands(after)) || before.Tls?.WatchesFiles == false)
             && links.ProbeAllWith(new(after.Tls, after.VerifyHostNames)).GetAwaiter().GetResult() is [var failure, ..])
             throw new StartRefusedException($"With the changed configuration, it would not connect to the member at {failure.Address}: "
                 + $"{failure.Why}. Undo the change. If the fault is with that member, correct it first.");
 
-        static (string?, string?, bool?, SslProtocols?, object?, bool, bool) Demands(PeerOptions it) => (it.Tls?.KeyStore,
-            it.Tls?.TrustStore, it.Tls?.CheckRevocation, it.Tls?.Protocols, it.Tls?.CipherSuites, it.VerifyHostNames, it.DialsPlain);
+        static (object?, bool, bool) Demands(PeerOptions it) => (SourceOf(it.Tls), it.VerifyHostNames, it.DialsPlain);
 
         static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
     }

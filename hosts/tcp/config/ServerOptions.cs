@@ -21,9 +21,8 @@ public sealed record ServerOptions
     /// <summary>The zoo.cfg from which the options were read, for error messages; null if there was none.</summary>
     internal string? ConfigFile { get; init; }
 
-    /// <summary>Reads the configuration again, and returns why a restart would refuse it, or null. It may block.</summary>
-    /// <remarks>The argument gets the new options, and throws a <see cref="StartRefusedException"/> if they do not fit the data.</remarks>
-    internal Func<Action<ServerOptions>, string?>? FindRefusal { get; init; }
+    /// <summary>Reads the configuration as a restart would; null if that is impossible. It may block, and throw as a start does.</summary>
+    internal Func<ServerOptions>? ReadAgain { get; init; }
 
     /// <summary>The address for clients without encryption; null for none.</summary>
     public ListenAddress? Clients { get; init; } = new("127.0.0.1", 2181, "clientPort");

@@ -4,8 +4,11 @@ namespace Quorate.Hosts.Tcp;
 /// Reads certificates and secrets again when their files have changed. Lets connections check whether their credentials still count.
 /// Warns before a certificate expires.
 /// </summary>
-internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log) : IDisposable
+internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log, Predicate<Reloadable>? isSuperseded = null) : IDisposable
 {
+    private const string Superseded = " The configuration has changed for these files, and only a restart applies that. Restart such "
+        + "members one at a time, each when this reports no problem on its machine: quorate status --changing zoo.cfg";
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5), WarningInterval = TimeSpan.FromDays(1);
 
     private readonly ConcurrentDictionary<Reloadable, Task> _late = [];   // the last read of a value that did not end in time
@@ -33,7 +36,8 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         from value in values
         let problem = value.Problem
         where problem is not null
-        select $"{value.Changed}: the files have changed, and the server still uses their former content.{value.Reminder} {problem}");
+        select $"{value.Changed}: the files have changed, and the server still uses their former content."
+            + (value.IsSuperseded ? Superseded : $"{value.Reminder} {Reason(value, problem)}"));
 
     public void Dispose()
     {
@@ -93,13 +97,24 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         }
         catch (StartRefusedException e)
         {
-            HostLog.FilesNotRead(log, value.Changed, e.Message);
+            HostLog.FilesNotRead(log, value.Changed, Reason(value, e.Message));
             return false;
         }
+        finally
+        {
+            value.IsSuperseded = (value.Problem ?? CertificateWarning(value)) is not null && isSuperseded?.Invoke(value) == true;
+        }
     }
+
+    /// <summary>Removes the name of the file from a message that follows that name.</summary>
+    private static string Reason(Reloadable value, string problem) =>
+        problem.Replace($"{value.Changed}: ", "Reason: ", StringComparison.Ordinal);
+
+    private static string? CertificateWarning(Reloadable value) =>
+        (value as Reloadable<TlsCertificates>)?.Current.FindWarning(DateTimeOffset.UtcNow);
 
     private string? WarningOf(Reloadable value) =>
         Hangs(value) ? $"{value.Source}: a read of the files hangs or is slow, and changes count only when it ends. If that lasts, check "
             + "their file system before a restart. A key store with many iterations is slow, too."
-        : (value as Reloadable<TlsCertificates>)?.Current.FindWarning(DateTimeOffset.UtcNow) is { } text ? text + value.Reminder : null;
+        : CertificateWarning(value) is { } text ? text + (value.IsSuperseded ? Superseded : value.Reminder) : null;
 }

@@ -8,6 +8,9 @@ internal abstract class Reloadable(string source, bool isWatched)
     /// <summary>Why the content of the files is not in use; null if it is.</summary>
     public string? Problem { get; protected set; }
 
+    /// <summary>Whether the value has a problem or a warning, and the configuration has other files or settings for it by now.</summary>
+    public bool IsSuperseded { get; set; }
+
     /// <summary>The configuration key and the main file, for the log.</summary>
     public string Source { get; } = source;
 

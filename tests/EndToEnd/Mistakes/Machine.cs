@@ -101,7 +101,7 @@ internal sealed class Machine : IAsyncDisposable
         {
             Refusal = null;
             _running = await RunningServer.Start(
-                Data, TestContext.Current.CancellationToken, _ => Read() with { FindRefusal = ChecksRestart ? FindRefusal : null }, Log);
+                Data, TestContext.Current.CancellationToken, _ => Read() with { ReadAgain = ChecksRestart ? Read : null }, Log);
         }
         catch (StartRefusedException e)
         {
@@ -109,8 +109,6 @@ internal sealed class Machine : IAsyncDisposable
         }
 
         ServerOptions Read() => new ZooConfig().AddFile(Config).Build();
-
-        string? FindRefusal(Action<ServerOptions> check) => Record.Exception(() => check(Read()))?.Message;
     }
 
     public async Task Stop()

@@ -123,14 +123,14 @@ public sealed class QuorateServerTests : IDisposable
     public async Task The_status_does_not_wait_for_a_check_of_the_configuration_that_hangs()
     {
         var cancel = TestContext.Current.CancellationToken;
-        var (answer, checks) = (new TaskCompletionSource<string?>(), 0);
+        var (answer, checks) = (new TaskCompletionSource<ServerOptions>(), 0);
         await using var server = await RunningServer.Start(_folder["data"], cancel, options => options with
         {
-            FindRefusal = _ => Interlocked.Increment(ref checks) > 0 ? answer.Task.GetAwaiter().GetResult() : null,
+            ReadAgain = () => Interlocked.Increment(ref checks) > 0 ? answer.Task.GetAwaiter().GetResult() : options,
         });
         await server.Server.Operators!.Status().WaitAsync(cancel);
         var status = await server.Server.Operators!.Status().WaitAsync(cancel);
-        answer.SetResult(null);
+        answer.SetException(new IOException());
         Assert.Equal(1, checks);   // each would hold a thread
         Assert.Contains(status.Problems, static it => it.Contains("check the name servers", StringComparison.Ordinal));
     }
