@@ -68,7 +68,7 @@ internal static class Members
             async () =>
             {
                 if (!change.IsDone)
-                    change = await TryAdd(member, before = await Changeable(member, cancel), joining, cancel);
+                    change = await TryAdd(member, before = Changeable(await member.Status(cancel)), joining, cancel);
                 return change.IsDone ? await Verify(member, before, joining, cancel) : change;
             },
             seconds, output, cancel);
@@ -189,7 +189,7 @@ internal static class Members
 
     private static async Task<Attempt> TryRemove(RunningMember member, int[] leaving, CancellationToken cancel)
     {
-        var status = await Changeable(member, cancel);
+        var status = Changeable(await member.Status(cancel));
         if (Array.FindAll(leaving, id => status.Members.All(listed => listed.Id != id)) is [var unknown, ..])
             throw new ArgumentException($"Server {unknown} is not a member.");
         var done = leaving.Select(static id =>
@@ -222,11 +222,9 @@ internal static class Members
         var isAccepted = false;
         return async () =>
         {
-            var status = await Changeable(member, cancel);
+            var status = Changeable(await member.Status(cancel), id);
             var replaced = status.Members.FirstOrDefault(listed => listed.Id == id) ?? throw new ArgumentException(
                 $"Server {id} is not a member. To add it as a voter: {Diagnosis.CommandToAdd(id, isObserver: false)}");
-            if (id == status.Id)
-                throw new ArgumentException($"This is member {id} itself. Run the command on the machine of another member.");
             if (replaced.HasOtherEnsemble || (!isAccepted && replaced is { Mode: not null, HasOtherDisk: false }))
                 throw new ArgumentException(
                     $"Member {id} runs with {(replaced.HasOtherEnsemble ? "the data of another ensemble" : "its own, accepted data")}. "
@@ -270,9 +268,11 @@ internal static class Members
     }
 
     /// <summary>Returns the state of a server through which the members can be changed.</summary>
-    private static async Task<ServerStatus> Changeable(RunningMember member, CancellationToken cancel) => await member.Status(cancel) switch
+    private static ServerStatus Changeable(ServerStatus status, int? replaced = null) => status switch
     {
         { Self.PeerAddress: "" } => throw new ArgumentException(Diagnosis.RunsAlone),
+        _ when status.Id == replaced => throw new ArgumentException(
+            $"This is server {replaced} itself. Run the command on the machine of a member that has the data."),
         { Members: [] } => throw new ArgumentException(
             "This server belongs to no ensemble yet. If another server has data, use its machine, and run quorate status there. "
             + $"{Diagnosis.HowToBegin} If no server has data, you can begin without one: delete its line on all others, and restart them."),
@@ -281,7 +281,7 @@ internal static class Members
         { Missing: { } missing } => throw new ArgumentException(
             $"{missing} Only a majority can change the members. Bring enough members back with their data folders. "
             + $"If these are lost for good: {Diagnosis.LostMajority}."),
-        var status => status,
+        _ => status,
     };
 
     /// <summary>Changes the members. Returns false if too few voters of the new ensemble work, or another change is under way.</summary>

@@ -78,6 +78,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator[3].Empty();
         await _operator[3].Start();
         await _operator.Reads(at: 1, "Member 3 runs with another data folder");
+        Assert.Contains("server 3 itself", await _operator.Refused(at: 3, "members", "replace", "3"), StringComparison.Ordinal);
         await _operator.Recovers(at: 1, "replace");
     }
 
