@@ -11,7 +11,8 @@ internal static class Status
 
         Exit code 0: every member has answered, and is well. 1: something is wrong; the output says what to do. 2: no server answered.
         """,
-        [ValueOption.Of<string[]>("--changing", "KEY", "A key that you change in a rolling restart. A difference in it is no problem.")],
+        [ValueOption.Of<string[]>("--changing", "KEY",
+            "A key that you change in a rolling restart, or a word that a problem names. Its problems do not count. Repeat it for more.")],
         static async (member, parsed, output, cancel) =>
         {
             var keys = Array.ConvertAll(parsed.GetValue<string[]>("--changing") ?? [], ZooConfig.KeyOf);

@@ -8,6 +8,7 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
 {
     private const string Superseded = " The configuration has changed for these files, and only a restart applies that. Restart such "
         + "members one at a time, each when this reports no problem on its machine: quorate status --changing zoo.cfg";
+    private const string Expiring = " To check all else until then: quorate status --changing certificates";
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5), WarningInterval = TimeSpan.FromDays(1);
 
@@ -111,10 +112,11 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         problem.Replace($"{value.Changed}: ", "Reason: ", StringComparison.Ordinal);
 
     private static string? CertificateWarning(Reloadable value) =>
-        (value as Reloadable<TlsCertificates>)?.Current.FindWarning(DateTimeOffset.UtcNow);
+        value is not Reloadable<TlsCertificates> { Current: var used } || used.FindWarning(DateTimeOffset.UtcNow) is not { } text ? null
+        : text + (value.IsSuperseded ? Superseded : value.Reminder + (used.StillWork(DateTimeOffset.UtcNow) ? Expiring : ""));
 
     private string? WarningOf(Reloadable value) =>
         Hangs(value) ? $"{value.Source}: a read of the files hangs or is slow, and changes count only when it ends. If that lasts, check "
             + "their file system before a restart. A key store with many iterations is slow, too."
-        : CertificateWarning(value) is { } text ? text + (value.IsSuperseded ? Superseded : value.Reminder) : null;
+        : CertificateWarning(value);
 }

@@ -233,13 +233,7 @@ internal sealed class TlsCertificates
     public string? FindWarning(DateTimeOffset now)
     {
         var when = FormattableString.Invariant($"{(Expires <= now ? "has expired" : "expires")} on {Expires.UtcDateTime:yyyy-MM-dd}");
-        return _chain[0].NotBefore > now ? $"{_keyStore}: the certificate is not valid yet. Check the clock, or replace the file."
-            : _isRefusedByClients ? $"{_keyStore}: the certificate lacks the key usage serverAuth or digitalSignature, so clients refuse "
-                + "it. An nsCertType must include server. Replace the file; the server reads it again."
-            : _isOfOtherMember ? $"{_keyStore}: the certificate names only other members ({string.Join(", ", HostsOf(_chain[0]))}), so "
-                + "clients refuse it. If myid is right, replace the file; the server reads it again."
-            : _distrustsLast ? $"{_trustStore}: the changed file refuses the last client, and has accepted no other. If that is a mistake, "
-                + "correct the file. Otherwise connect a client with a trusted certificate to this server."
+        return FindFault(now) is { } fault ? fault
             : Expires > now + WarnBefore ? null
             : _trustEndsFirst ? $"{_trustStore}: the last authority, {_firstToExpire.Subject}, {when}. After that date, no certificate "
                 + "is accepted. Add a new authority to that file, and issue new certificates with it."
@@ -247,6 +241,19 @@ internal sealed class TlsCertificates
             : $"{_keyStore}: its authority {_firstToExpire.Subject} {when}. Get a chain with a renewed one, or change the authority: "
                 + $"{Guide}.";
     }
+
+    /// <summary>Whether the certificates would outlast a restart, so that a warning of their expiry need not hold one up.</summary>
+    public bool StillWork(DateTimeOffset now) => FindFault(now) is null && Expires > now.AddHours(1);
+
+    private string? FindFault(DateTimeOffset now) =>
+        _chain[0].NotBefore > now ? $"{_keyStore}: the certificate is not valid yet. Check the clock, or replace the file."
+        : _isRefusedByClients ? $"{_keyStore}: the certificate lacks the key usage serverAuth or digitalSignature, so clients refuse "
+            + "it. An nsCertType must include server. Replace the file; the server reads it again."
+        : _isOfOtherMember ? $"{_keyStore}: the certificate names only other members ({string.Join(", ", HostsOf(_chain[0]))}), so "
+            + "clients refuse it. If myid is right, replace the file; the server reads it again."
+        : _distrustsLast ? $"{_trustStore}: the changed file refuses the last client, and has accepted no other. If that is a mistake, "
+            + "correct the file. Otherwise connect a client with a trusted certificate to this server."
+        : null;
 
     /// <summary>Returns why a handshake with this server itself fails, or null. Only the system knows which keys it refuses.</summary>
     private string? TryHandshake(TlsOptions options, TlsOptions? ofCaller = null)

@@ -144,6 +144,36 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
             && it.Contains("does not name the host of the member's") && !SharedSettings.IsAbout(it, ["ssl.quorum.hostnameVerification"])));
     }
 
+    [Fact]
+    public async Task Each_step_away_from_an_authority_that_expires_soon_passes_the_gate()
+    {
+        using Certificates old = new(), next = new("CN=next", extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
+        UseTls(old);
+        await _operator.StartThree();
+        await _operator.Reads(at: 1, "quorate status --changing certificates");
+        await Step("trust", $"{old.Authority.ExportCertificatePem()}\n{next.Authority.ExportCertificatePem()}");
+        await Step("key", Certificates.Pem(next.Issue("CN=member")));
+        await Step("trust", next.Authority.ExportCertificatePem());
+        await _operator.Recovers(at: 1);
+
+        next.IssuesUntil = DateTimeOffset.UtcNow.AddMinutes(30);
+        _operator[1].Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
+        await _operator.Reads(at: 1, "the certificate expires");
+        Assert.False(await PassesGate());
+
+        async Task<bool> PassesGate() => (await LiteralOperator.Run(_operator[1], "status", "--changing", "certificates")).Code == 0;
+
+        Task Step(string file, string text)
+        {
+            foreach (var machine in Three)
+            {
+                machine.Files.Write(file, text);
+                machine.Reload();
+            }
+            return _operator.Until(PassesGate);
+        }
+    }
+
     /// <summary>Configures a step of the guide "From a secret to TLS", without a restart.</summary>
     private static void SetStep(Machine machine, int step)
     {
