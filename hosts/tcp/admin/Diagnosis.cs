@@ -16,6 +16,7 @@ internal static class Diagnosis
     public const long FreeBytesMin = 256 << 20;
 
     private const long LagMax = 10_000;
+    private const string NoLeader = "No leader with a majority has answered. An election may be under way: run quorate status again.";
     private const string EmptyIt = "move everything but myid out of its data folder, start it with the server lines of all members";
     private const string EmptyThem =
         "Then move everything but myid out of their data folders, and start them with the server lines of all members.";
@@ -30,7 +31,7 @@ internal static class Diagnosis
         var others = status.Members.Concat(awaited).ToLookup(static it => it.Obstacle is not null, it => ProblemOf(it, status));
         List<string?> problems = [.. others[true], joinObstacle ?? OwnProblem(status), .. others[false]];
         if (status.FailuresSurvived is null && problems.TrueForAll(static problem => problem is null))
-            problems.Add("No leader has answered. An election may be under way: run quorate status again.");
+            problems.Add(NoLeader);
         foreach (var member in status.Members.Where(member => member.Id != status.Id && member.Host is not null))
         {
             problems.Add(DiskProblem(member.Host!.FreeBytes, member, $"the data or the journal of member {member.Id}"));
@@ -187,8 +188,9 @@ internal static class Diagnosis
             && lines.Find(static it => it.IsHere.Result) is (var other, { } host, _)
             && !IPAddress.TryParse(own, out _) is var isName
             ? ($"This server has the id {id}, but this machine is {host} of server.{other}, and not {own} of server.{id}. "
-                + (isName ? "If DNS is not up to date, wait or correct it: the server tries again. " : "") + $"If it is to be member "
-                + $"{other}, write {other} into the file myid in {options.DataDir}, and restart it. Otherwise correct those lines.", isName)
+                + (isName ? "If DNS is not up to date, wait or correct it: the server tries again. " : "") + PeerFaults.SwappedIds
+                + $" If it is to be member {other}, write {other} into the file myid in {options.DataDir}, and restart it. "
+                + "Otherwise correct those lines.", isName)
             : null;
     }
 
@@ -244,12 +246,14 @@ internal static class Diagnosis
         : self.Mode is "" && !self.HasOtherDisk
             ? "This member serves no clients: it has no leader, or has to catch up. If that lasts, check its log and network."
         : self.Mode is "read-only" ? "This member has no leader, and serves only reads."
+        : status.FailuresSurvived is null && !self.HasOtherDisk ? NoLeader
         : null;
 
     /// <summary>Says why a member does not take part at all. Only a leader can accept another data folder.</summary>
     private static string? Absence(MemberStatus member, ServerStatus status)
     {
-        var replace = status.Leader is null || status.Missing is not null ? null
+        // A leader steps down only a moment after it has lost its majority.
+        var replace = status is { Leader: null } or { Missing: not null } or { FailuresSurvived: null, Self.HasOtherDisk: false } ? null
             : $"{(member.Id == status.Id ? " on the machine of another member" : "")}: quorate members replace {member.Id}";
         return member switch
         {

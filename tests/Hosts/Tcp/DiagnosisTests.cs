@@ -42,6 +42,18 @@ public sealed class DiagnosisTests : IDisposable
     }
 
     [Fact(Timeout = 120_000)]
+    public async Task A_leader_that_has_just_lost_its_majority_advises_no_change_of_the_members()
+    {
+        await using var server = await RunningServer.Start(_folder.Path, TestContext.Current.CancellationToken);
+        var status = await server.Server.Operators!.Status();
+        status = status with { Members = [.. status.Members, new() { Id = 2, PeerAddress = "host2:2888:3888", ClientAddress = "" }] };
+        Assert.Contains("members replace", string.Concat(Diagnosis.Problems(status, null, [])), StringComparison.Ordinal);
+        var advice = string.Concat(Diagnosis.Problems(status with { FailuresSurvived = null }, null, []));
+        Assert.StartsWith("No leader with a majority", advice, StringComparison.Ordinal);
+        Assert.DoesNotMatch("replace|remove", advice);
+    }
+
+    [Fact(Timeout = 120_000)]
     public async Task The_advice_for_an_unknown_name_begins_with_DNS()
     {
         await using var server = await RunningServer.Start(_folder.Path, TestContext.Current.CancellationToken);
@@ -135,7 +147,7 @@ public sealed class DiagnosisTests : IDisposable
         MemberStatus follower = new() { Id = 1, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
         ServerStatus status = new() { Id = 1, Leader = 2, DataDir = "", Members = [follower, follower with { Id = 2 }] };
         var problem = Assert.Single(Diagnosis.Problems(status, joinObstacle: null, awaited: []));
-        Assert.StartsWith("No leader has answered.", problem, StringComparison.Ordinal);
+        Assert.StartsWith("No leader with a majority has answered.", problem, StringComparison.Ordinal);
         status = status with { Members = [follower, follower with { Id = 2, Mode = "leader" }], FailuresSurvived = 0 };
         Assert.Empty(Diagnosis.Problems(status, joinObstacle: null, awaited: []));
     }
