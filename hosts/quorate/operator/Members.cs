@@ -76,13 +76,14 @@ internal static class Members
             return code;
         // Only the change shows whether an address works. A wrong one that stayed would cut the member off at its next restart.
         var former = Diagnosis.LinesToRestore(before, joining);
-        var restored = former is [_, ..] && await TryChange(member, new() { Joining = [.. former.Select(LineOf)] }, int.MaxValue, cancel)
-            ? former : [];
+        var restored = former is [_, ..] && await TryUndo(member, new() { Joining = [.. former.Select(LineOf)] }, cancel) ? former : [];
         return await OperatorCommand.Refuse(string.Join(' ', restored
             .Select(static it => $"The member list has {LineOf(it)} again. To move that member to another machine, first stop it, and "
                 + "start it there with its data folder and its new line.")
             .Concat(joining.ExceptBy(restored.Select(static it => it.Member.Id), static it => it.Member.Id)
-                .Select(static it => $"The member list has {LineOf(it)} now. Check that line before you restart a member."))));
+                .Select(it => $"The member list has {LineOf(it)} now. Check that line before you restart a member."
+                    + (before.Members.Any(old => old.Id == it.Member.Id.Value) ? ""
+                        : $" To undo that: quorate members remove {it.Member.Id}")))));
     }
 
     private static EnsembleServer LineOf(ServerSpec it) =>
@@ -93,24 +94,20 @@ internal static class Members
         var roles = joining.ToLookup(static it => it.IsObserver, static it => (int)it.Member.Id.Value);
         if (Diagnosis.WouldStop(status, leaving: [.. roles[true]], joining: [.. roles[false]]))
             return new(TooFewVoters);
-        foreach (var server in joining.Select(static it => it.Member))
+        foreach (var (server, isObserver) in joining)
         {
             var listed = status.Members.FirstOrDefault(it => it.Id == server.Id.Value);
             if (HostName.IsLoopback(HostName.Of(server.PeerAddress)) && status.Members.Count > 1
                 && status.Members.All(static it => it.NotReachedBy is null or [] && !HostName.IsLoopback(HostName.Of(it.PeerAddress))))
                 throw new ArgumentException($"Members on other machines cannot use {server.PeerAddress}. Name the host at which they "
-                    + $"reach the server: {Diagnosis.CommandToAdd(server.Id.Value, roles[true].Contains(server.Id.Value))}");
+                    + $"reach the server: {Diagnosis.CommandToAdd(server.Id.Value, isObserver)}");
             var found = await member.Probe(server.Id.Value, server.PeerAddress, cancel);
             if (listed is null && found is var (why, remedy, _))
                 return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. " + (remedy ?? "Check its line, and "
                     + "start it first. It needs the server lines of all members from its first start on. If it runs, run quorate status "
                     + "on its machine."));
-            var fitness = listed is null or { IsObserver: true } ? await member.Examine(server.Id.Value, cancel) : null;
-            if (fitness is { IsStuck: true } && roles[false].Contains(server.Id.Value))
-                return new($"Server {server.Id} cannot become a voter: its disk is full or fails. Run quorate status on its machine.");
-            if (listed is null && fitness?.OtherAccess is { } key)
-                return new($"Server {server.Id} differs from this member in {key}, so it would admit other clients. Give it the same "
-                    + "setting, and restart it.");
+            if (await FindUnfitness(member, new(server, isObserver), listed, cancel) is { } unfitness)
+                return new(unfitness);
             if (found?.Fault == PeerFault.WrongMember && status.Members.All(it => it.PeerAddress != server.PeerAddress))
                 return new($"Server {server.Id} is a member, and a server with another id answers at {server.PeerAddress}. "
                     + "To add that one, use the id in its myid. To move the member there, stop that one first.");
@@ -132,10 +129,53 @@ internal static class Members
             : new(TooFewVoters);
     }
 
+    /// <summary>Says why a server must not become a member or a voter; null if it has reported no reason.</summary>
+    private static async Task<string?> FindUnfitness(RunningMember member, ServerSpec next, MemberStatus? listed, CancellationToken cancel)
+    {
+        var id = next.Member.Id.Value;
+        return listed is { IsObserver: false } ? null : await member.Examine(id, cancel) switch
+        {
+            { IsStuck: true } when !next.IsObserver =>
+                $"Server {id} cannot become a voter: its disk is full or fails. Run quorate status on its machine.",
+            { OtherAccess: { } key } when listed is null =>
+                $"Server {id} differs from this member in {key}, so it would admit other clients. Give it the same setting, and "
+                + "restart it.",
+            _ => null,
+        };
+    }
+
+    /// <summary>Removes new members that are unfit: with TLS, a server can report only once it is added. Null if there is none.</summary>
+    /// <exception cref="ArgumentException">They are removed, and the command has failed.</exception>
+    private static async Task<Attempt?> RemoveUnfit(RunningMember member, ServerStatus before, ServerSpec[] added, CancellationToken cancel)
+    {
+        Dictionary<int, string> unfit = [];
+        foreach (var server in added.ExceptBy(before.Members.Select(static it => it.Id), static it => it.Member.Id.Value))
+            if (await FindUnfitness(member, server, listed: null, cancel) is { } why)
+                unfit[server.Member.Id.Value] = why;
+        var reasons = string.Join(' ', unfit.Values);
+        return unfit.Count == 0 ? null : !await TryUndo(member, new() { Leaving = [.. unfit.Keys] }, cancel) ? new(reasons)
+            : throw new ArgumentException($"{reasons} That showed only after the change, so server {string.Join(", ", unfit.Keys)} was "
+                + $"removed again.{(unfit.Count < added.Length ? " The other lines stay." : "")} Repeat the command after the correction.");
+    }
+
+    private static async Task<bool> TryUndo(RunningMember member, EnsembleChange change, CancellationToken cancel)
+    {
+        try
+        {
+            return await TryChange(member, change, int.MaxValue, cancel);
+        }
+        catch (ArgumentException)
+        {
+            return false;   // as for a way back to a single voter
+        }
+    }
+
     /// <summary>Checks the members after the change, because only then does a running member open a new address.</summary>
     private static async Task<Attempt> Verify(RunningMember member, ServerStatus before, ServerSpec[] joining, CancellationToken cancel)
     {
         var status = await member.Status(cancel);
+        if (await RemoveUnfit(member, before, joining, cancel) is { } unfit)
+            return unfit;
         foreach (var server in joining.Select(static it => it.Member))
             if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is var (why, remedy, _))
                 return new($"Member {server.Id} cannot be reached at {server.PeerAddress}: {why}."
@@ -258,8 +298,8 @@ internal static class Members
             if (!isDone && waited.Elapsed.TotalSeconds >= seconds)
                 return await OperatorCommand.Refuse($"Not done after {seconds} s (--wait). You can repeat or correct the command. {text}");
             // Most changes are done within seconds, and advice would only alarm.
-            if (!isDone && waited.Elapsed.TotalSeconds < ChangeSeconds && !text.StartsWith("Waiting", StringComparison.Ordinal))
-                text = $"Waiting: {text.Split(". ")[0].TrimEnd('.')}.";
+            if (!isDone && !text.StartsWith("Waiting", StringComparison.Ordinal))
+                text = "Waiting: " + (waited.Elapsed.TotalSeconds < ChangeSeconds ? $"{text.Split(". ")[0].TrimEnd('.')}." : text);
             if (text != last && (isDone || waited.Elapsed >= QuietFor))
                 Array.ForEach((last = text).Split('\n'), output.Line);
             if (isDone)

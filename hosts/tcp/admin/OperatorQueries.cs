@@ -39,7 +39,8 @@ internal sealed class OperatorQueries(
     {
         await Ask(id, server => links?.IsLinked(id) != true || server.HostReportOf(id) is not null);
         var report = HostReporter.Parse(await queries.Ask(server => server.HostReportOf(id)));
-        return new(report?.IsStuck() == true, SharedSettings.FindOtherAccess(SharedSettings.Of(options, [], []), report?.Settings));
+        return new(report?.IsStuck() == true || report?.FreeBytes < Diagnosis.FreeBytesMin,
+            SharedSettings.FindOtherAccess(SharedSettings.Of(options, [], []), report?.Settings));
     }
 
     /// <summary>Requests the end of all writes. Returns whether this member has applied it.</summary>

@@ -173,7 +173,7 @@ internal sealed record HostStatus(
 internal sealed record ProbeFailure(string Why, string? Remedy = null, PeerFault Fault = default);
 
 /// <summary>What speaks against a server as a new member.</summary>
-/// <param name="IsStuck">Whether it says that its disk is full or fails.</param>
+/// <param name="IsStuck">Whether it says that its disk fails, or has less room than a member needs.</param>
 /// <param name="OtherAccess">A setting by which it admits other clients than this server; null for none.</param>
 internal sealed record CandidateStatus(bool IsStuck, string? OtherAccess);
 

@@ -174,6 +174,33 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         }
     }
 
+    [Theory]
+    [InlineData("its disk is full or fails"), InlineData("differs from this member in skipACL")]
+    public async Task With_TLS_a_new_server_shows_only_after_the_change_that_it_is_unfit(string reason)
+    {
+        UseTls();
+        await _operator.SetUp();
+        var (added, pid, isOpen) = (_operator[4], Path.Combine(_operator[4].Data, "quorate.pid"), reason.Contains("skipACL"));
+        added.Settings["skipACL"] = isOpen ? "yes" : "no";
+        await added.Start();
+        if (!isOpen)
+        {
+            File.Delete(pid);
+            Directory.CreateDirectory(pid);
+            await _operator.Reads(at: 4, pid);
+        }
+        await _operator.Until(async () =>
+            (await _operator.Refused(at: 1, "members", "add", added.Line)).Contains(reason, StringComparison.Ordinal));
+        await _operator.Until(async () => await _operator[1].Status() is { Members.Count: 3, FailuresSurvived: 1 });
+
+        if (!isOpen)
+            Directory.Delete(pid);
+        added.Settings["skipACL"] = "no";
+        await added.Start();
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", added.Line, "--wait", "120")).Code);
+        await _operator.Recovers(at: 1);
+    }
+
     /// <summary>Configures a step of the guide "From a secret to TLS", without a restart.</summary>
     private static void SetStep(Machine machine, int step)
     {
