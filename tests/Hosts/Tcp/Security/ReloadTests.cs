@@ -209,6 +209,24 @@ public sealed class ReloadTests : IDisposable
     }
 
     [Theory]
+    [InlineData("former next", false, true), InlineData("former next", true, true), InlineData("former", true, false)]
+    [InlineData("clients", true, true), InlineData("clients", false, false)]
+    public void Another_authority_for_clients_needs_a_restart_as_the_guide_says(string trusted, bool hasExpired, bool isUsed)
+    {
+        using Certificates former = new("CN=former"), next = new("CN=next"), clients = new("CN=clients");
+        former.IssuesUntil = DateTimeOffset.UtcNow.AddMinutes(hasExpired ? -1 : 60);
+        var store = new[] { former, next, clients }.Where(it => trusted.Contains(it.Authority.Subject[3..], StringComparison.Ordinal));
+        var options = new TlsOptions
+        {
+            KeyStore = _folder.Write("key", Certificates.Pem(former.Issue("CN=server"))),
+            TrustStore = _folder.Write("trust", string.Join('\n', store.Select(static it => it.Authority.ExportCertificatePem()))),
+        };
+        var inUse = TlsCertificates.Read(options, "ssl.");
+        _folder.Write("key", Certificates.Pem(next.Issue("CN=server")));
+        Assert.Equal(isUsed, inUse.FaultOf(TlsCertificates.Read(options, "ssl.").Current) is null);
+    }
+
+    [Theory]
     [InlineData("2.5.29.15", 0x02, false), InlineData("2.5.29.15", 0x80, true)]   // keyUsage: cRLSign, digitalSignature
     [InlineData("2.16.840.1.113730.1.1", 0x80, false), InlineData("2.16.840.1.113730.1.1", 0x40, true)]   // nsCertType: client, server
     public void A_certificate_for_clients_must_keep_the_permission_to_sign_as_a_server(string extension, byte bits, bool isUsed)
