@@ -43,6 +43,7 @@ internal static class MemberFolder
             + "If that should be on a volume, check first that it is mounted. "
             + (place is null || named == place || Path.IsPathRooted(named) ? ""
                 : $"dataDir={named} is relative, so run this command in the working folder of the server. ")
+            + (named == place ? "" : "If you have changed dataDir while the server runs, undo that, or name the former folder. ")
             + "Start the server, or name the data folder or the zoo.cfg of a running one: --dir PATH.");
     }
 
