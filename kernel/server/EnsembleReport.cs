@@ -61,6 +61,9 @@ internal sealed class MemberReport
     /// <summary>Whether a server with another data folder runs under the member's id. It counts only once a reconfig accepts it.</summary>
     public bool HasOtherDisk { get; internal init; }
 
+    /// <summary>Another member with the same birth id, because both began on copies of one data folder; null for none.</summary>
+    internal ServerId? SharesBirthWith { get; init; }
+
     /// <summary>Whether a server of another ensemble, or with a state for a new one, runs under the id of the member.</summary>
     public bool HasOtherEnsemble { get; internal init; }
 

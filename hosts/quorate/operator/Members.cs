@@ -6,6 +6,8 @@ namespace Quorate.Cli.Operator;
 internal static class Members
 {
     private const int ChangeSeconds = 15, ReplaceSeconds = 600;
+    private const string IfAlone = "If that shows a single server whose data are not needed, start it with an empty data folder and the "
+        + "server lines of all members.";
     private const string TooFewVoters =
         "Nothing was changed: too few of the remaining voters work. First correct what quorate status reports.";
 
@@ -105,7 +107,7 @@ internal static class Members
             if (listed is null && found is var (why, remedy, _))
                 return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. " + (remedy ?? "Check its line, and "
                     + "start it first. It needs the server lines of all members from its first start on. If it runs, run quorate status "
-                    + "on its machine."));
+                    + $"on its machine. {IfAlone}"));
             if (await FindUnfitness(member, new(server, isObserver), listed, cancel) is { } unfitness)
                 return new(unfitness);
             if (found?.Fault == PeerFault.WrongMember && status.Members.All(it => it.PeerAddress != server.PeerAddress))
@@ -124,8 +126,7 @@ internal static class Members
             ? new($"Only an observer that runs can become a voter. {Diagnosis.ProblemOf(absent, status)}")
             : joining.Any(server => !server.IsObserver && !status.Members.Any(it => it.Id == server.Member.Id.Value && !it.IsObserver))
             ? new("A new voter is not connected or still copies the data, or too few voters work. It may have another secret, data "
-                + "of its own, or a firewall between it and the leader. Run quorate status on its machine. If that shows a single server "
-                + "whose data are not needed, start it with an empty data folder and the server lines of all members.")
+                + $"of its own, or a firewall between it and the leader. Run quorate status on its machine. {IfAlone}")
             : new(TooFewVoters);
     }
 
@@ -182,7 +183,7 @@ internal static class Members
                     + (HostOf(server) is { } host ? ReportOf(host) : $" {remedy ?? "If it is down, start it."}"));
         foreach (var listed in status.Members.Where(it => Array.Exists(joining, server => server.Member.Id.Value == it.Id)))
             if (listed is { IsConnected: false } or { HasOtherDisk: true } or { HasOtherEnsemble: true } or { NotConnectedTo: [_, ..] }
-                or { NotReachedBy: [_, ..] })
+                or { NotReachedBy: [_, ..] } or { SharesBirthWith: not null })
                 return new(Diagnosis.ProblemOf(listed, status) ?? $"Member {listed.Id} is not connected to all others.");
             else if (listed.Host?.IsStuck() == true)
                 return new($"Server {listed.Id} is a member now, but its disk is full or fails. See: quorate status");

@@ -293,6 +293,9 @@ internal static class Diagnosis
         { Lag: > LagMax } => $"lacks {member.Lag} entries. It catches up, or its disk or network is too slow.",
         { IsBehind: true } => "does not keep up with the leader: it catches up or is being repaired, or its disk hangs. "
             + "If that lasts, read its log, and run quorate status on the machine of the leader.",
+        { SharesBirthWith: { } other } => $"began on a copy of the same data folder as member {other}, so a mix-up of their disks would go "
+            + $"unnoticed. When this is the only problem, and the ensemble survives a failure: stop member {member.Id}, {EmptyIt}, and run "
+            + $"on the machine of another member: quorate members replace {member.Id}",
         { NotReachedBy: [_, ..] others } =>   // last, because --changing can exempt it
             $"has not been reached at its address {member.PeerAddress} by member {string.Join(", ", others)}, so a restart may cut it "
             + $"off. {WhyNotReached(member, self)}",

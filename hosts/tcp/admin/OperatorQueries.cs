@@ -237,6 +237,7 @@ internal sealed class OperatorQueries(
         var stuck = report.Members.Count(it => it is { Member.IsObserver: false, IsBehind: false, State.Mode.Length: > 0 }
             && hosts[it.Member.Id] is { } its && (its.IsStuck() || its is { Clients: "" } or { SecureClients: "" }));
         var newest = report.Members.FirstOrDefault(member => member.Member.Id == report.Leader)?.State?.Applied.Value;
+        var twin = report.Members.LastOrDefault(static it => it.SharesBirthWith is not null);
         return new()
         {
             Id = report.Id.Value,
@@ -259,6 +260,7 @@ internal sealed class OperatorQueries(
                 IsObserver = member.Member.IsObserver,
                 IsConnected = member.IsConnected,
                 HasOtherDisk = member.HasOtherDisk,
+                SharesBirthWith = member.Member.Id == twin?.Member.Id ? member.SharesBirthWith?.Value : null,
                 HasOtherEnsemble = member.HasOtherEnsemble,
                 IsBehind = member.IsBehind,
                 NotConnectedTo = member.State is null ? null : [.. member.NotConnectedTo.Select(static id => (int)id.Value)],

@@ -197,6 +197,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         {
             Member = new(member.Id, member.PeerAddress, member.ClientAddress, _raft.Membership.IsObserver(member.Id)),
             IsConnected = isConnected,
+            SharesBirthWith = _raft.Membership.Members.Find(it => it.Birth != 0 && it.Birth == member.Birth && it.Id != member.Id)?.Id,
             HasOtherDisk = isConnected && present != 0 && present != member.Birth,
             HasOtherEnsemble = sender.Ensemble != 0 ? sender.Ensemble != _raft.Identity.Ensemble
                 : leader is not null && sender.Birth != member.Birth && context.HasInitialState[member.Id.Value],

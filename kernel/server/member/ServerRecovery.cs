@@ -209,8 +209,12 @@ internal sealed class ServerRecovery : IRecoverySink
     }
 
     /// <summary>Returns the member that has the birth id of this data folder; null if none has.</summary>
-    private ServerId? OwnerOf(SuperblockState state) =>
-        Membership.Decode(HardState.MembershipOf(_context.Machine, state)).Members.Find(member => member.Birth == state.Birth)?.Id;
+    /// <remarks>Several have it if they began on copies of one folder. Each of them must be able to restart.</remarks>
+    private ServerId? OwnerOf(SuperblockState state)
+    {
+        var all = Membership.Decode(HardState.MembershipOf(_context.Machine, state));
+        return all.Includes(_settings.Id, state.Birth) ? _settings.Id : all.Members.Find(member => member.Birth == state.Birth)?.Id;
+    }
 
     /// <summary>Starts a new incarnation. It is durable before anything is proposed under it (docs/design.md#member-proposals).</summary>
     private void Begin(

@@ -175,7 +175,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         var message = await _operator.Refused(at: 1, "members", "add", "server.4=127.0.0.1:1:2;3", "--wait", "0");
         Assert.Contains("Check its line", message, StringComparison.Ordinal);
         // A server with only its own line gives the same refusal, and its own status finds no problem.
-        Assert.Contains("the server lines of all members", message, StringComparison.Ordinal);
+        Assert.Contains("start it with an empty data folder and the server lines of all members", message, StringComparison.Ordinal);
         await _operator.Recovers(at: 4, "add");
     }
 

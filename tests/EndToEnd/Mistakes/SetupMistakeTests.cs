@@ -64,6 +64,33 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_machines_are_clones_of_one_on_which_a_server_has_started()
+    {
+        await _operator[1].Start();
+        await _operator.Reads(at: 1, "belongs to no ensemble yet");
+        await _operator[1].Stop();
+        foreach (var id in new[] { 2, 3 })
+        {
+            foreach (var file in Directory.GetFiles(_operator[1].Data))
+                File.Copy(file, Path.Combine(_operator[id].Data, Path.GetFileName(file)), overwrite: true);
+            _operator[id].MyId = $"{id}";
+        }
+        await _operator.StartThree();
+        await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 1);
+        await _operator.StartThree();
+        Assert.Null(_operator[2].Refusal ?? _operator[3].Refusal);
+        foreach (var id in new[] { 3, 2 })
+        {
+            await _operator.Until(async () => await _operator[1].Status() is { FailuresSurvived: 1, Problems: [var only] }
+                && only.StartsWith($"Member {id} began on a copy", StringComparison.Ordinal));
+            await _operator[id].Empty();
+            await _operator[id].Start();
+            Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "replace", $"{id}", "--wait", "120")).Code);
+        }
+        await _operator.Recovers(at: 1);
+    }
+
+    [Fact]
     public async Task A_member_has_no_secret()
     {
         _operator[3].Settings.Remove(Machine.SecretKey);
