@@ -85,7 +85,7 @@ internal static class Members
             .Concat(joining.ExceptBy(restored.Select(static it => it.Member.Id), static it => it.Member.Id)
                 .Select(it => $"The member list has {LineOf(it)} now. Check that line before you restart a member."
                     + (before.Members.Any(old => old.Id == it.Member.Id.Value) ? ""
-                        : $" To undo that: quorate members remove {it.Member.Id}")))));
+                        : $" The command quorate members remove {it.Member.Id} undoes that.")))));
     }
 
     private static EnsembleServer LineOf(ServerSpec it) =>
