@@ -46,7 +46,7 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         {
             return options.ReadAgain is { } read && !Equals(SourceIn(options), SourceIn(read()));
         }
-        catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)
+        catch (Exception)   // no edit of the configuration may end the watch over the files, or the process
         {
             return false;
         }

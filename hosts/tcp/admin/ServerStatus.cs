@@ -96,7 +96,7 @@ internal sealed record MemberStatus
     /// <summary>Whether another data folder than the member's is in use under its id.</summary>
     public bool HasOtherDisk { get; init; }
 
-    /// <summary>A member that began on the same data folder. Set for one member at a time, so that no majority is emptied.</summary>
+    /// <summary>A member that began on a copy of the same folder. Set for one at a time, so that no majority is emptied.</summary>
     public int? SharesBirthWith { get; init; }
 
     /// <summary>Whether a server of another ensemble runs under its id.</summary>

@@ -30,7 +30,7 @@ internal sealed class ServerListeners(
     /// <summary>The address on which the port for clients without TLS listens; null while there is none.</summary>
     public IPAddress? PlainClients => _clients?.Address;
 
-    /// <summary>That port as host:port; empty while no client can reach it, and null if the server has none.</summary>
+    /// <summary>That port as host:port; empty while it is not bound or its address is lost, and null if the server has none.</summary>
     public string? BoundClients => _clients?.Bound;
 
     /// <summary>The same for the port with TLS.</summary>
