@@ -49,6 +49,8 @@ public sealed class Server : IReplica
     private readonly EnsembleReporter _reporter;
     private readonly FormatUpgrade _upgrade;
     private readonly Takeover _takeover;
+    private readonly TakeoverAgreement _agreement;
+    private readonly ImportReset _importReset;
     private BacklogState _backlog;
     private bool _isStarted, _hasSubmitted;
 
@@ -88,8 +90,10 @@ public sealed class Server : IReplica
         _admin = new(_context, _notes, _readIndex, _divergence);
         _reporter = new(_context, _admin, _nonMembers, _bootstrap);
         _upgrade = new(_context, _reporter);
-        _memberMessages = new(_context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter);
-        _diskCompletions = new(_context, _bootstrap, _logWriter, _checkpointer, _catchUp, _installer);
+        _agreement = new(_context, _reconfigurer, _bootstrap, _upkeep);
+        _importReset = new(_context, _checkpointer, _installer);
+        _memberMessages = new(_context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter, _agreement);
+        _diskCompletions = new(_context, _bootstrap, _logWriter, _checkpointer, _catchUp, _installer, _importReset);
         _takeover = new(_context, _applier, _logWriter, _checkpointer);
         _operatorRequests = new(_context, _checkpointer, Backup, _upkeep, _shutdown, _reporter, _upgrade, _proposer, _takeover);
     }
@@ -304,7 +308,8 @@ public sealed class Server : IReplica
             return;
         }
         _context.Senders[from.Value] = message.Sender;
-        _upgrade.Follow(message.Sender, effects);
+        _agreement.Follow(message.Sender, effects);
+        _upgrade.Follow(from, message.Sender, effects);
         _nonMembers.Remember(from, message);
         // Other messages are ignored until both servers know their ensemble.
         if (!_bootstrap.TryProcess(from, message, effects) && _context.IsInEnsemble && message.Sender.Ensemble != 0)
@@ -323,6 +328,8 @@ public sealed class Server : IReplica
         _proposer.OpenTerm();                      // the first entry of a new leader comes before all others of its term
         _logWriter.CountUnflushed();
         _applier.Apply(effects);                   // everything below judges the state as applied
+        _agreement.Advance(effects);
+        _importReset.Advance(effects);
         _bootstrap.ScheduleHello();
         _reconfigurer.Review(effects);             // membership decides whether this server serves clients
         _leader.ServeAsFollower();

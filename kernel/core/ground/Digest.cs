@@ -7,7 +7,14 @@ namespace Quorate.Kernel;
 /// <remarks>Equal sets have equal digests, however they were built. The server compares trees and checks snapshots with it.</remarks>
 internal readonly record struct Digest(UInt128 Value)
 {
+    /// <summary>The length of an encoded digest in bytes.</summary>
+    public const int Bytes = 16;
+
     public static readonly Digest Empty;
+
+    public static Digest Read(ReadOnlySpan<byte> bytes) => new(BinaryPrimitives.ReadUInt128LittleEndian(bytes));
+
+    public void Write(Span<byte> bytes) => BinaryPrimitives.WriteUInt128LittleEndian(bytes, Value);
 
     /// <summary>Computes the digest of a single item, given as bytes.</summary>
     internal static Digest Of(ReadOnlySpan<byte> bytes, ulong salt = 0)

@@ -11,7 +11,21 @@ namespace Quorate.Kernel.Consensus;
 /// (docs/design.md#birth-ids). 0 until an added server, or one with a new disk, connects for the first time; until then no votes or
 /// acknowledgements with its id count.
 /// </param>
-internal sealed record Member(ServerId Id, string PeerAddress = "", string ClientAddress = "", ulong Birth = 0);
+internal sealed record Member(ServerId Id, string PeerAddress = "", string ClientAddress = "", ulong Birth = 0)
+{
+    /// <summary>
+    /// Stands for the birth id of a member that takes over from ZooKeeper, until a leader has appended the real one. Unlike with 0, its
+    /// votes and acknowledgements count (docs/design.md#identity-after-a-takeover).
+    /// </summary>
+    public const ulong AnyBirth = 0x414E_5942_4952_5448;
+
+    /// <summary>Returns whether the disk with a birth id counts as this member's.</summary>
+    public bool Matches(ulong birth) => Birth == birth || (Birth == AnyBirth && birth != 0);
+
+    /// <summary>Returns whether a server is known to run with another disk than this member's. An empty disk has not taken over.</summary>
+    public bool HasOtherDisk(in PeerIdentity server) =>
+        server.Birth != 0 && (server.Ensemble == 0 ? server.Birth != Birth : !Matches(server.Birth));
+}
 
 /// <summary>
 /// An immutable membership: voters, which elect and commit, and observers, which only follow. A joint membership also has the outgoing
@@ -57,6 +71,7 @@ internal sealed class Membership : IEquatable<Membership>
         Invariant.Holds(AreDistinct([.. _voters, .. _observers]) && AreDistinct(_outgoing));
         _all = All();
         IsComplete = !Array.Exists(_all, static member => member.Birth == 0);
+        HasAnyBirth = Array.Exists(_all, static member => member.Birth == Member.AnyBirth);
         Invariant.Holds(AreDistinct(_all));
         Invariant.Holds(EncodedLength <= BytesMax);
     }
@@ -88,6 +103,9 @@ internal sealed class Membership : IEquatable<Membership>
     /// <summary>Whether the birth ids of all members are known.</summary>
     public bool IsComplete { get; }
 
+    /// <summary>Whether a member is listed with <see cref="Member.AnyBirth"/>.</summary>
+    public bool HasAnyBirth { get; }
+
     /// <summary>Whether the membership is joint: two sets of voters are in force.</summary>
     public bool IsJoint => _outgoing.Length > 0;
 
@@ -102,7 +120,7 @@ internal sealed class Membership : IEquatable<Membership>
     public bool IsAlone(ServerId id, ulong birth) => _all.Length == 1 && IsSoleVoter(id, birth);
 
     /// <summary>Returns whether a server with this birth id is a member of any role.</summary>
-    public bool Includes(ServerId id, ulong birth) => Find(_all, id) is { } member && member.Birth == birth;
+    public bool Includes(ServerId id, ulong birth) => Find(_all, id) is { } member && member.Matches(birth);
 
     public bool IsObserver(ServerId id) => Find(_observers, id) is not null;
 
@@ -160,6 +178,14 @@ internal sealed class Membership : IEquatable<Membership>
     {
         Invariant.Holds(!IsJoint);
         Member Born(Member member) => member.Birth != 0 ? member : member with { Birth = birthOf(member.Id) };
+        return new(Array.ConvertAll(_voters, Born), Array.ConvertAll(_observers, Born));
+    }
+
+    /// <summary>Returns the membership with the real birth id of a member that has <see cref="Member.AnyBirth"/>.</summary>
+    public Membership WithBirth(ServerId id, ulong birth)
+    {
+        Invariant.Holds(!IsJoint && Find(id)?.Birth == Member.AnyBirth);
+        Member Born(Member member) => member.Id == id ? member with { Birth = birth } : member;
         return new(Array.ConvertAll(_voters, Born), Array.ConvertAll(_observers, Born));
     }
 

@@ -53,6 +53,8 @@ internal enum PeerKind : byte
     State = 44,
     /// <summary>Asks the leader to stop all writes, for an operator.</summary>
     StopWrites = 45,
+    /// <summary>Tells the first leader after a takeover the digest of the sender's imported state.</summary>
+    ImportedState = 46,
 }
 
 /// <summary>The identity of a member in its frames.</summary>

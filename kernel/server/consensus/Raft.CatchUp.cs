@@ -78,7 +78,7 @@ internal sealed partial class Raft
     /// </summary>
     public bool WantsSnapshot(in LogPosition position)
     {
-        if (position.Index <= Committed)
+        if (position.Index <= Committed || IsImportRejected)
             return false;
         if (position.Index > Log.Last || Log.PositionAt(position.Index) != position)
             return true;
@@ -92,6 +92,7 @@ internal sealed partial class Raft
         Invariant.Holds(position.Index > Committed && position.Term <= Term);
         Log.Reset(position.Index, position.Term, position.Chain, time);
         _flushed = Committed = Applied = position.Index;
+        IsImportRejected = false;          // if the superblock named the snapshot before the rejection
         _answerFlags = AnswerFlags.None;   // they concern the replaced log
         ResetMembership(membership, now);
         CompleteRepair();

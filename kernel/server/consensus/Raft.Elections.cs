@@ -53,7 +53,7 @@ internal sealed partial class Raft
     public void Linked(ServerId peer, bool up, ClockReading now)
     {
         _linked[peer.Value] = up;
-        _warned[peer.Value] = false;
+        _warned[peer.Value] = _isListedBy[peer.Value] = false;
         _progress[peer.Value]?.HasOtherDisk = false;
         if (Role == Role.Leader)
             LinkedAsLeader(peer, up, now);
@@ -73,7 +73,7 @@ internal sealed partial class Raft
     /// Whether this member may start an election: it may be needed as leader, holds what it acknowledged, and has applied all committed
     /// memberships.
     /// </summary>
-    private bool MayCampaign => MayBeNeeded && IsIntact && !HasMembershipToApply && !IsImporting;
+    private bool MayCampaign => MayBeNeeded && IsIntact && !HasMembershipToApply && !IsImporting && !IsImportRejected;
 
     /// <summary>
     /// Whether this member may vote for another. The only voter elects itself instead. Another leader could replace entries that recovery

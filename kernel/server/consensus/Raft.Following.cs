@@ -63,7 +63,7 @@ internal sealed partial class Raft
             _roundHeard = entries.Header.Round;
         _answerFlags = AnswerFlags.None;
         CatchUpTarget ??= entries.Header.Commit;
-        if (IsOverruled(previous.Index, previous.Term))
+        if (IsOverruled(previous.Index, previous.Term, now))
             return;
         if (previous.Index > Log.Last
             || (Log.Knows(previous.Index) && previous.Index > Committed && Log.TermAt(previous.Index) != previous.Term))
@@ -81,7 +81,7 @@ internal sealed partial class Raft
     private void TakeEntries(ref AppendReader entries, ClockReading now)
     {
         var agreed = entries.Header.Previous.Index;
-        while (_answerFlags == AnswerFlags.None && entries.TryNext(out var entry) && !IsOverruled(entry.Index, entry.Term))
+        while (_answerFlags == AnswerFlags.None && entries.TryNext(out var entry) && !IsOverruled(entry.Index, entry.Term, now))
         {
             if (entry.Index < Log.Base)
                 agreed = entry.Index;   // applied long ago

@@ -55,6 +55,9 @@ internal sealed partial class Raft
     /// <summary>Whether a change is under way. The next one has to wait.</summary>
     public bool IsChanging => _unapplied.Count > 0 || Membership.IsJoint;
 
+    /// <summary>The first entry with a membership that is not applied yet; null if there is none.</summary>
+    public LogIndex? FirstUnappliedMembership => _unapplied.Count > 0 ? _unapplied[0].Index : null;
+
     /// <summary>Whether the log holds a reconfig that is not applied yet.</summary>
     public bool HasReconfigToApply => _unapplied.Exists(static change => change.Membership.IsJoint);
 
@@ -127,7 +130,7 @@ internal sealed partial class Raft
         Invariant.Holds(_nonMembers.Count == 0 || Role == Role.Leader);
         _isAlone = IsAlone && _nonMembers.Count == 0;
         foreach (var peer in _peers)
-            if ((membership.Find(peer.Id) ?? FindNonMember(peer.Id))?.Birth != peer.Member.Birth)
+            if ((membership.Find(peer.Id) ?? FindNonMember(peer.Id)) is not { } next || !peer.Member.Matches(next.Birth))
                 _progress[peer.Id.Value] = null;
         _peers.Clear();
         for (var i = 0; i < membership.Members.Count; i++)
@@ -140,7 +143,7 @@ internal sealed partial class Raft
     private bool IsVoterOf(Membership membership) => membership.IsVoter(Self) && membership.Includes(Self, Identity.Birth);
 
     /// <summary>Returns whether a voter is this member itself.</summary>
-    private bool IsSelf(Member voter) => voter.Id == Self && voter.Birth == Identity.Birth;
+    private bool IsSelf(Member voter) => voter.Id == Self && voter.Matches(Identity.Birth);
 
     private Progress ProgressOf(Member member, ClockReading now)
     {
@@ -162,7 +165,7 @@ internal sealed partial class Raft
     private Progress? FindSender(ServerId from, in PeerMessage message)
     {
         var peer = _progress[from.Value];
-        if (peer?.Member.Birth == message.Sender.Birth)
+        if (peer is not null && peer.Member.Matches(message.Sender.Birth))
             return peer;
         if (peer?.Member.Birth == 0)
             return null;   // the leader is about to append its birth id

@@ -69,7 +69,7 @@ internal sealed partial class Raft
             + "its disk was reset to an older copy. Its votes and acknowledgements are ignored. "
             + $"Start it on an empty data folder, then accept it: quorate members replace {from}");
         Span<byte> body = stackalloc byte[OutdatedNotice.Bytes];
-        new OutdatedNotice(peer.Member.Birth, peer.Held).Write(body);
+        new OutdatedNotice(message.Sender.Birth, peer.Held).Write(body);
         Send(from, PeerKind.Outdated, body, effects);
     }
 
@@ -127,5 +127,5 @@ internal sealed partial class Raft
     }
 
     private Progress? FindProgress(ServerId from, in PeerMessage message) =>
-        _progress[from.Value] is { } peer && peer.Member.Birth == message.Sender.Birth ? peer : null;
+        _progress[from.Value] is { } peer && peer.Member.Matches(message.Sender.Birth) ? peer : null;
 }

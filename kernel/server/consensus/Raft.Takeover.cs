@@ -18,6 +18,12 @@ internal sealed partial class Raft
     /// <summary>Whether this member still follows ZooKeeper. It has no links, and starts no election.</summary>
     public bool IsImporting { get; private set; } = settings.FollowsZooKeeper;
 
+    /// <summary>
+    /// Whether the imported state is not the ensemble's (docs/design.md#imports-that-differ). Until it is discarded, the member votes, but
+    /// accepts no entries and starts no election.
+    /// </summary>
+    public bool IsImportRejected { get; private set; }
+
     /// <summary>Whether the last committed entry is a transaction of ZooKeeper, whose commitment is only assumed.</summary>
     private bool IsCommitAssumed => Log.ChainAt(Committed) == Chain.OfImport(Committed);
 
@@ -49,13 +55,37 @@ internal sealed partial class Raft
         Tick(now, effects);
     }
 
-    /// <summary>Stops this member if the leader has an entry of its own in the place of a transaction that counts as committed.</summary>
-    private bool IsOverruled(LogIndex index, Term term)
+    /// <summary>Gives up the imported state, and the leadership if this member has it.</summary>
+    public void RejectImport(string reason, ClockReading now)
+    {
+        if (IsImportRejected)
+            return;
+        IsImportRejected = true;
+        trace.Note(NoteLevel.Warning, 0, $"{reason} This member copies its files to {RecoveryText.SetAsideFolder}, and takes the state "
+            + "of the ensemble. When the ensemble has your data, check that folder with quorate inspect and delete it.");
+        BecomeFollower(Term, Role == Role.Follower ? Leader : default, now);
+    }
+
+    /// <summary>Puts this member under repair, because it is about to lose a log that it may have acknowledged.</summary>
+    public RepairTarget RequireRepair() => _repairTarget = _repairTarget.And(RepairTarget.Until(Log.LastPosition));
+
+    /// <summary>Continues with an empty log, once the superblock has the repair target.</summary>
+    public void DiscardImport(ClockReading now)
+    {
+        Invariant.Holds(IsImportRejected && !IsIntact && Role == Role.Follower);
+        IsImportRejected = false;
+        Log.Reset(LogIndex.Zero, default, Chain.Start, default);
+        _flushed = Committed = Applied = LogIndex.Zero;
+        ResetMembership(AppliedMembership, now);
+        ForgetLeader();
+    }
+
+    /// <summary>Rejects the import if the leader has an entry of its own in the place of a transaction that counts as committed.</summary>
+    private bool IsOverruled(LogIndex index, Term term, ClockReading now)
     {
         if (index <= Committed && term > Log.TermAt(Committed) && IsCommitAssumed)
-            Fail("This member has applied transactions of its ZooKeeper server that a majority did not have. None was acknowledged. "
-                + "Move everything but myid out of its data folder, and start it with quorate serve. "
-                + $"Then run on another member: quorate members replace {Self}");
-        return Failure is not null;
+            RejectImport("The state of this member differs from the ensemble's: it has applied transactions of its ZooKeeper server "
+                + "that a majority did not have, and that were never acknowledged.", now);
+        return IsImportRejected;
     }
 }

@@ -187,18 +187,6 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
     /// </summary>
     private bool IsPlausible(Term term) => term.Value <= (ulong)Math.Max(Term.Value, NewestBootstrapTerm) + ElectionsMissed;
 
-    /// <summary>Returns whether a frame comes from this ensemble. If not, a warning is logged, once for each link.</summary>
-    public bool IsOfEnsemble(ServerId from, in PeerMessage message)
-    {
-        if (message.Sender.Ensemble == Identity.Ensemble)
-            return true;
-        if (!_warned[from.Value])
-            trace.Note(NoteLevel.Warning, 0, $"Member {from} belongs to another ensemble. Its frames are dropped. "
-                + "Check its address, its data folder, and that both have the same server lines.");
-        _warned[from.Value] = true;
-        return false;
-    }
-
     private void HandleFrame(ServerId from, in PeerMessage message, ClockReading now, Effects effects)
     {
         switch (message.Kind)

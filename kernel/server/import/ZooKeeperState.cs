@@ -109,8 +109,9 @@ internal sealed class ZooKeeperState
         if (orphans is [var first, ..])
             notes.Add(string.Create(CultureInfo.InvariantCulture, $"{orphans.Count} ephemerals of unknown sessions are not imported, ")
                 + $"among them {Name(first)} of session {Tree.ZnodeOf(first).EphemeralOwner}.");
+        // The parents keep their pzxid: each member of a takeover ends its import at another transaction.
         foreach (var orphan in orphans)
-            _replay.Delete(Tree.PathOf(orphan), LastZxid);
+            _replay.Delete(Tree.PathOf(orphan), Zxid.Zero);
         return null;
     }
 

@@ -30,7 +30,7 @@ internal enum CommandKind : byte
     Touched = 10,
     /// <summary>
     /// Sets a membership that no client requested: the initial one, and the result of a change. It applies as soon as it is appended.
-    /// The machine keeps it for snapshots. Takes no zxid.
+    /// The machine keeps it for snapshots. After a takeover, the body of the first one is the digest of the imported state. Takes no zxid.
     /// </summary>
     Membership = 11,
     /// <summary>A transaction of ZooKeeper's log, with its own zxid (docs/design.md#takeover).</summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using Quorate.Kernel.Storage;
 using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Machines;
@@ -15,7 +16,6 @@ internal sealed partial class Machine
     private static ReadOnlySpan<byte> VersionKey => "version="u8;
 
     private readonly Arena _configText = new(256);
-    private ulong _ensemble;
     private byte[] _membership = [];
     private Digest _membershipDigest;
 
@@ -23,7 +23,15 @@ internal sealed partial class Machine
     public bool HasMembership => _membership.Length > 0;
 
     /// <summary>Returns the encoded membership that the log of an ensemble has set; empty if there is none.</summary>
-    public ReadOnlySpan<byte> MembershipIn(ulong ensemble) => _ensemble == ensemble ? _membership : [];
+    public ReadOnlySpan<byte> MembershipIn(ulong ensemble) =>
+        ensemble == Ensemble || ensemble == EnsembleId.ProvisionalOf(Ensemble) ? _membership : [];
+
+    /// <summary>The ensemble whose log has set the membership.</summary>
+    public ulong Ensemble { get; private set; }
+
+    /// <summary>Returns whether a command is the first membership after a takeover, and names another imported state.</summary>
+    public bool IsRejectedBy(in Command command) =>
+        command is { Kind: CommandKind.Membership, Body.Length: Digest.Bytes } && Digest.Read(command.Body) != ContentDigest;
 
     /// <summary>The version of the configuration: the zxid of its reconfig, or the zxid of a term with counter 0.</summary>
     public Zxid ConfigVersion { get; private set; }
@@ -86,7 +94,7 @@ internal sealed partial class Machine
 
     private void KeepMembership(Zxid version, ulong ensemble, ReadOnlySpan<byte> membership)
     {
-        (ConfigVersion, _ensemble, _membership) = (version, ensemble, membership.ToArray());
+        (ConfigVersion, Ensemble, _membership) = (version, ensemble, membership.ToArray());
         Span<byte> digested = stackalloc byte[sizeof(long) + sizeof(ulong)];
         BinaryPrimitives.WriteInt64LittleEndian(digested, version.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(digested[sizeof(long)..], ensemble);
@@ -97,7 +105,7 @@ internal sealed partial class Machine
     {
         record[0] = MembershipTag;
         BinaryPrimitives.WriteInt64LittleEndian(record[1..], ConfigVersion.Value);
-        BinaryPrimitives.WriteUInt64LittleEndian(record[9..], _ensemble);
+        BinaryPrimitives.WriteUInt64LittleEndian(record[9..], Ensemble);
         _membership.CopyTo(record[MembershipHeader..]);
     }
 

@@ -58,10 +58,13 @@ internal sealed partial class Machine
         {
             Span<byte> zxid = stackalloc byte[sizeof(long)];
             BinaryPrimitives.WriteInt64LittleEndian(zxid, Zxid.Value);
-            return Tree.Digest + Sessions.Digest + _members.Digest + _limitsDigest + _membershipDigest
+            return ContentDigest + _members.Digest + _limitsDigest + _membershipDigest
                 + Digest.Of(zxid, salt: WritesAreStopped ? 0x2820u : 0x2819u);
         }
     }
+
+    /// <summary>The digest of the znodes and sessions. The entries with which a leader begins its term do not change it.</summary>
+    public Digest ContentDigest => Tree.Digest + Sessions.Digest;
 
     /// <inheritdoc cref="ProposalSequences.LastStartOf"/>
     public uint LastStartOf(ServerId member, ulong birth) => _members.LastStartOf(member, birth);
@@ -123,7 +126,7 @@ internal sealed partial class Machine
 
     private Outcome Import(ReadOnlySpan<byte> transaction)
     {
-        Invariant.Holds(new ZooKeeperReplay(this).TryApply(transaction, out _));
+        Invariant.Holds(new ZooKeeperReplay(this) { OmitsOrphans = true }.TryApply(transaction, out _));
         Zxid = TxnHeader.Of(transaction).Zxid;
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
     }

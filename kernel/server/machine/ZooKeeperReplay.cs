@@ -24,6 +24,11 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
     /// <summary>The change of the sum of all contributions.</summary>
     public ulong Digest { get; private set; }
 
+    /// <summary>
+    /// Whether an ephemeral of an unknown session is left out. An import deletes these at its end, which differs between members.
+    /// </summary>
+    public bool OmitsOrphans { get; init; }
+
     /// <summary>Whether bytes are a transaction of a known type: its header, its record, and possibly a digest.</summary>
     public static bool CanApply(ReadOnlySpan<byte> transaction) => new ZooKeeperReplay(null).TryApply(transaction, out _);
 
@@ -155,6 +160,8 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
         {
             var znode = new Znode { Parent = parent, Acl = Intern(txn.Acl), Owner = txn.Owner, Ctime = header.Time, Mtime = header.Time };
             Insert(znode with { Czxid = header.Zxid, Mzxid = header.Zxid, Pzxid = header.Zxid }, txn.Path, txn.Data, txn.DataIsNull);
+            if (OmitsOrphans && znode.IsEphemeral && machine!.Sessions.Find(znode.EphemeralOwner) == Sessions.None)
+                Delete(txn.Path, Zxid.Zero);
         }
         else if (_tree.Acls.BytesOf(_tree.AclOf(slot)).SequenceEqual(UnknownAcl))
             SetAcl(slot, txn.Acl, _tree.AversionOf(slot));

@@ -41,7 +41,7 @@ internal sealed class AddressExchange(ServerContext context)
     {
         if (!Membership.TryDecode(message.Body, out var reported) || reported.Find(_settings.Id) is not { PeerAddress.Length: > 0 } own)
             return false;
-        if (context.IsInEnsemble && message.Sender.Ensemble != 0 && message.Sender.Ensemble != context.Raft.Identity.Ensemble)
+        if (context.IsInEnsemble && message.Sender.Ensemble != 0 && !context.Raft.Recognizes(from, message.Sender))
             return false;
         _reportedAddresses[from.Value] = own;
         Answers++;

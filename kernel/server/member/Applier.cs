@@ -45,6 +45,11 @@ internal sealed class Applier(
                 return;
             var entry = _raft.Log[_raft.Applied.Next];
             var command = CommandCodec.Read(entry.Body);
+            if (context.Machine.IsRejectedBy(command))
+            {
+                _raft.RejectImport("The state that this member has imported from ZooKeeper differs from the ensemble's.", context.Now);
+                return;
+            }
             incarnation.Review(command, effects);
             if (!context.Front.MayApply(command))
             {
@@ -95,12 +100,16 @@ internal sealed class Applier(
     }
 
     /// <summary>Applies an entry of the journal during recovery. No client waits for its result, but the audit log may lack it.</summary>
-    public void ApplyRecovered(in Entry entry, ulong birth)
+    /// <returns>False if the entry rejects the imported state. The running member then finds that again.</returns>
+    public bool TryApplyRecovered(in Entry entry, ulong birth)
     {
         var command = CommandCodec.Read(entry.Body);
+        if (context.Machine.IsRejectedBy(command))
+            return false;
         if (Execute(entry, command) is { Status: ApplyStatus.Applied } outcome)
             _recovered.Applied(context.Settings.Id, birth, context.Machine, command, outcome, _changes, _reply[outcome.Body]);
         _raft.Log.DropThrough(entry.Index);
+        return true;
     }
 
     private Outcome Execute(in Entry entry, in Command command)

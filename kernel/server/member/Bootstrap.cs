@@ -42,10 +42,16 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         SendHello(effects);
     }
 
-    /// <summary>Sends hello messages to all connected servers.</summary>
+    /// <summary>Sends hello messages to all connected servers, and schedules the next ones.</summary>
     public void SendHello(Effects effects)
     {
         HelloAt = context.Now.Instant + _settings.ElectionTimeout;
+        SendHelloToAll(effects);
+    }
+
+    /// <summary>Sends hello messages to all connected servers, once.</summary>
+    public void SendHelloToAll(Effects effects)
+    {
         for (var id = 1; id < context.IsLinked.Length; id++)
             if (context.IsLinked[id])
                 SendHello(new((byte)id), effects);
@@ -131,12 +137,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
                 nonMembers.OfferToJoin(from, message.Sender.Birth, effects);
             }
             else if (message.Body.Length >= sizeof(ulong))
-            {
-                _raft.OnHello(from, message, new(BinaryPrimitives.ReadUInt64LittleEndian(message.Body)), effects);
-                if (contacts.HasNoLeader && message.Sender.Ensemble == _raft.Identity.Ensemble
-                    && Membership.TryDecode(message.Body[sizeof(ulong)..], out var heard))
-                    contacts.Heard = heard;
-            }
+                MemberHelloReceived(from, message, effects);
             return;
         }
         if (context.HardState.IsWritten(HardStateChange.Ensemble))
@@ -157,6 +158,18 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
             else
                 Decline(from, membership);
         }
+    }
+
+    /// <summary>Processes the hello message of a server that belongs to an ensemble, as this one does.</summary>
+    private void MemberHelloReceived(ServerId from, in PeerMessage message, Effects effects)
+    {
+        var heard = Membership.TryDecode(message.Body[sizeof(ulong)..], out var membership) ? membership : null;
+        _raft.NoteMembershipOf(from, heard ?? Membership.Empty);
+        _raft.OnHello(from, message, new(BinaryPrimitives.ReadUInt64LittleEndian(message.Body)), effects);
+        if (contacts.HasNoLeader && heard is not null && _raft.Recognizes(from, message.Sender))
+            contacts.Heard = heard;
+        if (EnsembleId.IsProvisional(message.Sender.Ensemble) && !_raft.IsProvisional)
+            SendHello(from, effects);   // it follows only after a hello, and may have missed the first one
     }
 
     /// <summary>

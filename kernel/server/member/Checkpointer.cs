@@ -80,7 +80,8 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     {
         // A snapshot is not started during an installation: it would be older than the received snapshot and must not be named after it.
         if (!context.HardState.IsWritten(HardStateChange.ReceivedSnapshot) && !context.Machine.Tree.IsInSnapshot && _writer.Idle && IsDue
-            && (_raft.IsEstablishedLeader || !_raft.IsAlone || context.FollowsAnother || _raft.IsImporting) && context.IsInEnsemble)
+            && (_raft.IsEstablishedLeader || !_raft.IsAlone || context.FollowsAnother || _raft.IsImporting) && context.IsInEnsemble
+            && !_raft.IsImportRejected)
             Begin();
         if (context.Machine.Tree.IsInSnapshot)
             WritePart();
@@ -178,6 +179,13 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         _lastSnapshotBytes = bytes;
         _entries = _bytes = _entriesAtLastPart = 0;
         context.HardState.NoteDurable(HardStateChange.Snapshot);
+    }
+
+    /// <summary>Deletes all snapshots, since the durable superblock names none any more.</summary>
+    public void Emptied(Effects effects)
+    {
+        context.SnapshotFiles.KeepOnly(context.HardState.State, effects);
+        _entries = _bytes = _entriesAtLastPart = 0;
     }
 
     /// <summary>

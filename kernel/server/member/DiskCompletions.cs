@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>Passes each completion of the disk to the part that made the request.</summary>
 internal sealed class DiskCompletions(
     ServerContext context, Bootstrap bootstrap, LogWriter logWriter, Checkpointer checkpointer, FollowerCatchUp catchUp,
-    SnapshotInstaller installer)
+    SnapshotInstaller installer, ImportReset importReset)
 {
     /// <summary>Processes a completion. A failed write or flush of the journal or the superblock ends the server.</summary>
     public void Process(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
@@ -28,6 +28,9 @@ internal sealed class DiskCompletions(
                 break;
             case DiskTickets.SnapshotSource:
                 catchUp.SnapshotRead(ticket, outcome, bytes, effects);
+                break;
+            case DiskTickets.ImportReset:
+                importReset.Completed(ticket, outcome, effects);
                 break;
             case DiskFileKind.SetAsideManifest:
                 context.SetAside.Completed(ticket, outcome, effects);

@@ -31,7 +31,8 @@ internal sealed class DivergenceCheck(ServerContext context)
     {
         if (zxid != Zxid.Zero && zxid.Counter % DigestLog.Interval == 0)
             Log.Applied(zxid, context.Machine.Digest);
-        if (DigestRing.IsSampled(index))
+        // Before the first membership, imported states may still differ (docs/design.md#imports-that-differ).
+        if (DigestRing.IsSampled(index) && context.Machine.HasMembership)
             _digests.Note(index, context.Machine.Digest);
     }
 
@@ -40,7 +41,7 @@ internal sealed class DivergenceCheck(ServerContext context)
     {
         if (!_digests.TryFind(index, out var own))
             return;
-        _divergence.Compared(peer, context.Raft.Term, index, own == digest);
+        _divergence.Compared(peer, context.Raft.Term, index, own, digest);
         if (own != digest)
             _diverged.Add((peer, index));
     }

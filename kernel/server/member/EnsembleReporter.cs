@@ -183,6 +183,9 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
 
     public MemberState? StateOf(ServerId id) => id == context.Settings.Id ? OwnState : _answers[id.Value];
 
+    private static bool HaveOneBirth(Member one, Member other) =>
+        one.Id != other.Id && one.Birth == other.Birth && one.Birth is not (0 or Member.AnyBirth);
+
     private MemberReport ReportOn(Member member, MemberState? leader)
     {
         var (state, sender) = (StateOf(member.Id), context.Senders[member.Id.Value]);
@@ -191,15 +194,15 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             if (StateOf(new(id)) is not null)
                 unlinked.Add(new(id));
         var isSelf = member.Id == context.Settings.Id;
-        var present = isSelf ? _raft.Identity.Birth : nonMembers.PresentBirth(member.Id);
+        var present = isSelf ? _raft.Identity : sender with { Birth = nonMembers.PresentBirth(member.Id) };
         var isConnected = isSelf || context.IsLinked[member.Id.Value];
         return new()
         {
             Member = new(member.Id, member.PeerAddress, member.ClientAddress, _raft.Membership.IsObserver(member.Id)),
             IsConnected = isConnected,
-            SharesBirthWith = _raft.Membership.Members.Find(it => it.Birth != 0 && it.Birth == member.Birth && it.Id != member.Id)?.Id,
-            HasOtherDisk = isConnected && present != 0 && present != member.Birth,
-            HasOtherEnsemble = sender.Ensemble != 0 ? sender.Ensemble != _raft.Identity.Ensemble
+            SharesBirthWith = _raft.Membership.Members.Find(it => HaveOneBirth(it, member))?.Id,
+            HasOtherDisk = isConnected && member.HasOtherDisk(present),
+            HasOtherEnsemble = sender.Ensemble != 0 ? !_raft.Recognizes(member.Id, sender)
                 : leader is not null && sender.Birth != member.Birth && context.HasInitialState[member.Id.Value],
             IsBehind = leader is not null && leader.Behind.AsSpan().Contains(member.Id.Value),
             NotConnectedTo = unlinked,

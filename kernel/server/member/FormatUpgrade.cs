@@ -18,9 +18,12 @@ internal sealed class FormatUpgrade(ServerContext context, EnsembleReporter repo
     }
 
     /// <summary>Changes to the version of a frame of this ensemble, if that is newer. Call it before the frame is processed.</summary>
-    public void Follow(in PeerIdentity sender, Effects effects)
+    public void Follow(ServerId from, in PeerIdentity sender, Effects effects)
     {
-        if (sender.Format > context.Format && context.IsInEnsemble && sender.Ensemble == context.Raft.Identity.Ensemble)
+        if (sender.Format <= context.Format || !context.IsInEnsemble)
+            return;
+        var raft = context.Raft;
+        if (raft.IsProvisional ? raft.Recognizes(from, sender) : sender.Ensemble == raft.Identity.Ensemble)
             Adopt(sender.Format, effects);
     }
 

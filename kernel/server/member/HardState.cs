@@ -13,6 +13,8 @@ internal enum HardStateChange : byte
     Term,
     /// <summary>The ensemble that this member belongs to.</summary>
     Ensemble,
+    /// <summary>The id that replaces the provisional one after a takeover.</summary>
+    FinalId,
     /// <summary>The promise to wait for the initial state that another member holds.</summary>
     AwaitedState,
     /// <summary>The newest snapshot of this member.</summary>
@@ -65,6 +67,14 @@ internal sealed class HardState
         if (_unwritten is not null)
             _unwritten = _unwritten with { Format = format };
         Write(HardStateChange.Format, State with { Format = format }, effects);
+    }
+
+    /// <summary>Writes the id that replaces the provisional one.</summary>
+    public void WriteFinalId(ulong ensemble, Effects effects)
+    {
+        if (_unwritten is not null)
+            _unwritten = _unwritten with { Ensemble = ensemble };
+        Write(HardStateChange.FinalId, State with { Ensemble = ensemble }, effects);
     }
 
     /// <summary>Records that the durable state already holds a change.</summary>

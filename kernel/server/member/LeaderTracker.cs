@@ -15,6 +15,8 @@ internal sealed class LeaderTracker(
     /// </summary>
     public void ServeAsFollower()
     {
+        if (context.IsTakingOver)
+            return;
         var serves = _raft.IsEstablishedLeader || (FollowsEstablishedLeader && _raft.IsMember && _raft.Applied >= _raft.CatchUpTarget);
         if (context.State is ServerState.Serving && !serves && !_raft.IsAlone)
             context.State = ServerState.Looking;
@@ -71,5 +73,5 @@ internal sealed class LeaderTracker(
 
     /// <summary>Whether this member follows an established leader, and has applied all that was acknowledged before the election.</summary>
     private bool FollowsEstablishedLeader =>
-        _raft.Role == Role.Follower && _raft.Leader != default && context.Machine.AppliedTerm == _raft.Term;
+        _raft.Role == Role.Follower && _raft.Leader != default && context.Machine.AppliedTerm == _raft.Term && !context.IsTakingOver;
 }

@@ -18,7 +18,7 @@ internal sealed class LeaderUpkeep(ServerContext context, Proposer proposer)
         Invariant.Holds(context.Machine.AppliedTerm == _raft.Term);
         context.Front.Expiry.Begin(context.Machine.Sessions, context.Now);
         context.ContainerCleaner.Begin(context.Now);
-        if (context.State is ServerState.Stopping or ServerState.Stopped)
+        if (context.State is ServerState.Stopping or ServerState.Stopped || context.IsTakingOver)
             return;
         context.State = ServerState.Serving;
         context.Trace.Note(NoteLevel.Information, 0,

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>Passes messages between members of the same ensemble to the parts that they are for.</summary>
 internal sealed class MemberMessages(
     ServerContext context, Proposer proposer, ProposalForwarder forwarder, ReadIndex readIndex, SnapshotInstaller installer,
-    FollowerCatchUp catchUp, EnsembleReporter reporter)
+    FollowerCatchUp catchUp, EnsembleReporter reporter, TakeoverAgreement agreement)
 {
     /// <summary>Processes a message. Messages of a former leader are ignored.</summary>
     public void Process(ServerId from, in PeerMessage message, Effects effects)
@@ -15,6 +15,8 @@ internal sealed class MemberMessages(
         {
             case PeerKind.Append or PeerKind.RepairEntries when installer.IsInstalling:
                 break;   // the leader sends them again after the snapshot
+            case PeerKind.Append or PeerKind.RepairEntries or PeerKind.SnapshotChunk when raft.IsImportRejected:
+                break;
             case < PeerKind.SnapshotChunk:   // the kinds that consensus reads
                 raft.Receive(from, message, context.Now, effects);
                 break;
@@ -37,6 +39,9 @@ internal sealed class MemberMessages(
                 break;
             case PeerKind.StopWrites:
                 proposer.StopWrites();
+                break;
+            case PeerKind.ImportedState:
+                agreement.StateReceived(from, message);
                 break;
             case PeerKind.StateQuery:
                 reporter.Answer(from, message.Body, effects);

@@ -66,7 +66,7 @@ internal sealed class NonMembers(ServerContext context)
     /// </summary>
     public void Replicate()
     {
-        if (!_mayHaveChanged || !_raft.IsEstablishedLeader || _raft.IsChanging)
+        if (!_mayHaveChanged || !_raft.IsEstablishedLeader || _raft.IsChanging || _raft.IsProvisional)
             return;
         _mayHaveChanged = false;
         for (var id = 1; id < _births.Length; id++)

@@ -63,7 +63,7 @@ internal sealed class OperatorNotes(ServerContext context)
 
     private bool IsLinked(Member member) => member.Id == context.Settings.Id || context.IsLinked[member.Id.Value];
 
-    private bool HasOtherData(Member member) => context.Senders[member.Id.Value].Birth is not 0 and var birth && birth != member.Birth;
+    private bool HasOtherData(Member member) => member.HasOtherDisk(context.Senders[member.Id.Value]);
 
     /// <summary>
     /// Logs a step of the wall clock between the last input and the next. Correctness does not depend on the wall clock, but an operator

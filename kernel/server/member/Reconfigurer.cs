@@ -51,13 +51,25 @@ internal sealed class Reconfigurer(
     /// <summary>Appends what a membership change needs next, and decides the pending reconfig.</summary>
     public void Advance()
     {
-        nonMembers.Replicate();
-        PublishMembership();
-        LeaveJoint();
-        AppendBirths();
-        PublishAddresses();
-        Decide();
+        if (!context.IsTakingOver)
+        {
+            nonMembers.Replicate();
+            PublishMembership();
+            LeaveJoint();
+            AppendBirths();
+            ReplaceAnyBirth();
+            PublishAddresses();
+            Decide();
+        }
         contacts.Review();
+    }
+
+    /// <summary>Appends the first membership after a takeover, with the final id of the ensemble and the digest of its state.</summary>
+    public void ProposeFirstMembership(ulong ensemble, Digest state)
+    {
+        Span<byte> body = stackalloc byte[Digest.Bytes];
+        state.Write(body);
+        Propose(DecisionOf(ensemble, _raft.Membership, ServerSpec.Lines(_raft.Membership)), body);
     }
 
     /// <summary>
@@ -88,6 +100,22 @@ internal sealed class Reconfigurer(
             ProposeMembership(next, publishes: false);
     }
 
+    /// <summary>Appends the birth id of a member that took over and has the final id. No other disk counts for it from then on.</summary>
+    private void ReplaceAnyBirth()
+    {
+        if (!_raft.Membership.HasAnyBirth || !_raft.IsEstablishedLeader || _raft.IsChanging)
+            return;
+        for (var i = 0; i < _raft.Membership.Members.Count; i++)
+        {
+            var member = _raft.Membership.Members[i];
+            var identity = member.Id == _settings.Id ? _raft.Identity : context.Senders[member.Id.Value];
+            if (member.Birth != Member.AnyBirth || identity.Ensemble != _raft.Identity.Ensemble)
+                continue;
+            ProposeMembership(_raft.Membership.WithBirth(member.Id, identity.Birth), publishes: false);
+            return;
+        }
+    }
+
     /// <summary>
     /// Updates the member list to the configured addresses until a reconfig sets addresses. Members may restart at other addresses. A
     /// server that was started alone has no address until it has server lines.
@@ -104,18 +132,20 @@ internal sealed class Reconfigurer(
             ProposeMembership(next, publishes: true);
     }
 
-    private void ProposeMembership(Membership membership, bool publishes)
+    private void ProposeMembership(Membership membership, bool publishes) =>
+        Propose(DecisionOf(_raft.Identity.Ensemble, membership, publishes ? ServerSpec.Lines(membership) : null), body: []);
+
+    private void Propose(byte[] decision, ReadOnlySpan<byte> body)
     {
-        var decision = DecisionOf(membership, publishes ? ServerSpec.Lines(membership) : null);
-        var command = new Command { Kind = CommandKind.Membership, Origin = _settings.Id, ReconfigDecision = decision };
+        var command = new Command { Kind = CommandKind.Membership, Origin = _settings.Id, Body = body, ReconfigDecision = decision };
         if (_raft.HasRoomToOpen(CommandCodec.Length(command)))
             proposer.Propose(command);
     }
 
-    private byte[] DecisionOf(Membership membership, byte[]? text) => new ReconfigDecision
+    private static byte[] DecisionOf(ulong ensemble, Membership membership, byte[]? text) => new ReconfigDecision
     {
         Error = ErrorCode.Ok,
-        Ensemble = _raft.Identity.Ensemble,
+        Ensemble = ensemble,
         Publishes = text is not null,
         Text = text,
         Membership = membership.Encode(),
@@ -156,7 +186,7 @@ internal sealed class Reconfigurer(
     private void Begin(byte[] bytes, Membership next)
     {
         var joint = _raft.Membership.EnterJoint(next);
-        var decision = DecisionOf(joint, ServerSpec.Lines(next));
+        var decision = DecisionOf(_raft.Identity.Ensemble, joint, ServerSpec.Lines(next));
         if (bytes.Length + decision.Length > proposer.LargestEntry)
         {
             proposer.Append(bytes, new ReconfigDecision { Error = ErrorCode.BadArguments }.Encode());

@@ -77,6 +77,9 @@ internal sealed class ServerContext(Settings settings, Limits limits, SeededRand
     /// <summary>Whether this server follows an ensemble without being a member, according to the applied entries.</summary>
     public bool IsNonMember { get; set; }
 
+    /// <summary>Whether this member must not serve yet: it waits for the entry that ends a takeover, or writes the final id.</summary>
+    public bool IsTakingOver { get; set; }
+
     /// <summary>Whether this start founded the ensemble, of this member alone.</summary>
     public bool IsFounder { get; set; }
 

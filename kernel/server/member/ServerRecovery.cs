@@ -98,8 +98,7 @@ internal sealed class ServerRecovery : IRecoverySink
         var committed = ElectsItself ? entry.Index : entry.Commit;
         if (committed > _recoveredCommit)
             _recoveredCommit = committed;
-        while (log.Base < log.Last && log.Base < _recoveredCommit)
-            _applier.ApplyRecovered(log[log.Base.Next], _birth);
+        while (log.Base < log.Last && log.Base < _recoveredCommit && _applier.TryApplyRecovered(log[log.Base.Next], _birth)) ;
     }
 
     /// <summary>Begins to read the disk.</summary>
@@ -202,10 +201,22 @@ internal sealed class ServerRecovery : IRecoverySink
             _context.Fail(RecoveryText.OtherId(owner, _settings.Id), effects);
             return;
         }
+        if (state is { Ensemble: 0, Starts: 0 })
+            state = WithOwnBirth(state);
         if (BootstrapsAlone(state) && !TryBootstrapOn(ref state, effects))
             return;
         state = state.After(_context.Machine.LastStartOf(_settings.Id, state.Birth));
         Begin(state with { Starts = state.Starts + 1 }, folder.Superblock, folder.Journal, folder.Snapshots, folder.NextSnapshot, effects);
+    }
+
+    /// <summary>
+    /// Gives a restored or imported folder a new birth id at its first start. The ensemble id follows from the birth ids, and copies of the
+    /// folder may start several ensembles.
+    /// </summary>
+    private SuperblockState WithOwnBirth(SuperblockState state)
+    {
+        var born = SuperblockState.ForNewDisk(new(_random.Next() ^ state.Birth));
+        return state with { Birth = born.Birth, ProofKey = born.ProofKey };
     }
 
     /// <summary>Returns the member that has the birth id of this data folder; null if none has.</summary>
@@ -213,7 +224,7 @@ internal sealed class ServerRecovery : IRecoverySink
     private ServerId? OwnerOf(SuperblockState state)
     {
         var all = Membership.Decode(HardState.MembershipOf(_context.Machine, state));
-        return all.Includes(_settings.Id, state.Birth) ? _settings.Id : all.Members.Find(member => member.Birth == state.Birth)?.Id;
+        return all.Find(_settings.Id)?.Birth == state.Birth ? _settings.Id : all.Members.Find(member => member.Birth == state.Birth)?.Id;
     }
 
     /// <summary>Starts a new incarnation. It is durable before anything is proposed under it (docs/design.md#member-proposals).</summary>
@@ -228,6 +239,7 @@ internal sealed class ServerRecovery : IRecoverySink
         _context.Incarnation = new(state.Birth, state.Starts);
         _context.OpenFront(_proposer);
         _context.State = ServerState.Looking;
+        _context.IsTakingOver = EnsembleId.IsProvisional(state.Ensemble);
         if (!_settings.FlushBeforeReply)
             _trace.Note(NoteLevel.Warning, 0,
                 "Writes are acknowledged before they are on the disk (forceSync=no): "

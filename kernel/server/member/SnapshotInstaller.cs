@@ -160,17 +160,9 @@ internal sealed class SnapshotInstaller(
             context.Trace.Note(NoteLevel.Error, 0, $"The audit log lacks up to {Unaudited} requests, which this member has not answered "
                 + "since or before its start: a snapshot of another member has replaced their entries.");
         var (pointer, machine) = (_receiver!.Pointer, _loading!.Machine);
-        context.Front.HangUpAll(effects);
-        forwarder.Clear();
-        context.Machine = machine;
-        context.Incarnation = context.Incarnation with { Starts = context.HardState.State.Starts };
+        ReplaceState(machine, pointer.Position, effects);
         checkpointer.Installed(pointer.Number, _receiver.Bytes);
-        Invariant.Holds(context.Journal.NextSegment == context.HardState.State.FirstSegment);
-        context.Journal.Restart(pointer.Position);
         context.SetAside.Installed(pointer.Position);
-        logWriter.ContinueAfter(pointer.Position.Index);
-        context.OpenFront(proposer);
-        context.Followed = default;
         _raft.Installed(pointer.Position, machine.AppliedTime, Membership.Decode(context.HardState.MembershipOf(machine)), context.Now);
         context.Trace.Installed(pointer.Position.Index, machine.Zxid, machine.Digest);
         context.Trace.Note(NoteLevel.Information, 0,
@@ -179,6 +171,20 @@ internal sealed class SnapshotInstaller(
         Answer(_source.From, _source.Number, 0, PortionAnswer.Done, effects);
         (_receiver, _loading) = (null, null);
         _raft.Failpoints?.Pass(Failpoint.SnapshotInstalled);
+    }
+
+    /// <summary>Continues as a new incarnation with the state that the durable superblock names, and with an empty journal.</summary>
+    public void ReplaceState(Machine machine, in LogPosition position, Effects effects)
+    {
+        context.Front.HangUpAll(effects);
+        forwarder.Clear();
+        context.Machine = machine;
+        context.Incarnation = context.Incarnation with { Starts = context.HardState.State.Starts };
+        Invariant.Holds(context.Journal.NextSegment == context.HardState.State.FirstSegment);
+        context.Journal.Restart(position);
+        logWriter.ContinueAfter(position.Index);
+        context.OpenFront(proposer);
+        context.Followed = default;
     }
 
     private void Answer(ServerId to, ulong snapshot, long wanted, PortionAnswer answer, Effects effects)

@@ -15,22 +15,20 @@ internal sealed class Takeover(ServerContext context, Applier applier, LogWriter
 
     /// <summary>Returns the superblock of a member that follows ZooKeeper.</summary>
     /// <remarks>
-    /// The members cannot talk while ZooKeeper has their ports, and a majority must suffice afterwards. So they cannot agree on random
-    /// birth ids: each derives the same ones from the server lines.
+    /// The members cannot talk while ZooKeeper has their ports, and a majority must suffice afterwards. So the ensemble id is provisional,
+    /// and each member knows only its own birth id (docs/design.md#identity-after-a-takeover).
     /// </remarks>
     public static SuperblockState StateOf(Settings settings, Term epoch, SeededRandom random)
     {
+        var state = SuperblockState.ForNewDisk(random) with { Term = epoch, Format = settings.NewestFormat };
         var (voters, observers) = (new List<Member>(), new List<Member>());
         foreach (var line in settings.Ensemble)
-            (line.IsObserver ? observers : voters).Add(new(line.Id, line.PeerAddress, line.ClientAddress, BirthOf(line.Id)));
-        var members = voters.Count == 0 ? Membership.Of(settings.Id, BirthOf(settings.Id)) : new(voters.ToArray(), observers.ToArray());
-        return SuperblockState.ForNewDisk(random) with
+            (line.IsObserver ? observers : voters).Add(new(line.Id, line.PeerAddress, line.ClientAddress, Member.AnyBirth));
+        var members = voters.Count == 0 ? Membership.Of(settings.Id, Member.AnyBirth) : new(voters.ToArray(), observers.ToArray());
+        return state with
         {
-            Ensemble = BootstrapAgreement.IdOf(members),
-            Birth = BirthOf(settings.Id),
-            Term = epoch,
-            Membership = members.Encode(),
-            Format = settings.NewestFormat,
+            Ensemble = members.Members.Count == 1 ? random.Next() : EnsembleId.ProvisionalOf(BootstrapAgreement.IdOf(members)),
+            Membership = members.WithBirth(settings.Id, state.Birth).Encode(),
         };
     }
 
@@ -59,8 +57,6 @@ internal sealed class Takeover(ServerContext context, Applier applier, LogWriter
         if (_hasEnded && _next == _waiting.Length && IsFlushed && context.HardState is { IsIdle: true, State.Snapshot.Number: > 0 })
             _raft.EndImport(context.Now, effects);
     }
-
-    private static ulong BirthOf(ServerId id) => Hash64.Bits(0x5A4B_0000UL + id.Value);
 
     private bool IsFlushed => context.Journal.FlushedIndex == _raft.Log.Last;
 

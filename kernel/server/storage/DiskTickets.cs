@@ -15,6 +15,9 @@ internal sealed class DiskTickets
     /// <summary>The owner of the requests of a <see cref="SnapshotReceiver"/>.</summary>
     public const DiskFileKind SnapshotReceiver = (DiskFileKind)0xfc;
 
+    /// <summary>The owner of the requests that set a rejected import aside.</summary>
+    public const DiskFileKind ImportReset = (DiskFileKind)0xfb;
+
     private const int OwnerShift = 56;
 
     private ulong _issued;

@@ -108,6 +108,9 @@ internal sealed class Journal
 
     public ulong NextSegment => _nextSegment;
 
+    /// <summary>The segments on the disk, oldest first.</summary>
+    public IReadOnlyList<SegmentSpan> Segments => _segments;
+
     /// <summary>The size of the entries that are not flushed yet, in bytes.</summary>
     public long PendingBytes => (long)_pending.Length + _inFlightBytes;
 

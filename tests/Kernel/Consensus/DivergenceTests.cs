@@ -38,10 +38,22 @@ public class DivergenceTests
         Compare(2, 64, isSame: false);
         Compare(4, 64, isSame: true);
         Compare(3, 128, isSame: false);
+        Assert.Equal(DivergedSide.Unknown, Judge(3, voters: 3));   // 2 may have a third state after entry 128
+        Compare(2, 128, isSame: false);
+        Compare(2, 192, isSame: false);
         Assert.Equal(DivergedSide.Leader, Judge(3, voters: 3));
         Assert.Equal(DivergedSide.Unknown, Judge(3, voters: 5));
         Compare(5, 128, isSame: false);
         Assert.Equal(DivergedSide.Leader, Judge(5, voters: 5));
+    }
+
+    [Fact]
+    public void Followers_that_differ_from_each_other_do_not_outvote_the_leader()
+    {
+        foreach (var member in (byte[])[2, 3, 3])
+            _divergence.Compared(new(member), new(1), new(64), leaders: new(1), members: new(member));
+        Assert.Equal(DivergedSide.Unknown, Judge(2, voters: 3));
+        Assert.Equal(DivergedSide.Unknown, Judge(3, voters: 3));
     }
 
     [Fact]
@@ -63,7 +75,7 @@ public class DivergenceTests
     }
 
     private void Compare(int member, ulong index, bool isSame, uint term = 1) =>
-        _divergence.Compared(new((byte)member), new(term), new(index), isSame);
+        _divergence.Compared(new((byte)member), new(term), new(index), leaders: new(index), members: new(isSame ? index : index + 1));
 
     private DivergedSide Judge(int member, int voters) =>
         _divergence.FindDiverged(new((byte)member), Leader, new(RaftWorld.Members(1, voters), RaftWorld.Members(voters + 1, 2)));

@@ -44,17 +44,14 @@ public class TakeoverTests
                 Assert.True(members[0].Server.Machine.Zxid.Epoch.Value > 3);
 
                 members[2].TakeOver(acceptedEpoch: 2, plans[2].LosesPower);
-                // Only a member with an epoch or a first transaction that the majority lacks can have applied too much.
-                var mayBeOverruled = certain < histories[2].Length
-                    && (certain < 2 || histories[2][^1].Zxid.Epoch > newest[^1].Zxid.Epoch);
-                Assert.True(world.Until(() => world.Agree() || (mayBeOverruled && members[2].Server.Failure is not null)));
-                foreach (var server in world.Servers.Where(static server => server.Failure is null))
+                Assert.True(world.Until(world.Agree));
+                foreach (var server in world.Servers)
                     Assert.Equal(ZooKeeperMember.Lines(ZooKeeperMember.StateOf(newest)), ZooKeeperMember.Lines(server.Machine));
-                Assert.All(members[..2], static member => Assert.Null(member.Server.Failure));
+                Assert.All(members[..2], static member => Assert.Empty(member.Warnings.FindAll(static text => text.Contains("differs"))));
             }, iter: 60);
 
     [Theory, InlineData(0), InlineData(200)]
-    public void A_member_that_has_applied_what_a_majority_lacks_stops_and_acknowledges_nothing(int uncommitted)
+    public void A_member_that_has_applied_what_a_majority_lacks_takes_the_state_of_the_majority(int uncommitted)
     {
         var history = Epoch(1, [.. Enumerable.Range(0, 301)]);
         var world = new TakeoverWorld(3, 1, Small);
@@ -63,9 +60,9 @@ public class TakeoverTests
         Assert.True(world.Until(world.Agree));
         var ahead = Follow(world, 3, history[..(101 + uncommitted)], 101 + uncommitted, 400);
         ahead.TakeOver(1);
-        Assert.True(world.Until(() => ahead.Server.Failure is not null));
-        Vectors.Says("quorate members replace 3", ahead.Server.Failure);
-        Assert.All(world.Servers.Take(2), static server => Assert.Equal(ServerState.Serving, server.State));
+        Assert.True(world.Until(world.Agree));
+        Assert.Equal(ZooKeeperMember.Lines(ZooKeeperMember.StateOf(history[..100])), ZooKeeperMember.Lines(ahead.Server.Machine));
+        Vectors.Says("that a majority did not have", Assert.Single(ahead.Warnings));
     }
 
     [Theory, InlineData(1, false), InlineData(1, true), InlineData(3, false)]

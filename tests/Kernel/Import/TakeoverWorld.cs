@@ -4,65 +4,102 @@ using Quorate.Kernel.Importing;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>Members that follow ZooKeeper servers, in virtual time. Those that have taken over are linked with each other.</summary>
-internal sealed class TakeoverWorld(int size, ulong seed, Limits limits)
+/// <summary>
+/// Members that follow ZooKeeper servers, in virtual time. Those that have taken over are linked with the others of their site. All sites
+/// have the same configuration.
+/// </summary>
+internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int observers = 0)
 {
-    private readonly List<Follower> _linked = [];
+    private readonly List<Follower> _running = [];
     private ClockReading _now = new(Instant.Origin, new(1_800_000_000_000));
+    private ulong _seeds = seed << 16;
 
-    public IReadOnlyList<Server> Servers => [.. _linked.Select(static member => member.Server)];
+    public IReadOnlyList<Server> Servers => [.. _running.Select(static member => member.Server)];
 
     /// <summary>Imports the files of a ZooKeeper server, and starts a member on them.</summary>
-    public Follower Follow(int id, ZooKeeperMember source, int heldBack)
+    public Follower Follow(int id, ZooKeeperMember source, int heldBack, char site = 'A')
     {
+        var lines = Enumerable.Range(1, size + observers)
+            .Select(it => new EnsembleMember(new((byte)it), $"m{it}:1:2", IsObserver: it > size));
         var settings = new Settings
         {
             Id = new((byte)id),
-            Ensemble = size == 1 ? [] : [.. Enumerable.Range(1, size).Select(static it => new EnsembleMember(new((byte)it), $"m{it}:1:2"))],
+            Ensemble = size + observers == 1 ? [] : [.. lines],
             SnapshotEveryEntries = 25,
             SegmentBytes = 8 << 10,
         };
         var (import, disk, effects) = (source.Import(heldBack), new MemoryDisk(), new Effects());
-        var tail = import.BeginFollowing(seed, settings, effects);
+        var tail = import.BeginFollowing(_seeds++, settings, effects);
         disk.Run(effects, (ticket, outcome, _, next) => import.Completed(ticket, outcome, next));
-        return new(this, source, tail, settings, disk);
+        return new(this, source, tail, settings, disk) { Site = site };
     }
 
-    /// <summary>Lets time pass until a condition is true, or for five seconds. Returns the condition.</summary>
+    /// <summary>Lets time pass until a condition is true, or for ten seconds. Returns the condition.</summary>
     public bool Until(Func<bool> holds)
     {
-        for (var steps = 0; steps < 250 && !holds(); steps++)
+        for (var steps = 0; steps < 500 && !holds(); steps++)
         {
-            _now = new(_now.Instant + TimeSpan.FromMilliseconds(20), new(_now.Wall.Milliseconds + 20));
-            _linked.ForEach(static member => member.Post(InputKind.Tick, 0, []));
-            while (_linked.FindAll(static member => member.Settle()).Count > 0) ;
+            Tick();
+            while (_running.FindAll(static member => member.Settle()).Count > 0) ;
         }
         return holds();
     }
 
-    /// <summary>Whether all members that have taken over serve clients, with the same state.</summary>
-    public bool Agree() => Servers.All(static server => server.State == ServerState.Serving)
-        && Servers.DistinctBy(static server => server.Machine.Digest).Count() == 1;
+    /// <summary>Like <see cref="Until"/>, but delivers at most one input to each member between two checks of the condition.</summary>
+    public bool StepUntil(Func<bool> holds)
+    {
+        for (var ticks = 0; ticks < 500;)
+        {
+            if (holds())
+                return true;
+            if (_running.FindAll(static member => member.Settle()).Count > 0)
+                continue;
+            Tick();
+            ticks++;
+        }
+        return false;
+    }
 
-    private Server NewServer(Settings settings) => new(settings, limits, seed + settings.Id.Value, NullTrace.Instance);
+    /// <summary>Whether all running members serve clients, with the same state.</summary>
+    public bool Agree() => Agree([.. _running]);
 
-    internal sealed class Follower
+    /// <summary>Whether some members serve clients, with the same state.</summary>
+    public static bool Agree(Follower[] members) => members.All(static member => member.Server.State == ServerState.Serving)
+        && members.DistinctBy(static member => member.Server.Machine.Digest).Count() == 1;
+
+    private void Tick()
+    {
+        _now = new(_now.Instant + TimeSpan.FromMilliseconds(20), new(_now.Wall.Milliseconds + 20));
+        _running.ForEach(static member => member.Post(InputKind.Tick, 0, []));
+    }
+
+    private Server NewServer(Settings settings, ITrace trace) => new(settings, limits, _seeds++, trace);
+
+    internal sealed class Follower : ITrace
     {
         private readonly Queue<(InputKind Kind, ulong Subject, byte[] Bytes, DiskOutcome Outcome)> _inputs = new();
+        private readonly Dictionary<ServerId, Follower> _links = [];
         private readonly TakeoverWorld _world;
         private readonly ZooKeeperMember _source;
         private readonly ZooKeeperTail _tail;
         private readonly Settings _settings;
-        private readonly MemoryDisk _disk;
         private Driver<Ports> _driver = null!;
 
         public Follower(TakeoverWorld world, ZooKeeperMember source, ZooKeeperTail tail, Settings settings, MemoryDisk disk)
         {
-            (_world, _source, _tail, _settings, _disk) = (world, source, tail, settings, disk);
-            Start(settings with { FollowsZooKeeper = true });
+            (_world, _source, _tail, _settings, Disk) = (world, source, tail, settings, disk);
+            Boot(settings with { FollowsZooKeeper = true });
         }
 
         public Server Server => _driver.Server;
+
+        public MemoryDisk Disk { get; }
+
+        /// <summary>The site with whose members the next start links this one.</summary>
+        public char Site { get; set; }
+
+        /// <summary>The warnings and errors of all its runs.</summary>
+        public List<string> Warnings { get; } = [];
 
         public void CatchUp(bool hasEnded = false)
         {
@@ -83,16 +120,49 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits)
             Until(() => !Server.Raft.IsImporting);
             if (losesPower)
             {
-                _disk.LoseUnflushed();
-                Start(_settings);
+                Disk.LoseUnflushed();
+                Boot(_settings);
             }
-            foreach (var other in _world._linked)
-            {
-                other.Post(InputKind.PeerConnected, _settings.Id.Value, []);
-                Post(InputKind.PeerConnected, other._settings.Id.Value, []);
-            }
-            _world._linked.Add(this);
+            Join();
         }
+
+        /// <summary>Ends the member by a power failure.</summary>
+        public void Stop()
+        {
+            foreach (var other in _links.Values)
+                other.Unlink(_settings.Id);
+            _links.Clear();
+            _world._running.Remove(this);
+            Disk.LoseUnflushed();
+        }
+
+        public void Start()
+        {
+            Boot(_settings);
+            Join();
+        }
+
+        /// <summary>Links two members, in the place of the links that they have for each other's id.</summary>
+        public void Link(Follower other)
+        {
+            foreach (var (one, id) in new[] { (this, other._settings.Id), (other, _settings.Id) })
+                if (one._links.TryGetValue(id, out var former))
+                {
+                    former.Unlink(one._settings.Id);
+                    one.Unlink(id);
+                }
+            (_links[other._settings.Id], other._links[_settings.Id]) = (other, this);
+            other.Post(InputKind.PeerConnected, _settings.Id.Value, []);
+            Post(InputKind.PeerConnected, other._settings.Id.Value, []);
+        }
+
+        void ITrace.Note(NoteLevel level, ulong subject, string text)
+        {
+            if (level is NoteLevel.Warning or NoteLevel.Error)
+                Warnings.Add(text);
+        }
+
+        void ITrace.RoleChanged(Role role, Term term, ServerId leader) { }
 
         public void Post(InputKind kind, ulong subject, byte[] bytes, DiskOutcome outcome = DiskOutcome.Done) =>
             _inputs.Enqueue((kind, subject, bytes, outcome));
@@ -108,10 +178,22 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits)
             return true;
         }
 
-        private void Start(Settings settings)
+        private void Join()
+        {
+            _world._running.FindAll(other => other.Site == Site).ForEach(Link);
+            _world._running.Add(this);
+        }
+
+        private void Unlink(ServerId id)
+        {
+            _links.Remove(id);
+            Post(InputKind.PeerDisconnected, id.Value, []);
+        }
+
+        private void Boot(Settings settings)
         {
             _inputs.Clear();
-            _driver = new(_world.NewServer(settings), new(this));
+            _driver = new(_world.NewServer(settings, this), new(this));
             Until(() => Server.State != ServerState.Recovering);
         }
 
@@ -130,12 +212,12 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits)
             public void Send(ServerId to, ReadOnlySpan<byte> frame)
             {
                 var from = member._settings.Id.Value;
-                member._world._linked.Find(other => other._settings.Id == to)?.Post(InputKind.PeerFrame, from, frame.ToArray());
+                member._links.GetValueOrDefault(to)?.Post(InputKind.PeerFrame, from, frame.ToArray());
             }
 
             public void Disk(in Effect request, ReadOnlySpan<byte> bytes)
             {
-                var (outcome, found) = member._disk.Perform(request, bytes);
+                var (outcome, found) = member.Disk.Perform(request, bytes);
                 member.Post(InputKind.DiskDone, request.Ticket.Value, found, outcome);
             }
 

@@ -16,6 +16,9 @@ internal readonly record struct Txn(Zxid Zxid, int Choice)
     /// <summary>The choice for data that do not fit into the first portion that a follower reads.</summary>
     public const int Large = 100_000;
 
+    /// <summary>The choice for an ephemeral. Its session is unknown, unless another transaction has created it.</summary>
+    public const int Orphan = -2;
+
     public void WriteTo(LogFile log)
     {
         var (zxid, path, other) = (Zxid.Value, Paths[Choice / 8 % Paths.Length], Paths[Choice / 64 % Paths.Length]);
@@ -23,6 +26,7 @@ internal readonly record struct Txn(Zxid Zxid, int Choice)
         _ = (Choice == Large ? -1 : Choice % 8) switch
         {
             -1 => log.SetData(zxid, "/a", new('d', 2 * Large), 1),
+            Orphan => log.Create(zxid, "/ephemeral", -1, ephemeral: true),
             0 or 1 => log.Create(zxid, path, -1, acl: Choice % 8 == 0 ? "world" : "ip"),
             2 => log.Delete(zxid, path),
             3 => log.SetData(zxid, path, $"data {zxid}", (int)Zxid.Counter),

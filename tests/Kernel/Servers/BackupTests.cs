@@ -138,6 +138,16 @@ public class BackupTests
     }
 
     [Fact]
+    public void Ensembles_that_begin_on_copies_of_one_restored_folder_have_different_ids()
+    {
+        var backup = Populated();
+        MemoryDisk[] Copies() => [Backups.Restore(backup, seed: 1), Backups.Restore(backup, seed: 1), Backups.Restore(backup, seed: 1)];
+        using var one = MemoryEnsemble.Start(Options() with { Disks = Copies(), Seed = 1 }, 3);
+        using var other = MemoryEnsemble.Start(Options() with { Disks = Copies(), Seed = 10 }, 3);
+        Assert.NotEqual(one.Members[0].Server.Identity.Ensemble, other.Members[0].Server.Identity.Ensemble);
+    }
+
+    [Fact]
     public void Members_with_different_backups_start_no_ensemble()
     {
         var first = Populated();

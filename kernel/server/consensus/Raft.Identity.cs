@@ -1,0 +1,55 @@
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Consensus;
+
+/// <summary>The servers of this ensemble. After a takeover its id changes once (docs/design.md#identity-after-a-takeover).</summary>
+/// <remarks>
+/// A server with the provisional id may be a late member or a stranger. It may follow members that have the final id, and vote for them,
+/// but they neither follow it nor vote for it. That blocks no election: the newest log of any majority holds the entry with the final id,
+/// and its member takes that id as soon as it hears it.
+/// </remarks>
+internal sealed partial class Raft
+{
+    private readonly bool[] _isListedBy = new bool[byte.MaxValue + 1];   // whether a server's last hello on its link listed this member
+
+    /// <summary>Whether this member has taken over from ZooKeeper, and does not know the final id of its ensemble yet.</summary>
+    public bool IsProvisional => EnsembleId.IsProvisional(Identity.Ensemble);
+
+    /// <summary>Replaces the provisional id by the final one.</summary>
+    public void UseEnsemble(ulong ensemble) => Identity = Identity with { Ensemble = ensemble };
+
+    /// <summary>Records the membership in the hello message of another server.</summary>
+    public void NoteMembershipOf(ServerId from, Membership membership) =>
+        _isListedBy[from.Value] = membership.Includes(Self, Identity.Birth);
+
+    /// <summary>
+    /// Returns whether a server belongs to this ensemble. If only one side has the final id, it must list the disk of the other side.
+    /// </summary>
+    public bool Recognizes(ServerId from, in PeerIdentity sender)
+    {
+        if (sender.Ensemble == Identity.Ensemble)
+            return true;
+        if (sender.Ensemble == EnsembleId.ProvisionalOf(Identity.Ensemble))
+            return Membership.Includes(from, sender.Birth);
+        return Identity.Ensemble == EnsembleId.ProvisionalOf(sender.Ensemble) && _isListedBy[from.Value];
+    }
+
+    /// <summary>Returns whether a frame counts as one of this ensemble. A stranger causes a warning, once for each link.</summary>
+    public bool IsOfEnsemble(ServerId from, in PeerMessage message)
+    {
+        if (message.Sender.Ensemble == Identity.Ensemble)
+            return true;
+        if (Recognizes(from, message.Sender))
+            return IsProvisional || IsTakenFromProvisional(message.Kind);
+        if (!_warned[from.Value])
+            trace.Note(NoteLevel.Warning, 0, $"Member {from} belongs to another ensemble. Its frames are dropped. "
+                + "Check its address, its data folder, and that both have the same server lines.");
+        _warned[from.Value] = true;
+        return false;
+    }
+
+    /// <summary>Returns whether a kind of frame neither asks for a vote nor brings data.</summary>
+    private static bool IsTakenFromProvisional(PeerKind kind) =>
+        kind is PeerKind.Hello or PeerKind.PreVoteAnswer or PeerKind.VoteAnswer or PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer
+            or PeerKind.SnapshotAnswer or PeerKind.RepairRequest or PeerKind.StateQuery or PeerKind.State;
+}
