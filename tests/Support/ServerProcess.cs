@@ -13,13 +13,13 @@ namespace Quorate.Tests;
 internal abstract class ServerProcess : IAsyncDisposable
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(120);
+
+    /// <summary>The wait for srvr is short, because tests also ask suspended and isolated servers for their mode.</summary>
+    private static readonly TimeSpan ModeTimeout = TimeSpan.FromSeconds(2);
+
     private const int OutputKept = 64 * 1024;
 
-    /// <summary>Below the ephemeral ports of the system.</summary>
-    private const int PortMin = 20_000, PortMax = 32_000;
-
     private readonly StringBuilder _output = new();
-    private static int _lastPort = Random.Shared.Next(PortMax);   // random, so that parallel runs rarely use the same port
     private Process? _process;
 
     protected ServerProcess(IEnumerable<KeyValuePair<string, string>> settings, IPAddress? address = null)
@@ -177,15 +177,17 @@ internal abstract class ServerProcess : IAsyncDisposable
     private async Task<bool> Serves(CancellationToken cancel) => await Mode(cancel) is not null;
 
     /// <summary>Returns the mode in the reply to srvr: leader, follower or standalone. Null if the server does not serve clients.</summary>
-    public async Task<string?> Mode(CancellationToken cancel) => await Word("srvr", cancel) is { } text
+    public async Task<string?> Mode(CancellationToken cancel) => await Word("srvr", ModeTimeout, cancel) is { } text
         ? text.Split('\n').FirstOrDefault(line => line.StartsWith("Mode: ", StringComparison.Ordinal))?["Mode: ".Length..].Trim()
         : null;
 
-    /// <summary>Returns the reply to a four-letter word, or null if there is none within two seconds.</summary>
-    public async Task<string?> Word(string word, CancellationToken cancel)
+    /// <summary>Returns the reply to a four-letter word, or null if the server refuses the connection or hangs.</summary>
+    public Task<string?> Word(string word, CancellationToken cancel) => Word(word, TimeSpan.FromMinutes(1), cancel);
+
+    private async Task<string?> Word(string word, TimeSpan patience, CancellationToken cancel)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        timeout.CancelAfter(TimeSpan.FromSeconds(2));
+        timeout.CancelAfter(patience);
         try
         {
             using var client = new TcpClient();
@@ -211,33 +213,11 @@ internal abstract class ServerProcess : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns a free port. No other test of this run gets the same port, and the system does not assign it to connections, so that a
-    /// killed server can use it again.
+    /// Returns a free port. No other test gets the same port, and the system does not assign it to connections, so that a killed server
+    /// can use it again.
     /// </summary>
     public static int FreePort() => FreePorts(1);
 
     /// <summary>Returns the first of several free ports in a row, for a program that derives its ports from one.</summary>
-    public static int FreePorts(int count)
-    {
-        while (true)
-        {
-            var first = PortMin + (int)((uint)(Interlocked.Add(ref _lastPort, count) - count + 1) % (PortMax - PortMin));
-            if (first + count <= PortMax && Enumerable.Range(first, count).All(IsFree))
-                return first;
-        }
-    }
-
-    private static bool IsFree(int port)
-    {
-        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
-    }
+    public static int FreePorts(int count) => ReservedPorts.Take(count);
 }

@@ -1,5 +1,4 @@
-using System.Diagnostics;
-using System.Globalization;
+using System.Runtime.InteropServices;
 
 namespace Quorate.Tests;
 
@@ -15,11 +14,13 @@ internal static class Signals
     /// <remarks>A single thread receives the signal. On a busy machine the others answer requests until that thread gets a core.</remarks>
     public static void Send(int process, int signal)
     {
-        using var kill = Process.Start("kill", [$"-{signal}", process.ToString(CultureInfo.InvariantCulture)]);
-        kill.WaitForExit();
+        _ = SendSignal(process, signal);   // fails only for a process that has ended
         if (signal == Stop)
             SpinWait.SpinUntil(() => !CanRun(process), StopWait);
     }
+
+    [DllImport("libc", EntryPoint = "kill")]
+    private static extern int SendSignal(int process, int signal);
 
     private static bool CanRun(int process)
     {

@@ -13,9 +13,9 @@ internal sealed class ConfiguredMembers : IAsyncDisposable
     private const int Reconfig = 16;
     private const int Timeout = 30_000;
 
-    /// <summary>With this election timeout, a leader and its reconfig outlast the stalls of a busy machine.</summary>
-    private const string Settings =
-        "tickTime=500\nreconfigEnabled=true\nskipACL=yes\n4lw.commands.whitelist=*\nquorate.electionTimeout=2000\n";
+    /// <summary>With these timeouts, a leader, its reconfig and the clients outlast the stalls of a busy machine.</summary>
+    private const string Settings = "tickTime=500\nreconfigEnabled=true\nskipACL=yes\n4lw.commands.whitelist=*\n"
+        + "quorate.electionTimeout=2000\nquorate.leaderlessTimeout=120000\n";
 
     private readonly TempFolder _folder = new();
     private readonly Dictionary<int, RunningServer> _running = [];

@@ -31,7 +31,8 @@ internal sealed class RunningServer : IAsyncDisposable
         {
             DataDir = folder,
             Clients = new("127.0.0.1", 0, "clientPort"),
-            Settings = new Settings { FourLetterWordsAllowed = ["*"] },
+            // A member without a leader soon closes its connections. Here it lets clients wait, however long an election takes.
+            Settings = new Settings { FourLetterWordsAllowed = ["*"], LeaderlessTimeout = TimeSpan.FromMinutes(2) },
         };
         var builder = Host.CreateEmptyApplicationBuilder(new());
         options = change is null ? options : change(options);
