@@ -3,6 +3,7 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>The scenario of a planted bug shrinks to a readable size, and the drawing shows the place of the violation.</summary>
+[Slow]
 public sealed class PlantedBugShrinkTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("quorate-shrinks-");

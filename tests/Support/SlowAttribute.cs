@@ -2,8 +2,11 @@ using Xunit.v3;
 
 namespace Quorate.Tests;
 
-/// <summary>A test class that takes long or needs a foreign program. <c>dotnet test</c> runs it only on request (Slow.props).</summary>
-[AttributeUsage(AttributeTargets.Class)]
+/// <summary>
+/// A test, or a class of tests, that waits for real time, starts many processes or needs a foreign program. Only the full run includes it
+/// (Slow.props).
+/// </summary>
+[AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
 internal sealed class SlowAttribute : Attribute, ITraitAttribute
 {
     public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => [new("Category", "Slow")];

@@ -4,6 +4,7 @@ using System.Globalization;
 namespace Quorate.Tests.Processes;
 
 /// <summary>A server stops when its disk is full, and says so. Once there is space again, all acknowledged writes are there.</summary>
+[Slow]
 public sealed class DiskFullTests
 {
     private const int Timeout = 60_000;

@@ -1,6 +1,7 @@
 namespace Quorate.Tests.Processes;
 
 /// <summary>A server without HTTP ports does not load what they need, so that it starts as fast and stays as small as before.</summary>
+[Slow]
 public sealed class HttpPortLoadTests
 {
     [Theory]

@@ -3,6 +3,7 @@ using System.Net;
 namespace Quorate.Tests.Processes;
 
 /// <summary>What the HTTP port hides, since it has no sign-in.</summary>
+[Slow]
 public sealed class HttpPrivacyTests
 {
     private readonly int _port = ServerProcess.FreePort();

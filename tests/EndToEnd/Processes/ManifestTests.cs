@@ -10,6 +10,7 @@ namespace Quorate.Tests.Processes;
 /// The Helm chart and the compose file: members with exactly their commands, variables, names and probes, each in a network
 /// namespace of its own. They start from nothing, and a name is known only when its container exists.
 /// </summary>
+[Slow]
 public sealed class ManifestTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

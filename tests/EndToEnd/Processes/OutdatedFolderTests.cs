@@ -1,6 +1,7 @@
 namespace Quorate.Tests.Processes;
 
 /// <summary>A member's data folder is replaced by an older copy of itself.</summary>
+[Slow]
 public sealed class OutdatedFolderTests
 {
     [Fact(Timeout = 300_000)]

@@ -183,6 +183,7 @@ public sealed class HttpPortsTests : IDisposable
 
     /// <summary>ZooKeeper's AdminServer is asked the same. Its fields must be there, with values of the same kind.</summary>
     /// <remarks>Zxids and session ids are the exception: ZooKeeper has numbers, which doubles cannot hold.</remarks>
+    [Slow]
     [Fact]
     public async Task Commands_have_the_fields_of_a_real_ZooKeeper()
     {

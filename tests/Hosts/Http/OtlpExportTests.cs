@@ -6,6 +6,7 @@ using Quorate.Tests.Foreign;
 
 namespace Quorate.Tests.Hosts;
 
+[Slow]
 public sealed class OtlpExportTests
 {
     /// <summary>The servers of other tests have instruments with the same names, and dispose of them at any time.</summary>

@@ -206,6 +206,7 @@ public abstract class CollectionTests : TwoServers
     }
 }
 
+[Slow]
 public sealed class CollectionsAtQuorate(QuorateFixture fixture) : CollectionTests(fixture), IClassFixture<QuorateFixture>;
 
 [Slow]

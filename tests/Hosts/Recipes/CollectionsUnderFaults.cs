@@ -8,6 +8,7 @@ namespace Quorate.Tests.Recipes;
 /// <summary>
 /// Counter, queue, barriers, groups and cached subtrees while members are killed, paused or isolated, and sessions expire.
 /// </summary>
+[Slow]
 public class CollectionsUnderFaults
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

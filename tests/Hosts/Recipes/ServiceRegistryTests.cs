@@ -185,6 +185,7 @@ public abstract class ServiceRegistryTests : TwoServers
     }
 }
 
+[Slow]
 public sealed class ServiceRegistryAtQuorate(QuorateFixture fixture) : ServiceRegistryTests(fixture), IClassFixture<QuorateFixture>;
 
 [Slow]

@@ -4,6 +4,7 @@ using Quorate.Hosts.Memory;
 namespace Quorate.Tests.Recipes;
 
 /// <summary>Registered and discovered services while sessions expire, and members are killed, paused or isolated.</summary>
+[Slow]
 public class ServiceRegistryUnderFaults
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -142,6 +142,7 @@ public abstract class TreeCacheTests : TwoServers
     }
 }
 
+[Slow]
 public sealed class TreeCacheAtQuorate(QuorateFixture fixture) : TreeCacheTests(fixture), IClassFixture<QuorateFixture>;
 
 [Slow]

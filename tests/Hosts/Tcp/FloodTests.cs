@@ -7,6 +7,7 @@ using Quorate.Tests.Transcripts;
 namespace Quorate.Tests.Hosts;
 
 /// <summary>Many bad clients at once. Their cost is limited, and other clients are served.</summary>
+[Slow]
 [Collection("alone")]
 public sealed class FloodTests : IDisposable
 {

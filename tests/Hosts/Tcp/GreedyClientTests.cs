@@ -8,6 +8,7 @@ namespace Quorate.Tests.Hosts;
 /// <summary>
 /// Clients that request more than they read. The test measures the memory of the whole process, so no other test runs at the same time.
 /// </summary>
+[Slow]
 [Collection("alone")]
 public sealed class GreedyClientTests : IDisposable
 {

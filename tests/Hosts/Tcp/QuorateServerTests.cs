@@ -119,6 +119,7 @@ public sealed class QuorateServerTests : IDisposable
     }
 
     /// <summary>The check looks up new names, and each dead name server takes 10 s.</summary>
+    [Slow]
     [Fact(Timeout = 120_000)]
     public async Task The_status_does_not_wait_for_a_check_of_the_configuration_that_hangs()
     {
@@ -242,6 +243,7 @@ public sealed class QuorateServerTests : IDisposable
             Assert.True(Environment.TickCount64 - begun < 30_000);
     }
 
+    [Slow]
     [Fact]
     public async Task Half_open_connections_are_closed_and_others_are_served()
     {

@@ -90,6 +90,7 @@ public sealed class RefusalTests : IDisposable
         AssertOneLine(third.LocalEndPoint!);
     }
 
+    [Slow]
     [Fact]
     public async Task A_client_that_does_not_read_is_disconnected_after_its_session_has_expired()
     {

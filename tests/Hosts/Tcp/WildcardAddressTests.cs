@@ -3,6 +3,7 @@ namespace Quorate.Tests.Hosts;
 /// <summary>
 /// Members with 0.0.0.0 in their own server lines, as in compose files. The member list contains the addresses that the others use.
 /// </summary>
+[Slow]
 public sealed class WildcardAddressTests : IAsyncDisposable
 {
     private readonly ConfiguredMembers _members = new();

@@ -21,6 +21,7 @@ public sealed class FenceTests
             ConnectTimeout = TimeSpan.FromSeconds(60),
         }, Cancel).AsTask();
 
+    [Slow]
     [Fact]
     public async Task An_isolated_leader_ends_at_its_deadline_before_another_follows()
     {

@@ -180,6 +180,7 @@ public class QuorateConnectionTests
         Assert.Null(connection.LastError);
     }
 
+    [Slow]
     [Fact]
     public async Task Exceptions_of_callbacks_are_reported_and_further_sessions_follow()
     {

@@ -17,6 +17,7 @@ namespace Quorate.Tests.ZooClients;
 /// The test opens the sessions, and their files name processes that only sleep. The sessions lose their connections at once, and outlast
 /// the test. To show that a witness does nothing, a test lets it close a later session first.
 /// </remarks>
+[Slow]
 [SupportedOSPlatform("linux")]
 public sealed class SessionWitnessTests : IAsyncLifetime
 {

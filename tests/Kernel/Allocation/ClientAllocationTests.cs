@@ -6,6 +6,7 @@ namespace Quorate.Tests.Allocation;
 /// With many gets outstanding, the .NET client allocates only the returned data. The server runs in a separate process, so the test can
 /// count the allocations of all threads.
 /// </summary>
+[Slow]
 [Collection("alone")]
 public sealed class ClientAllocationTests(QuorateFixture fixture) : IClassFixture<QuorateFixture>
 {

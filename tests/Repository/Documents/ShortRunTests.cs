@@ -3,12 +3,14 @@ namespace Quorate.Tests.Documents;
 /// <summary>The run of <c>dotnet test</c> without the slow tests.</summary>
 public sealed class ShortRunTests
 {
+    /// <summary>The tests of the packages are the exception, because each of them runs builds.</summary>
     [Fact]
     public void Each_folder_has_tests_that_are_not_slow() => Assert.Empty(
         from source in MarkdownFile.Files("*.cs")
         let text = File.ReadAllText(source)
         where text.Contains("\n    [Fact", StringComparison.Ordinal) || text.Contains("\n    [Theory", StringComparison.Ordinal)
         group text by Path.GetDirectoryName(source) into folder
+        where Path.GetFileName(folder.Key) != nameof(Packages)
         where folder.All(static text => text.Contains("\n[Slow]", StringComparison.Ordinal))
         select folder.Key);
 

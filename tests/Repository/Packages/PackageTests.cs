@@ -8,6 +8,7 @@ namespace Quorate.Tests.Packages;
 /// The packages of <c>dotnet pack</c>, installed in a new project whose only package source is the folder, and as a tool. Their
 /// dependencies come from the package cache of this machine, so the test needs no network.
 /// </summary>
+[Slow]
 [Collection("builds")]
 public sealed partial class PackageTests
 {

@@ -275,6 +275,7 @@ public sealed class AuditLogTests : IDisposable
             Audited.Where(static line => !line.Contains("closeSession", StringComparison.Ordinal)));
     }
 
+    [Slow]
     [Fact]
     public async Task In_an_ensemble_one_member_has_the_line_also_for_a_silent_session()
     {
@@ -304,6 +305,7 @@ public sealed class AuditLogTests : IDisposable
         Assert.Single(ids.SelectMany(id => members.Log(id).All), expiry);
     }
 
+    [Slow]
     [Fact]
     public async Task A_member_that_is_restarted_under_writes_repeats_no_line()
     {

@@ -19,6 +19,7 @@ public sealed class KeyFileTests : IDisposable
         _folder.Dispose();
     }
 
+    [Slow]
     [Fact]
     public async Task A_JKS_file_of_keytool_is_a_key_store_and_a_trust_store()
     {
@@ -42,6 +43,7 @@ public sealed class KeyFileTests : IDisposable
         Assert.Contains("the key has another password", Refusal(store, "of-the-file"), StringComparison.Ordinal);
     }
 
+    [Slow]
     [Fact]
     public async Task The_authority_of_a_key_in_a_PKCS12_file_is_trusted_only_as_an_entry_of_keytool()
     {
@@ -95,6 +97,7 @@ public sealed class KeyFileTests : IDisposable
         }
     }
 
+    [Slow]
     [Fact]
     public async Task Of_several_keys_the_one_is_taken_that_is_valid_and_fit_for_a_server()
     {

@@ -61,6 +61,7 @@ public sealed class ReloadTests : IDisposable
         Assert.StartsWith($"ssl.keyStore.location={keys} and ssl.trustStore", files.Warnings().Last(), StringComparison.Ordinal);
     }
 
+    [Slow]
     [Fact]
     public async Task A_changed_file_is_noticed_without_a_request()
     {
@@ -446,6 +447,7 @@ public sealed class ReloadTests : IDisposable
         Assert.Equal("new", value.Current);
     }
 
+    [Slow]
     [Fact]
     public async Task A_file_that_hangs_is_reported_and_read_only_once_and_does_not_hold_up_others()
     {

@@ -9,6 +9,7 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.Hosts;
 
 /// <summary>As in the command quorate, sockets continue on the thread that polls them. What can block must leave that thread.</summary>
+[Slow]
 public sealed class SocketThreadTests
 {
     /// <summary>An answer of OCSP that has only the status tryLater.</summary>

@@ -8,6 +8,7 @@ using Quorate.Tests.Processes;
 namespace Quorate.Tests.Hosts;
 
 /// <summary>Incomplete TLS handshakes do not block the secure port for other clients.</summary>
+[Slow]
 public sealed class TlsFloodTests : IDisposable
 {
     private const int Handshakes = 20;

@@ -6,6 +6,7 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.Hosts;
 
 /// <summary>Data folders that belong to a group, as in Kubernetes, or to another user than the one who writes.</summary>
+[Slow]
 public sealed class VolumeTests : IDisposable
 {
     private const uint Exchange = 2;
