@@ -144,9 +144,13 @@ public class TakeoverIdentityTests
         return member;
     }
 
+    /// <summary>Lets members take over. The last of several comes late, so the first leader does not know its birth id.</summary>
     private static Follower[] Ensemble(TakeoverWorld world, char site, uint epoch, params int[] ids)
     {
-        var members = Array.ConvertAll(ids, id => TakeOver(world, id, site, epoch));
+        var early = ids.Length < 3 ? ids.Length : ids.Length - 1;
+        var members = Array.ConvertAll(ids[..early], id => TakeOver(world, id, site, epoch));
+        Assert.True(world.Until(() => Agree(members)));
+        members = [.. members, .. ids[early..].Select(id => TakeOver(world, id, site, epoch))];
         Assert.True(world.Until(() => Agree(members)));
         return members;
     }
