@@ -56,6 +56,7 @@ public sealed partial class ZooClient
     }
 
     /// <summary>Creates a znode and its ancestors, unless they exist. The new znodes are persistent and have no data.</summary>
+    /// <remarks>Each znode is a request of its own. If a request fails, the ancestors before it remain, and you can call again.</remarks>
     public ValueTask EnsureExistsAsync(string path, CancellationToken cancellationToken = default)
     {
         Check(path);

@@ -4,6 +4,9 @@ namespace Quorate;
 /// <remarks>Chain the operations, then call <see cref="CommitAsync"/> once. Not thread-safe.</remarks>
 public sealed class ZooTransaction
 {
+    /// <summary>How many paths of a transaction an error message names.</summary>
+    private const int NamedPathsMax = 10;
+
     private readonly SessionSource _sessions;
     private readonly Arena _record = new(256, 64 << 10);
     private readonly List<(OpCode Op, string Path, bool IsSequential)> _operations = [];
@@ -55,7 +58,9 @@ public sealed class ZooTransaction
         if (_operations.Count == 0)
             return [];
         MultiHeader.WriteEnd(new(_record));
-        var paths = string.Join(", ", _operations.Select(static operation => operation.Path));
+        var paths = string.Join(", ", _operations.Take(NamedPathsMax).Select(static operation => operation.Path));
+        if (_operations.Count > NamedPathsMax)
+            paths += $" and {_operations.Count - NamedPathsMax} more";
         var results = await _sessions
             .Request(client => client.CommitAsync(_record.Written, paths, _requiredLock, cancellationToken), cancellationToken)
             .ConfigureAwait(IsSimulated);

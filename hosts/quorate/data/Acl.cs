@@ -17,9 +17,10 @@ internal static class Acl
             async (client, parsed, output, cancel) =>
             {
                 var name = parsed.GetValue(path)!;
-                if (parsed.GetValue(entries) is { Length: > 0 } texts)
-                    await client.SetAclAsync(name, Array.ConvertAll(texts, AclText.Parse), cancellationToken: cancel);
-                foreach (var rule in (await client.GetAclAsync(name, cancel)).Entries)
+                var rules = parsed.GetValue(entries) is { Length: > 0 } texts
+                    ? await Replace(client, name, Array.ConvertAll(texts, AclText.Parse), output, cancel)
+                    : (await client.GetAclAsync(name, cancel)).Entries;
+                foreach (var rule in rules)
                     output.Result(AclText.Write(rule), json =>
                     {
                         json.WriteString("scheme", rule.Scheme);
@@ -27,5 +28,21 @@ internal static class Acl
                         json.WriteString("permissions", AclText.WritePermissions(rule.Permissions));
                     });
             });
+    }
+
+    /// <summary>Replaces the list, and returns it as the server has stored it.</summary>
+    private static async Task<IReadOnlyList<AclRule>> Replace(
+        ZooClient client, string path, AclRule[] rules, DataOutput output, CancellationToken cancel)
+    {
+        await client.SetAclAsync(path, rules, cancellationToken: cancel);
+        output.Changes = $"replaced the ACL of {path}";
+        try
+        {
+            return (await client.GetAclAsync(path, cancel)).Entries;
+        }
+        catch (NoAuthException)
+        {
+            return rules;   // the new list shuts this session out
+        }
     }
 }

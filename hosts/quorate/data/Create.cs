@@ -22,21 +22,37 @@ internal static class Create
                 var rules = parsed.GetValue(acl) is { Length: > 0 } texts ? Array.ConvertAll(texts, AclText.Parse) : null;
                 var bytes = await data.ReadAsync(parsed, cancel) ?? [];
                 var name = parsed.GetValue(path)!;
-                if (parsed.GetValue(parents) && name.LastIndexOf('/') is > 0 and var slash)
-                    await client.EnsureExistsAsync(name[..slash], cancel);
+                var request = new Request(name, bytes, kind, rules, parsed.GetValue(ttl));
                 CreatedZnode created;
                 try
                 {
-                    created = await client.CreateAsync(name, bytes, kind, rules, parsed.GetValue(ttl), cancel);
+                    created = await Send(client, request, parsed.GetValue(parents), cancel);
                 }
                 catch (NodeExistsException) when (parsed.GetValue(parents) && kind == ZnodeKind.Persistent && bytes.Length == 0)
                 {
                     return;
                 }
+                if (!parsed.GetValue(ephemeral))
+                    output.Changes = $"created {created.Path}";
                 output.Result(created.Path, created.Path, created.Stat);
                 if (parsed.GetValue(ephemeral) && SessionOptions.Shared is null)
                     await UntilInterrupted(client, created.Path, cancel);
             });
+    }
+
+    private static async Task<CreatedZnode> Send(ZooClient client, Request request, bool createsParents, CancellationToken cancel)
+    {
+        var (path, data, kind, acl, timeToLive) = request;
+        try
+        {
+            return await client.CreateAsync(path, data, kind, acl, timeToLive, cancel);
+        }
+        catch (NoNodeException) when (createsParents)
+        {
+            var result = await Ancestors.CommitWith(client, path, it => it.Create(path, data, kind, acl, timeToLive), cancel);
+            // Older versions of ZooKeeper send no Stat for a create in a transaction.
+            return new(result.Path!, result.Stat ?? await client.ExistsAsync(result.Path!, cancel) ?? default);
+        }
     }
 
     private static ZnodeKind KindOf(bool isSequential, bool isEphemeral, bool isContainer, bool hasTtl) =>
@@ -62,4 +78,6 @@ internal static class Create
                     break;
         throw new StartRefusedException($"{path} was deleted by another client.");
     }
+
+    private sealed record Request(string Path, byte[] Data, ZnodeKind Kind, AclRule[]? Acl, TimeSpan? TimeToLive);
 }

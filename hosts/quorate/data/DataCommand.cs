@@ -5,18 +5,18 @@ namespace Quorate.Cli.Data;
 /// <summary>A command that opens a session with an ensemble, works on its znodes, and ends the session.</summary>
 internal static class DataCommand
 {
-    /// <summary>The server answered, and refused the request.</summary>
+    /// <summary>The server answered, and refused the request. Nothing was changed.</summary>
     private const int Refused = 1;
 
-    /// <summary>No server answered. If the request was a write, it may have been carried out.</summary>
-    private const int Unanswered = 2;
+    /// <summary>The command stopped after a change, or no server answered. A write without an answer may have been carried out.</summary>
+    private const int Failed = 2;
 
     private const string PathName = "PATH";
 
     private const string ExitCodes = """
 
 
-        Exit code 0: done. 1: the server refused it; the message says why. 2: no server answered, and a write may have been carried out.
+        Exit code 0: done. 1: refused, and nothing was changed. 2: no server answered, or the command stopped halfway.
         """;
 
     /// <summary>Creates a command.</summary>
@@ -31,33 +31,45 @@ internal static class DataCommand
         symbols.OfType<Argument>().ToList().ForEach(command.Add);
         symbols.OfType<Option>().ToList().ForEach(command.Add);
         var session = new SessionOptions(command);
-        foreach (var argument in command.Arguments)
-            if (argument.Name == PathName)
-                argument.CompletionSources.Add(context => ZnodeCompletion.Complete(session, context));
+        foreach (var path in command.Arguments.Where(static argument => argument.Name == PathName))
+        {
+            path.HelpName = PathName;   // otherwise the help would ask a server for the completions, and show them as the name
+            path.CompletionSources.Add(context => ZnodeCompletion.Complete(session, context));
+        }
         var json = new Option<bool>("--json") { Description = "Print one JSON object per line." };
         command.Add(json);
         command.SetAction(async (parsed, _) =>
         {
             using var interrupt = new InterruptSignal();
+            using var output = new DataOutput(parsed.GetValue(json));
             var hasSession = false;
             try
             {
                 await using var opened = SessionOptions.Shared is null ? await session.ConnectAsync(parsed, interrupt.Token) : null;
                 hasSession = true;
-                using var output = new DataOutput(parsed.GetValue(json));
                 await run(opened ?? SessionOptions.Shared!, parsed, output, interrupt.Token);
                 return 0;
             }
             catch (OperationCanceledException) when (interrupt.ExitCode is { } code)
             {
-                return code;
+                return output.Changes is null ? code : CommandLines.Fail($"The command was interrupted. It has {output.Changes}.", code);
             }
             catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
             {
-                return CommandLines.Fail(e.Reason(), e is UnknownOutcomeException or ConnectionLossException or SessionExpiredException
-                    || (e is StartRefusedException && !hasSession) ? Unanswered : Refused);
+                return Fail(e, hasSession, output.Changes);
             }
         });
         return command;
+    }
+
+    private static int Fail(Exception failure, bool hasSession, string? changes)
+    {
+        // A user knows nothing of the transactions of a command, and "none was carried out" holds only for the last of them.
+        var reason = (failure is TransactionFailedException transaction ? transaction.Error : failure).Reason();
+        if (changes is not null)
+            return CommandLines.Fail($"{reason} Before it stopped, the command {changes}.", Failed);
+        var isUnanswered = failure is UnknownOutcomeException or ConnectionLossException or SessionExpiredException
+            || (failure is StartRefusedException && !hasSession);
+        return CommandLines.Fail(reason, isUnanswered ? Failed : Refused);
     }
 }

@@ -9,6 +9,9 @@ internal sealed class DataOutput(bool isJson) : IDisposable
     /// <summary>Whether programs read the output.</summary>
     public bool IsJson => isJson;
 
+    /// <summary>What the command has changed so far, as in "deleted 500 znodes"; null if nothing. A failure reports it.</summary>
+    public string? Changes { get; set; }
+
     public void Dispose() => _stream.Dispose();
 
     /// <summary>Writes a line of text. Control characters are escaped, also line breaks unless the text is JSON.</summary>

@@ -38,7 +38,10 @@ internal static class Quota
                 var wanted = Limits.Zip(options, (limit, option) => (limit.Key, Value: parsed.GetValue(option)))
                     .Where(static limit => limit.Value is not null).ToArray();
                 if (wanted.Length > 0)
+                {
                     await SetLimits(client, parsed.GetValue(path)!, folder, wanted, cancel);
+                    output.Changes = $"set the quota of {parsed.GetValue(path)}";
+                }
                 await Show(client, folder, output, cancel);
             });
     }
@@ -53,10 +56,10 @@ internal static class Quota
         foreach (var (key, value) in wanted)
             limits[key] = value!.Value;
         var text = Encoding.ASCII.GetBytes(string.Join(',', limits.Select(static limit => $"{limit.Key}={limit.Value}")));
-        await client.EnsureExistsAsync(folder, cancel);
         if (await client.ExistsAsync(folder + LimitsName, cancel) is null)
-            await client.Transaction().Create(folder + LimitsName, text).Create(folder + StatsName, "count=0,bytes=0"u8.ToArray())
-                .CommitAsync(cancel);
+            await Ancestors.CommitWith(
+                client, folder + LimitsName,
+                it => it.Create(folder + LimitsName, text).Create(folder + StatsName, "count=0,bytes=0"u8.ToArray()), cancel);
         else
             await client.SetDataAsync(folder + LimitsName, text, cancellationToken: cancel);
     }

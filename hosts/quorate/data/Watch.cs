@@ -10,7 +10,7 @@ internal static class Watch
         var data = new Option<bool>("--data") { Description = "Print the data of created and changed znodes as well." };
         return DataCommand.Create(
             "watch", """
-            Prints changes of a znode and of its list of children as they come, until you press Ctrl-C.
+            Prints changes of a znode and of its list of children. It runs until you press Ctrl-C.
 
             The data are read after the event. If a znode changes again in between, you see the newer data twice.
             """, [path, recursive, data],

@@ -23,7 +23,7 @@ internal static class Export
         var stopWrites = ValueOption.Flag("--stop-writes",
             "First stop the running ensemble for good, so that no write can be missing. It then serves no clients.");
         var command = new Command("export", """
-            Writes the data of an ensemble as the data folder of a ZooKeeper server. ZooKeeper 3.5 to 3.9 starts on it.
+            Writes the data of an ensemble as a data folder for ZooKeeper. ZooKeeper 3.5 to 3.9 starts on it.
 
             To move to ZooKeeper, name any running member, and add --stop-writes. Without it, an export from a running member or from a
             backup lacks all later writes, although clients were told that they succeeded.
@@ -32,7 +32,7 @@ internal static class Export
             Quorate. Imported sessions and those of a probation continue. The others end, and their ephemerals are left out. Their
             clients may act on their locks for a session timeout, so the command waits for the longest one, and at least 4 s.
 
-            Exit code 0: done. 1: refused, nothing was written. 2: the folder could not be written.
+            Exit code 0: done. 1: refused, nothing was changed. 2: the folder was not written; with --stop-writes, the ensemble has stopped.
             """) { source, dir, to, logs, stopWrites, wait, noWait };
         command.SetAction((parsed, cancel) => Run(
             MemberFolder.Either(parsed.GetValue(dir), parsed.GetValue(source)), parsed.GetValue(dir) is not null,
@@ -44,6 +44,7 @@ internal static class Export
     private static async Task<int> Run(
         string? place, bool isOption, string? logs, string to, TimeSpan waitMax, bool noWait, bool stopWrites, CancellationToken cancel)
     {
+        var hasStoppedWrites = false;
         try
         {
             var (source, journal) = MemberFolder.FindData(place, isOption);
@@ -52,8 +53,13 @@ internal static class Export
             var isRunning = ReadOnlyFiles.FolderExists(source) && DataFolder.HolderOf(source) is not null;
             var isStopped = Directory.Exists(source) && !isRunning;
             if (stopWrites)
-                using (var member = new RunningMember(MemberFolder.OfRunning(source), waitMax))
-                    await member.StopWrites(cancel);
+            {
+                using var member = new RunningMember(MemberFolder.OfRunning(source), waitMax);
+                await member.StopWrites(cancel);
+                hasStoppedWrites = true;
+                // At once, so that you also know it if the export fails or is killed.
+                Console.WriteLine("The ensemble has stopped for good, and serves no clients. If the export fails, run it again.");
+            }
             // While the ensemble runs, the time that the clients need has not begun.
             var wait = new CutoverWait(isSkipped: noWait || (isRunning && !stopWrites));
             var export = isStopped ? new(StoppedMember.Read(source, logs), wait.Began)
@@ -75,6 +81,10 @@ internal static class Export
                     + "although they were acknowledged. To lose none, export a running member with --stop-writes.");
             wait.Print(cutover, hasAllSessions: export.IsFinal && summary.IsComplete);
             return 0;
+        }
+        catch (StartRefusedException e) when (hasStoppedWrites)
+        {
+            return CommandLines.Fail(e.Message, Failed);
         }
         catch (Exception e) when (DiskErrors.IsFileError(e))
         {

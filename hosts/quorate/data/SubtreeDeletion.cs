@@ -1,0 +1,124 @@
+namespace Quorate.Cli.Data;
+
+/// <summary>The deletion of a znode with everything below it.</summary>
+/// <remarks>
+/// A small subtree is deleted in one transaction. A large subtree needs several, so the server is first asked whether it would refuse
+/// any of them. After that, only another client or a failure can stop the deletion halfway.
+/// </remarks>
+internal sealed class SubtreeDeletion(ZooClient client, string root, int version, DataOutput output, CancellationToken cancel)
+{
+    private const int DeletesPerTransaction = 500;
+    private const int PathBytesPerTransaction = 256 << 10;
+    private const int TrialsAtOnce = 256;
+
+    /// <summary>How often the subtree is read because other clients have created or deleted znodes in it.</summary>
+    private const int AttemptsMax = 10;
+
+    private int _deleted;
+
+    /// <summary>Deletes the subtree, and returns the number of deleted znodes.</summary>
+    public async Task<int> Run()
+    {
+        if (root.Trim('/').Length == 0)
+            throw new StartRefusedException("The root cannot be deleted. Name the znodes below it.");
+        for (var attempt = 1; ; attempt++)
+            try
+            {
+                var paths = await ReadLeavesFirst();
+                var batches = Batches(paths).ToList();
+                if (batches.Count > 1)
+                    await CheckVersionAndPermissions(paths);
+                foreach (var batch in batches)
+                    await Commit(batch);
+                return _deleted;
+            }
+            catch (TransactionFailedException e) when (e.Code is ErrorCode.NotEmpty or ErrorCode.NoNode && attempt < AttemptsMax)
+            {
+                // Another client has changed the subtree since it was read.
+            }
+            catch (NoNodeException) when (_deleted > 0)
+            {
+                return _deleted;   // another client has deleted the rest, or the server an empty container
+            }
+    }
+
+    private async Task<List<string>> ReadLeavesFirst()
+    {
+        var paths = new List<string> { root };
+        for (var i = 0; i < paths.Count; i++)
+            try
+            {
+                foreach (var name in (await client.GetChildrenAsync(paths[i], cancel)).Names)
+                    paths.Add($"{paths[i]}/{name}");
+            }
+            catch (NoNodeException) when (i > 0)
+            {
+                paths.RemoveAt(i--);
+            }
+        paths.Reverse();
+        return paths;
+    }
+
+    private static IEnumerable<List<string>> Batches(List<string> paths)
+    {
+        List<string> batch = [];
+        var bytes = 0;
+        foreach (var path in paths)
+        {
+            batch.Add(path);
+            bytes += Encoding.UTF8.GetByteCount(path);
+            if (batch.Count < DeletesPerTransaction && bytes < PathBytesPerTransaction)
+                continue;
+            yield return batch;
+            (batch, bytes) = ([], 0);
+        }
+        if (batch.Count > 0)
+            yield return batch;
+    }
+
+    /// <summary>The permission to delete a znode comes from the ACL of its parent, so one trial for each parent is enough.</summary>
+    private async Task CheckVersionAndPermissions(List<string> paths)
+    {
+        var trials = Enumerable.Reverse(paths).DistinctBy(static path => path[..path.LastIndexOf('/')]);
+        foreach (var some in trials.Chunk(TrialsAtOnce))
+            await Task.WhenAll(some.Select(CheckDelete));
+    }
+
+    /// <summary>Throws what the server has against a delete. The transaction changes nothing: no znode can be deleted twice.</summary>
+    private async Task CheckDelete(string path)
+    {
+        try
+        {
+            await client.Transaction().Delete(path, VersionOf(path)).Delete(path).CommitAsync(cancel);
+        }
+        catch (TransactionFailedException e) when (e.Code is ErrorCode.NotEmpty or ErrorCode.NoNode)
+        {
+            // The server looks for these errors only after the permission.
+        }
+    }
+
+    private async Task Commit(List<string> batch)
+    {
+        var transaction = client.Transaction();
+        if (version != ZooClient.AnyVersion)
+            transaction.Check(root, version);
+        foreach (var path in batch)
+            transaction.Delete(path, VersionOf(path));
+
+        var before = output.Changes;
+        output.Changes = $"deleted either {_deleted} or {_deleted + batch.Count} znodes of {root}";
+        try
+        {
+            await transaction.CommitAsync(cancel);
+        }
+        catch (ZooException e) when (e is not UnknownOutcomeException)
+        {
+            output.Changes = before;
+            throw;
+        }
+        _deleted += batch.Count;
+        output.Changes = $"deleted {ReportRows.Count(_deleted, "znode")} of {root}";
+    }
+
+    private int VersionOf(string path) => path == root ? version : ZooClient.AnyVersion;
+}
