@@ -13,7 +13,7 @@ internal static class HttpHosting
         // Each part is added by a method of its own, so that only the libraries of that part are loaded.
         if (options.Http is { Otlp: not null })
             AddExport(services, options);
-        if ((options.Http?.Admin ?? options.Http?.Metrics) is not null)
+        if (options.Http is { Admin: not null } or { Metrics: not null } or { HasDefaultConsole: true })
             AddPorts(services, options);
     }
 

@@ -10,11 +10,18 @@ namespace Quorate.Hosts.Http;
 /// </summary>
 internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILogger<HttpPorts> log) : IHostedLifecycleService, IDisposable
 {
+    /// <summary>Not ZooKeeper's 8080: a port that nobody has asked for must not take that one from a developer's own programs.</summary>
+    private const int ConsolePort = 2170;
+
     private readonly OperatorPages _pages = new(options, server);
     private readonly ConcurrentQueue<HttpPort> _open = [];
+    private HttpPort? _defaultConsole;
 
     /// <summary>The open ports: for commands, then for metrics.</summary>
     public IReadOnlyList<HttpPort> Open => [.. _open];
+
+    /// <summary>The address of the web console; null while it is closed.</summary>
+    public IPEndPoint? ConsoleEndpoint { get; private set; }
 
     private IEnumerable<ListenAddress> Addresses => new[] { options.Http!.Admin, options.Http.Metrics }.OfType<ListenAddress>();
 
@@ -39,7 +46,10 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
     {
         foreach (var (listener, address) in server.HttpListeners.Zip(Addresses))
             listener.Move(address, mayBeSwapped: false);
-        return Task.CompletedTask;
+        // Last, so that the console cannot take a port that the server needs.
+        if (options.Http!.HasDefaultConsole)
+            _defaultConsole = TryBindConsole(ConsolePort) ?? TryBindConsole(port: 0);
+        return _defaultConsole?.Run() ?? Task.CompletedTask;
     }
 
     public async Task StoppedAsync(CancellationToken cancellationToken)
@@ -48,13 +58,29 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
             await port.Close(cancellationToken);
     }
 
-    public void Dispose() => server.HttpListeners.ForEach(static listener => listener.Dispose());
+    public void Dispose()
+    {
+        server.HttpListeners.ForEach(static listener => listener.Dispose());
+        _defaultConsole?.Dispose();
+    }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    private HttpPort? TryBindConsole(int port)
+    {
+        try
+        {
+            return Bind(new($"{IPAddress.Loopback}", port, "admin.serverPort"), hasCommands: true);
+        }
+        catch (StartRefusedException)
+        {
+            return null;
+        }
+    }
 
     private HttpPort Bind(ListenAddress address, bool hasCommands)
     {
@@ -63,6 +89,8 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
             HostNames = [address.Host, .. options.Http.HostNames],
         };
         _open.Enqueue(port);
+        if (hasCommands)
+            ConsoleEndpoint = port.Endpoint;
         HttpLog.Open(log, port.Endpoint.ToString());
         return port;
     }

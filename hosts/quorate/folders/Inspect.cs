@@ -14,7 +14,7 @@ internal static class Inspect
         var tree = new Option<bool>("--tree") { Description = "Print every znode with its Stat. Only --json has very long paths whole." };
         var records = ValueOption.Flag("--records", "Print every record of the journal, not just the last of each segment.");
         var command = new Command("inspect", """
-            Shows the content of a stopped server's data folder: superblock, tail mark, journal, snapshots, and the resulting state.
+            Shows the content of a stopped server's data folder. You see superblock, tail mark, journal, snapshots and state.
             Nothing is changed. If a part is damaged, the others are still shown. Of a backup file it shows the origin, the content, and
             whether the file is intact.
 

@@ -14,7 +14,7 @@ internal static class Snapshot
         var wait = RunningMember.Wait();
         var force = new Option<bool>("--force") { Description = "Replace FILE if it exists, once the new backup is complete." };
         var command = new Command("snapshot", """
-            Writes a backup of a running ensemble to one file, without interrupting it. You can use any member.
+            Writes a backup of a running ensemble to one file. The ensemble is not interrupted, and you can use any member.
 
             The backup holds all writes that any member acknowledged before the command started: the member asks its leader for the last
             committed entry and waits until it has applied it. The file is read back and checked before it gets its final name.

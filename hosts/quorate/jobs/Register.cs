@@ -21,7 +21,7 @@ internal static class Register
         var weight = new Option<int?>("--weight") { Description = "Its share of calls, from 1 to 65535. The default is 1." };
         var zone = new Option<string?>("--zone") { Description = "Its zone, such as a data center. Callers prefer their own." };
         var command = new Command("register", $"""
-            Runs a program, and lists it as an instance of a service while it serves.
+            Runs a program as an instance of a service. It is listed while it serves.
 
             Clients find it with ServiceRegistry of the .NET client, or as the data of the znodes below /services/SERVICE. It is listed when
             it is first ready, and marked while it is not. After SIGTERM or SIGINT, quorate removes the instance, waits for callers to

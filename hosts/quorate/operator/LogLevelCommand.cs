@@ -8,7 +8,7 @@ internal static class LogLevelCommand
         var level = new Argument<string>("LEVEL") { Description = $"One of {string.Join(", ", LogThreshold.Names)}." };
         level.AcceptOnlyFromAmong(LogThreshold.Names);
         return OperatorCommand.Create(
-            "log-level", "Changes the level of the log of a running server, until its next start.", [level],
+            "log-level", "Changes the log level of a running server, until its next start.", [level],
             static async (member, parsed, output, cancel) =>
             {
                 var name = parsed.GetRequiredValue<string>("LEVEL");

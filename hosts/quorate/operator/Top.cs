@@ -5,7 +5,7 @@ internal static class Top
 {
     public static Command Command() => OperatorCommand.Create(
         "top", """
-        Shows how many requests the clients of a server send, which clients, and for which znodes, until you press Ctrl-C.
+        Shows the requests to a server, by client and by znode. It runs until you press Ctrl-C.
 
         If the output is not a terminal, or with --json, it prints one sample of a second.
         """, [],

@@ -11,7 +11,7 @@ internal static class WitnessCommand
     {
         var folder = new Argument<string>("DIR") { Description = "The folder into which clients write their session files." };
         var command = new Command("witness", """
-            Closes the session of a process on this machine as soon as the process has ended. Its locks pass on at once.
+            Releases the locks of a process as soon as it has ended. It closes the sessions of processes on this machine.
 
             A client opts in with a session file in DIR: in .NET, set SessionFolder. A process that is paused or cut off keeps its session
             for the whole timeout, and so do the processes of another PID namespace and of a machine that is dead.

@@ -28,7 +28,7 @@ internal static class Ensemble
         var verbose = ValueOption.Flag("--verbose",
             "Print the logs of the members. Without it, they are only in the file log in the folder of each.");
         var command = new Command(
-            "ensemble", "Runs an ensemble on this machine for experiments, until you stop it (Ctrl-C, SIGTERM).")
+            "ensemble", "Runs several servers on this machine, for experiments. Stop them with Ctrl-C or SIGTERM.")
         {
             members, folder, port, verbose,
         };
@@ -115,9 +115,13 @@ internal static class Ensemble
         foreach (var member in members)
             Console.WriteLine(
                 $"  member {member.Id}  clients 127.0.0.1:{member.ClientPort()}  process {member.ProcessId}  {member.Folder}");
-        Console.WriteLine(
-            $"  connect   zkCli.sh -server {string.Join(',', members.Select(static member => $"127.0.0.1:{member.ClientPort()}"))}");
+        foreach (var member in members.Where(static member => member.ConsoleUrl is not null))
+            Console.WriteLine($"  console   {member.ConsoleUrl}  of member {member.Id}");
+        var servers = string.Join(',', members.Select(static member => $"127.0.0.1:{member.ClientPort()}"));
+        Console.WriteLine($"  connect   quorate shell --server {servers}");
         Console.WriteLine($"  look      quorate status {DataFolder.Quoted(members[0].Folder)}");
+        if (StartupMessage.PathAdvice is { } advice)
+            Console.WriteLine($"  note      {advice}");
         Console.WriteLine("  stop      Ctrl-C");
     }
 
@@ -134,6 +138,8 @@ internal static class Ensemble
         await using (var log = member.CreateLog())
             await member.Read(line =>
             {
+                if (line.Length == 0)
+                    return;
                 last = line;
                 log.WriteLine(line);
                 if (isVerbose)

@@ -11,6 +11,7 @@ internal sealed class LocalMember(byte id, string folder)
     private const string FolderPrefix = "member-";
 
     private Process? _process;
+    private volatile bool _hasStarted;   // it has printed its whole startup message
 
     public byte Id => id;
 
@@ -20,6 +21,9 @@ internal sealed class LocalMember(byte id, string folder)
 
     /// <summary>The file with the output of the process.</summary>
     public string Log => Path.Combine(folder, "log");
+
+    /// <summary>The address of the web console; null if the member has none. It is known once the member serves.</summary>
+    public string? ConsoleUrl { get; private set; }
 
     public int ProcessId => _process!.Id;
 
@@ -70,7 +74,7 @@ internal sealed class LocalMember(byte id, string folder)
     /// <summary>Starts the process: the same program, with the same runtime configuration.</summary>
     public void Start()
     {
-        var start = OwnProgram.With("serve", Config);
+        var start = OwnProgram.With("serve", Config, Serve.ConsoleOption);
         (start.RedirectStandardOutput, start.RedirectStandardError) = (true, true);
         _process = Process.Start(start)!;
     }
@@ -86,6 +90,8 @@ internal sealed class LocalMember(byte id, string folder)
     /// <summary>Returns whether the member serves clients now.</summary>
     public async Task<bool> IsServing()
     {
+        if (!_hasStarted)
+            return false;
         try
         {
             using var running = new RunningMember(ZooKeeperFiles.Folders(Config).DataDir!, TimeSpan.Zero);
@@ -100,7 +106,7 @@ internal sealed class LocalMember(byte id, string folder)
     /// <summary>Passes on the output of the process line by line, until it has ended.</summary>
     public async Task Read(Action<string> line)
     {
-        await Task.WhenAll(Read(_process!.StandardOutput, line), Read(_process.StandardError, line));
+        await Task.WhenAll(Read(_process!.StandardOutput, NoteStartup + line), Read(_process.StandardError, line));
         await _process.WaitForExitAsync();
     }
 
@@ -116,6 +122,14 @@ internal sealed class LocalMember(byte id, string folder)
     }
 
     public void Kill() => _process!.Kill();
+
+    private void NoteStartup(string line)
+    {
+        if (line.StartsWith(StartupMessage.ConsoleRow, StringComparison.Ordinal))
+            ConsoleUrl = line[StartupMessage.ConsoleRow.Length..];
+        if (line.Length == 0)
+            _hasStarted = true;
+    }
 
     private static async Task Read(StreamReader output, Action<string> line)
     {

@@ -9,6 +9,9 @@ namespace Quorate.Cli;
 /// <summary>quorate serve: runs a server until it is stopped.</summary>
 internal static class Serve
 {
+    /// <summary>The option with which quorate ensemble gives its members the web console, although each has a zoo.cfg.</summary>
+    public const string ConsoleOption = "--with-console";
+
     private const int Failed = 2;
     private const string SettingsName = "appsettings.json";
 
@@ -23,8 +26,9 @@ internal static class Serve
         var file = new Argument<string?>("CONFIG")
         {
             Description = """
-                A zoo.cfg. Without a file, the server uses 127.0.0.1:2181 and ./data. The section Quorate of ./appsettings.json
-                overrides the file, the environment (QUORATE_clientPort=2181) overrides both, and options override all of them.
+                A zoo.cfg. Without a file, the server uses 127.0.0.1:2181 and ./data, and opens the web console on loopback.
+                The section Quorate of ./appsettings.json overrides the file, the environment (QUORATE_clientPort=2181)
+                overrides both, and options override all of them.
                 """,
             Arity = ArgumentArity.ZeroOrOne,
         };
@@ -35,7 +39,8 @@ internal static class Serve
                 result.AddError($"There is no option {option}. See: quorate serve --help");
         });
         var sets = ValueOption.Of<string[]>("--set", "KEY=VALUE", "sets any key of a zoo.cfg, as in --set snapCount=50000");
-        var command = new Command("serve", "Runs a server until you stop it (Ctrl-C, SIGTERM).") { file, sets };
+        var console = new Option<bool>(ConsoleOption) { Hidden = true };
+        var command = new Command("serve", "Runs a server until you stop it (Ctrl-C, SIGTERM).") { file, sets, console };
         var log = new LogOptions(command);
         var keys = Array.ConvertAll(
             ConfigKeys.Honoured, static key => new Option<string>("--" + key.Name) { Description = key.Description, HelpName = "VALUE" });
@@ -51,10 +56,15 @@ internal static class Serve
             foreach (var set in parsed.GetValue(sets) ?? [])
                 given.Add(set.Split('=', 2) is [var key, var value] ? (key, value, sets.Name)
                     : throw new StartRefusedException($"A {sets.Name} has no equals sign. Write: {sets.Name} KEY=VALUE"));
-            return Run(() => Configure(parsed.GetValue(file), given), logging => log.Configure(logging, parsed), cancellation);
+            return Run(
+                () => AddConsole(Configure(parsed.GetValue(file), given), evenWithFile: parsed.GetValue(console)),
+                logging => log.Configure(logging, parsed), cancellation);
         });
         return command;
     }
+
+    private static ServerOptions AddConsole(ServerOptions options, bool evenWithFile) =>
+        options.ConfigFile is null || evenWithFile ? options with { Http = options.HttpWithConsole ?? options.Http } : options;
 
     /// <summary>Returns the data folder that the command uses in the current folder if it gets no arguments.</summary>
     /// <exception cref="StartRefusedException">The configuration is wrong.</exception>
@@ -96,9 +106,10 @@ internal static class Serve
         {
             return 0;   // asked to stop
         }
+        var console = options.Http is null ? null : ConsoleOf(host.Services);
         Action greet = server.LacksClientPort
-            ? static () => Console.WriteLine("Quorate has started, but a port for clients is not open yet. The log says why.")
-            : () => StartupMessage.Write(options, server.Endpoints, server.PeerEndpoint);
+            ? StartupMessage.WriteWithoutPort
+            : () => StartupMessage.Write(options, server.Endpoints, server.PeerEndpoint, console);
         new Thread(greet.Invoke) { IsBackground = true }.Start();   // a blocked standard output must not prevent the stop
         await host.WaitForShutdownAsync(cancellation);
         return server.Failure is null ? 0 : Failed;
@@ -107,6 +118,10 @@ internal static class Serve
     /// <summary>Adds the HTTP ports. This method stands alone so that ASP.NET Core is loaded only if it is needed.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static void AddHttpPorts(IServiceCollection services, ServerOptions options) => services.AddHttpPorts(options);
+
+    /// <summary>Returns the address of the web console, if it is open. This method stands alone for the same reason.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static IPEndPoint? ConsoleOf(IServiceProvider services) => services.GetService<HttpPorts>()?.ConsoleEndpoint;
 
     /// <summary>Reads the options from a zoo.cfg, ./appsettings.json, the environment and the command line.</summary>
     /// <exception cref="StartRefusedException">The configuration is wrong.</exception>

@@ -3,9 +3,22 @@ using System.Reflection;
 namespace Quorate.Cli;
 
 /// <summary>Prints what you need after the start: addresses, data folder, other members, and how to connect.</summary>
+/// <remarks>The message ends with an empty line. <see cref="LocalMember"/> waits for that line.</remarks>
 internal static class StartupMessage
 {
-    public static void Write(ServerOptions options, IReadOnlyList<IPEndPoint> endpoints, IPEndPoint? peers)
+    /// <summary>The text before the address of the web console.</summary>
+    public const string ConsoleRow = "  console  ";
+
+    /// <summary>What a user needs to know before typing quorate, as after dotnet run; null if the PATH has the program.</summary>
+    public static string? PathAdvice => IsOnPath() ? null : $"quorate is not on your PATH. Add {AppContext.BaseDirectory}";
+
+    public static void WriteWithoutPort()
+    {
+        Console.WriteLine("Quorate has started, but a port for clients is not open yet. The log says why.");
+        Console.WriteLine();
+    }
+
+    public static void Write(ServerOptions options, IReadOnlyList<IPEndPoint> endpoints, IPEndPoint? peers, IPEndPoint? console)
     {
         var version = typeof(StartupMessage).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion;
         var plain = options.Clients is null ? null : endpoints[0];
@@ -24,8 +37,20 @@ internal static class StartupMessage
         else
             Row("members", $"{options.Settings.Ensemble.Count}, this one is {options.Settings.Id}; the others connect to "
                 + (IsAny(peers.Address) && options.Peers?.Listen.Host is { } late ? $"{late}, port {peers.Port}" : Text(peers)));
+        if (console is not null)
+            Console.WriteLine($"{ConsoleRow}http://{Reachable(console)}/");
         if (plain is not null)
-            Row("connect", $"zkCli.sh -server {Reachable(plain)}");
+            Row("connect", $"quorate shell --server {Reachable(plain)}");
+        if (PathAdvice is { } advice)
+            Row("note", advice);
+        Console.WriteLine();
+    }
+
+    private static bool IsOnPath()
+    {
+        var program = OperatingSystem.IsWindows() ? "quorate.exe" : "quorate";
+        var folders = Environment.GetEnvironmentVariable("PATH")?.Split(Path.PathSeparator) ?? [];
+        return folders.Any(folder => File.Exists(Path.Combine(folder, program)));
     }
 
     private static void Row(string name, string value) => Console.WriteLine($"  {name,-9}{value}");

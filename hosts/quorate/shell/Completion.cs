@@ -43,7 +43,7 @@ internal static class Completion
         var shell = new Argument<string>("SHELL") { Description = "bash, zsh or fish." };
         shell.AcceptOnlyFromAmong([.. Scripts.Keys]);
         var command = new Command("completion", """
-            Prints a script that completes commands, options and paths of znodes in your shell.
+            Prints a script for tab completion in your shell. It completes commands, options and paths of znodes.
 
             For bash, put this into ~/.bashrc: source <(quorate completion bash)
             """) { shell };

@@ -12,8 +12,8 @@ internal static partial class ShellCommand
     private const char ByteOrderMark = '\ufeff';   // editors on Windows begin a script with it
 
     /// <summary>Creates the command.</summary>
-    /// <param name="root">Returns the command with all others.</param>
-    public static Command Command(Func<RootCommand> root)
+    /// <param name="root">The command with all others.</param>
+    public static Command Command(RootCommand root)
     {
         var command = new Command("shell", """
             Runs commands in one session, until you type quit.
@@ -26,7 +26,7 @@ internal static partial class ShellCommand
         {
             try
             {
-                return await Run(root(), session, parsed);
+                return await Run(root, session, parsed);
             }
             catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
             {
@@ -70,6 +70,8 @@ internal static partial class ShellCommand
                     + "a space at its end.");
             else if (words is ["addauth", var scheme, var credential])
                 await AddAuth(SessionOptions.Shared, scheme, credential);
+            else if (words is [Help.Name, "addauth" or Quit or "exit"])
+                await RunLine(root, [Help.Name], ofShell: []);   // only the list describes these words
             else if (words.Length > 0)
                 await RunLine(root, [.. ZkCliVerbs.Translate(words)], session.ArgumentsOf(parsed).Where(SessionOptions.SelectsSession));
             // The command has taken the signal that was meant for the shell. Only Ctrl-C at a terminal leads back to the prompt.

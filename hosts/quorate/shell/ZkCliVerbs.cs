@@ -25,12 +25,13 @@ internal static class ZkCliVerbs
         ["delquota"] = new(["quota", "--remove"]),
         ["addWatch"] = new(["watch", "--recursive"]),
         ["config"] = new(["get", "/zookeeper/config"]),
-        ["help"] = new(["--help"]),
     };
 
     /// <summary>Returns the words as quorate understands them.</summary>
     public static IReadOnlyList<string> Translate(string[] words)
     {
+        if (words is [Help.Name, var topic] && Verbs.TryGetValue(topic, out var described))
+            return [Help.Name, described.Words[0]];
         if (!Verbs.TryGetValue(words[0], out var verb))
             return words;
         return [.. verb.Words, .. words[0] == "setAcl"

@@ -53,7 +53,7 @@ internal static class Simulate
             + "violation, the first fault, or the longest wait of a client.");
         var log = new Option<bool>("--log") { Description = "Prints the log of all members and the injected faults, for a single run." };
         var command = new Command(Name, """
-            Runs the shipped kernel in a simulated world with drifting clocks, partitions, pauses, crashes and bad disks, and checks it.
+            Searches for bugs in simulated servers. They meet drifting clocks, partitions, pauses, crashes and bad disks.
             Each seed stands for a scenario that always runs the same way.
 
             Exit code 0: all checks passed. 1: a check failed; the last line is the command that repeats the run. 2: an argument is not

@@ -9,6 +9,9 @@ internal sealed record HttpOptions
     /// <summary>The address for metrics and health only; null for none.</summary>
     public ListenAddress? Metrics { get; init; }
 
+    /// <summary>Whether the web console opens on some free port on loopback, although no key has asked for it.</summary>
+    public bool HasDefaultConsole { get; init; }
+
     public string CommandPath { get; init; } = "/commands";
 
     /// <summary>Further DNS names under which the page and the commands may be requested.</summary>

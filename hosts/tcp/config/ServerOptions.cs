@@ -60,6 +60,9 @@ public sealed record ServerOptions
     /// <summary>The HTTP ports for operators; null for none.</summary>
     internal HttpOptions? Http { get; init; }
 
+    /// <summary>What can replace <see cref="Http"/> to open the web console unasked; null if the configuration rules that out.</summary>
+    internal HttpOptions? HttpWithConsole { get; init; }
+
     /// <summary>Where and how much to record for <c>quorate simulate --replay</c>; null for no recording.</summary>
     internal RecordingOptions? Recording { get; init; }
 

@@ -43,6 +43,7 @@ public sealed class ZooConfig
     private readonly ServerOptionsBuilder _builder = new();
     private readonly List<ConfigValue> _values = [], _ignored = [];
     private IDictionary? _variables;
+    private bool _hasUnreadAdminKey;   // in a source that only ZooKeeper reads
 
     /// <summary>Adds a zoo.cfg.</summary>
     /// <exception cref="StartRefusedException">The file cannot be read.</exception>
@@ -128,8 +129,20 @@ public sealed class ZooConfig
             throw ofEnsemble.Refused("without server lines this server would serve alone. Add the lines of all members, or remove the key");
         var options = _builder.Build();
         ProtectiveKeys.Check(_ignored, _builder, options);
-        return options;
+        return AllowsDefaultConsole(options)
+            ? options with { HttpWithConsole = _builder.Http.Options with { HasDefaultConsole = true } }
+            : options;
     }
+
+    /// <summary>An operator who has configured HTTP, or who keeps strangers out, gets no port without asking for it.</summary>
+    private bool AllowsDefaultConsole(ServerOptions options)
+    {
+        var configuresHttp = options.Http?.Metrics is not null || _hasUnreadAdminKey || _values.Exists(IsAdminKey);
+        var servesStrangers = options is { Clients: not null, Settings: { RequiredSchemes.Count: 0, RequiresVerifiedIdentity: false } };
+        return servesStrangers && !configuresHttp;
+    }
+
+    private static bool IsAdminKey(ConfigValue value) => value.Key.StartsWith("admin", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Adds the members from a dynamic configuration file. As in ZooKeeper, no other source may then define members.</summary>
     private void AddDynamicFile(ConfigValue named)
@@ -235,6 +248,7 @@ public sealed class ZooConfig
     /// <summary>Checks a setting from a source that only ZooKeeper reads.</summary>
     private void CheckUnread(ConfigValue value, string advice)
     {
+        _hasUnreadAdminKey |= IsAdminKey(value);
         if (ConfigKeys.Find(NameOf(value.Key)) is null && !value.Key.StartsWith(ProviderKey, StringComparison.Ordinal)
             && !(IsServerLine(value) && char.IsAsciiDigit(value.Key[^1])))
             Ignore(value);

@@ -75,6 +75,26 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task The_help_of_the_shell_fits_a_terminal_and_describes_commands_of_zkCli_too()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var overview = (await Shell("help")).Split('\n');
+        Assert.InRange(overview.Length, 10, 24);
+        Assert.All(overview, static line => Assert.True(line.Length <= 80, line));
+        Assert.Matches(@"(?s)Arguments:\s+<PATH> .*--recursive", await Shell("help deleteall"));
+
+        async Task<string> Shell(string line)
+        {
+            var start = Tools.StartOf(QuorateProcess.CommandFile(), ["shell", "--server", _server.Endpoint]);
+            start.RedirectStandardInput = true;
+            using var shell = Process.Start(start)!;
+            await shell.StandardInput.WriteAsync($"{line}\nquit\n");
+            shell.StandardInput.Close();
+            return await shell.StandardOutput.ReadToEndAsync(cancel);
+        }
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task The_shell_keeps_the_quotes_in_data_and_skips_comments()
     {
         var cancel = TestContext.Current.CancellationToken;

@@ -16,12 +16,88 @@ public sealed class CommandTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact]
-    public async Task The_version_is_printed()
+    [Theory]
+    [InlineData("--version"), InlineData("version")]
+    public async Task The_version_is_printed(string word)
     {
-        var (code, output, _) = await Run("--version");
+        var (code, output, _) = await Run(word);
         Assert.Equal(0, code);
         Assert.Matches(@"^\d+\.\d+\.\d+", output);
+    }
+
+    [Theory]
+    [InlineData("--help"), InlineData("help")]
+    public async Task The_help_lists_the_commands_in_groups_that_fit_a_terminal(string word)
+    {
+        var (code, output, _) = await Run(word);
+        Assert.Equal(0, code);
+        Assert.Matches(@"Get started:\s+serve ", output);
+        Assert.Matches(@"Read and write znodes:\s+ls ", output);
+        Assert.All(output.Split('\n'), static line => Assert.True(line.TrimEnd().Length <= 80, line));
+    }
+
+    [Fact]
+    public async Task Help_describes_a_command_and_refuses_an_unknown_one()
+    {
+        Assert.Equal(await Run("members", "add", "--help"), await Run("help", "members", "add"));
+        var (code, _, errors) = await Run("help", "nonsense");
+        Assert.Equal(1, code);
+        Assert.Contains("There is no command nonsense", errors, StringComparison.Ordinal);
+    }
+
+    /// <summary>The second server finds the usual port of the console taken, by the first one or by another program.</summary>
+    [Fact]
+    public async Task Servers_without_a_configuration_file_each_open_a_web_console_on_loopback()
+    {
+        using var first = Start("serve", "--dataDir", _folder["first"], "--clientPort", Text(ServerProcess.FreePort()));
+        using var second = Start("serve", "--dataDir", _folder["second"], "--clientPort", Text(ServerProcess.FreePort()));
+        try
+        {
+            using var browser = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+            foreach (var server in (Process[])[first, second])
+            {
+                var row = Assert.Single(await Greeting(server), static line => line.StartsWith("  console ", StringComparison.Ordinal));
+                var address = new Uri(row.Split(' ')[^1]);
+                Assert.Equal("127.0.0.1", address.Host);
+                Assert.Contains("<html", await browser.GetStringAsync(address, Cancel), StringComparison.Ordinal);
+            }
+        }
+        finally
+        {
+            await Kill(first, second);
+        }
+    }
+
+    [Fact]
+    public async Task A_server_with_a_configuration_file_opens_no_web_console()
+    {
+        var config = _folder.Write("zoo.cfg", $"clientPortAddress=127.0.0.1\nclientPort={ServerProcess.FreePort()}\n");
+        using var server = Start("serve", config, "--dataDir", _folder["data"]);
+        try
+        {
+            var greeting = await Greeting(server);
+            Assert.Contains(greeting, static line => line.StartsWith("  connect ", StringComparison.Ordinal));
+            Assert.DoesNotContain(greeting, static line => line.Contains("http://", StringComparison.Ordinal));
+        }
+        finally
+        {
+            await Kill(server);
+        }
+    }
+
+    [Theory]
+    [InlineData("QUORATE_tickTime", "2000", true)]
+    [InlineData("QUORATE_ADMIN_ENABLE_SERVER", "false", false)]
+    [InlineData("QUORATE_ADMIN_SERVER_PORT", "0", false)]
+    [InlineData("QUORATE_ADMIN_FORCE_HTTPS", "true", false)]
+    [InlineData("ZOO_ADMINSERVER_ENABLED", "false", false)]
+    [InlineData("JVMFLAGS", "-Dzookeeper.admin.enableServer=false", false)]
+    [InlineData("QUORATE_METRICS_PROVIDER_CLASS_NAME", "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider", false)]
+    [InlineData("QUORATE_CLOSED", "true", false)]
+    public void Settings_for_HTTP_or_against_strangers_keep_the_default_console_closed(string variable, string value, bool opens)
+    {
+        var options = new ZooConfig().AddEnvironment(new Dictionary<string, string> { [variable] = value }).Build();
+        Assert.Equal(opens, options.HttpWithConsole is not null);
     }
 
     [Fact]
@@ -67,15 +143,9 @@ public sealed class CommandTests : IDisposable
         Assert.SkipWhen(OperatingSystem.IsWindows(), "there are no signals here");
         var port = ServerProcess.FreePort();
         using var server = StartListeningToSignals("serve", "--dataDir", _folder.Path, "--clientPort", Text(port));
-        var greeting = new List<string>();
-        while (await server.StandardOutput.ReadLineAsync(Cancel) is { } line)
-        {
-            greeting.Add(line);
-            if (line.Contains("zkCli.sh", StringComparison.Ordinal))
-                break;
-        }
+        var greeting = await Greeting(server);
         Assert.Contains(greeting, line => line.Contains(_folder.Path, StringComparison.Ordinal));
-        Assert.Contains(greeting, line => line.EndsWith($"zkCli.sh -server 127.0.0.1:{port}", StringComparison.Ordinal));
+        Assert.Contains(greeting, line => line.EndsWith($"quorate shell --server 127.0.0.1:{port}", StringComparison.Ordinal));
         Assert.Contains(greeting, line => line.Contains("members", StringComparison.Ordinal));
 
         using var client = await RawClient.Connect(port, 40_000, Cancel);
@@ -125,6 +195,24 @@ public sealed class CommandTests : IDisposable
         var (code, _, errors) = await Run("serve", "--log-level", "loud");
         Assert.Equal(1, code);
         Assert.Contains("--log-level loud is not allowed: debug, info, warning or error.", errors, StringComparison.Ordinal);
+    }
+
+    /// <summary>Reads the message that a server prints after its start.</summary>
+    private static async Task<List<string>> Greeting(Process server)
+    {
+        var lines = new List<string>();
+        while (await server.StandardOutput.ReadLineAsync(Cancel) is { Length: > 0 } line)
+            lines.Add(line);
+        return lines;
+    }
+
+    private static async Task Kill(params Process[] servers)
+    {
+        foreach (var server in servers)
+        {
+            server.Kill();
+            await server.WaitForExitAsync(CancellationToken.None);
+        }
     }
 
     private static async Task<(int Code, string Output, string Errors)> Run(params string[] arguments)

@@ -34,6 +34,7 @@ public sealed partial class EnsembleCommandTests : IDisposable
         var greeting = await Until(first, line => line.Contains("Ctrl-C", StringComparison.Ordinal));
         Assert.Equal(3, _members.Count);
         Assert.Contains(greeting, line => ConnectLine().IsMatch(line));
+        Assert.Equal(3, greeting.Count(line => line.StartsWith("  console   http://127.0.0.1:", StringComparison.Ordinal)));
         for (var id = 1; id <= 3; id++)
             Assert.Equal(Text(id), File.ReadAllText(_folder[$"member-{id}/data/myid"]).Trim());
         Assert.DoesNotContain(greeting, line => line.Contains(" | ", StringComparison.Ordinal));
@@ -143,6 +144,6 @@ public sealed partial class EnsembleCommandTests : IDisposable
     [GeneratedRegex(@"^  member (\d)  clients 127\.0\.0\.1:\d+  process (\d+)  ")]
     private static partial Regex MemberLine();
 
-    [GeneratedRegex(@"^  connect   zkCli\.sh -server 127\.0\.0\.1:\d+,127\.0\.0\.1:\d+,127\.0\.0\.1:\d+$")]
+    [GeneratedRegex(@"^  connect   quorate shell --server 127\.0\.0\.1:\d+,127\.0\.0\.1:\d+,127\.0\.0\.1:\d+$")]
     private static partial Regex ConnectLine();
 }

@@ -1,0 +1,83 @@
+using System.CommandLine.Help;
+using System.CommandLine.Invocation;
+using Quorate.Cli.Shell;
+
+namespace Quorate.Cli;
+
+/// <summary>quorate help and --help: the list of the commands, or the details of one command.</summary>
+/// <param name="groups">All commands.</param>
+/// <param name="znodes">The commands that the help of quorate shell lists.</param>
+/// <param name="details">The help of the parser, which describes a single command.</param>
+internal sealed class Help(VerbGroup[] groups, VerbGroup znodes, HelpAction details) : SynchronousCommandLineAction
+{
+    public const string Name = "help";
+
+    public override bool ClearsParseErrors => true;
+
+    public static Command Command(RootCommand root)
+    {
+        var words = new Argument<string[]>("COMMAND") { Description = "A command, as in: members add", HelpName = "COMMAND" };
+        words.CompletionSources.Add(_ => root.Subcommands.Select(static verb => verb.Name));
+        var command = new Command(Name, "Lists the commands, or describes one of them.") { words };
+        command.SetAction(parsed => Describe(root, parsed.GetValue(words) ?? []));
+        return command;
+    }
+
+    public override int Invoke(ParseResult parseResult)
+    {
+        if (parseResult.CommandResult.Command is not RootCommand root)
+            return details.Invoke(parseResult);
+        if (SessionOptions.Shared is null)
+            PrintOverview(root);
+        else
+            PrintShellOverview();
+        return 0;
+    }
+
+    private static int Describe(RootCommand root, string[] words)
+    {
+        Command verb = root;
+        foreach (var word in words)
+            verb = verb.Subcommands.FirstOrDefault(it => it.Name == word)
+                ?? throw new StartRefusedException($"There is no command {string.Join(' ', words)}. See: quorate help");
+        return root.Parse([.. words, "--help"], CommandLines.Literal).Invoke();
+    }
+
+    private void PrintOverview(RootCommand root)
+    {
+        Console.WriteLine(root.Description);
+        Console.WriteLine();
+        Console.WriteLine("Usage: quorate COMMAND [options]");
+        Console.WriteLine();
+        foreach (var group in groups)
+        {
+            PrintGroup(group);
+            Console.WriteLine();
+        }
+        Console.WriteLine("quorate help COMMAND shows the arguments and options of a command.");
+    }
+
+    private void PrintShellOverview()
+    {
+        PrintGroup(znodes);
+        Console.WriteLine();
+        Console.WriteLine("In the shell:");
+        PrintRow("addauth", "Adds an identity, as in: addauth digest user:password");
+        PrintRow(Name, "Describes a command, as in: help create");
+        PrintRow(ShellCommand.Quit, "Ends the shell, and deletes its ephemeral znodes.");
+        Console.WriteLine();
+        Console.WriteLine("Try: create /greeting hello, and then: get /greeting");
+        Console.WriteLine("The other commands of quorate and the common ones of zkCli.sh work here, too.");
+    }
+
+    private static void PrintGroup(VerbGroup group)
+    {
+        Console.WriteLine($"{group.Heading}:");
+        foreach (var verb in group.Verbs)
+            PrintRow(verb.Name, FirstSentence(verb.Description!));
+    }
+
+    private static void PrintRow(string name, string summary) => Console.WriteLine($"  {name,-12}{summary}");
+
+    private static string FirstSentence(string text) => text.ReplaceLineEndings("\n").Split('\n')[0].Split(". ")[0].TrimEnd('.') + ".";
+}
