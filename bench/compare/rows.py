@@ -81,6 +81,18 @@ class Comparison:
                 row.values.pop(product.name, None)
             say(f'{row.label}: {row.values}')
 
+    def add_memory(self, label, products, measure):
+        """Adds a row of resident memory. The servers start anew for it, because a tight heap would slow the other rows down."""
+        row = self.add(label, 'MiB')
+
+        def with_smallest_heap(product):
+            mib, setting = product.smallest_heap(measure)
+            if setting:
+                row.settings[product.name] = setting
+            return [mib]
+
+        self.alternate([row], products, 1, with_smallest_heap)
+
 
 def create(members, **keys):
     load('create', members, **members[0].product.filling, **keys)
@@ -132,8 +144,24 @@ def idle_sessions(comparison):
         with started([product], 1, options) as servers:
             return load('idle', servers[product], connections=sessions, seconds=10 * options.seconds)
 
-    rows = [comparison.add(f'CPU time for {sessions:,} idle sessions', '% of a core'), comparison.add('memory with these sessions', 'MiB')]
-    comparison.alternate(rows, comparison.products, 1, idle)
+    def resident_mib(product):
+        _, mib = idle(product)
+        return mib
+
+    comparison.alternate([comparison.add(f'CPU time for {sessions:,} idle sessions', '% of a core')], comparison.products, 1, idle)
+    comparison.add_memory('memory with these sessions', comparison.products, resident_mib)
+
+
+def tree_memory(comparison):
+    znodes = comparison.scaled(1_000_000)
+
+    def resident_mib(product):
+        with started([product], 1, comparison.options) as servers:
+            [server] = members = servers[product]
+            create(members, keys=znodes)
+            return server.resident_mib()
+
+    comparison.add_memory(f'memory with {znodes:,} znodes', comparison.services, resident_mib)
 
 
 class DiskProbe(threading.Thread):
@@ -170,12 +198,9 @@ def seconds_to_read(folder):
 
 
 def large_tree(comparison):
-    third = max(2, comparison.scaled(1_000_000))
-    grows = comparison.wants('growth', 'restart')
-    rows = [comparison.add(f'memory with {third:,} znodes', 'MiB')]
-    if grows:
-        rows += [waits := comparison.add(f'longest wait of a writer while the tree grows to {3 * third:,} znodes', 'ms'),
-                 restarts := comparison.add('restart with these znodes', 's')]
+    znodes = max(2, comparison.scaled(3_000_000))
+    waits = comparison.add(f'longest wait of a writer while the tree grows to {znodes:,} znodes', 'ms')
+    restarts = comparison.add('restart with these znodes', 's')
 
     def grow(product):
         with started([product], 1, comparison.options) as servers:
@@ -183,28 +208,23 @@ def large_tree(comparison):
             create(members, keys=1)
             writer = subprocess.Popen(load_command('waits', members), stdin=subprocess.PIPE, stdout=subprocess.PIPE)
             with writer, DiskProbe(server.folder / 'probe') as disk:
-                create(members, first=1, keys=third - 1)
-                memory = server.resident_mib()
-                if grows:
-                    create(members, first=third, keys=2 * third)
+                create(members, first=1, keys=znodes - 1)
                 longest, _ = writer.communicate()
             if writer.returncode != 0:
                 raise subprocess.CalledProcessError(writer.returncode, writer.args)
-            if not grows:
-                return [memory]
 
             server.kill()
             start = time.monotonic()
             server.start()
             server.wait_until_serving()
-            load_until_served('read', members, first=3 * third - 1)
+            load_until_served('read', members, first=znodes - 1)
             restart = time.monotonic() - start
             if product is comparison.products[0]:
                 server.kill()
                 waits.values[FLOOR], restarts.values[FLOOR] = [disk.longest_ms], [seconds_to_read(server.folder / 'data')]
-            return memory, float(longest), restart
+            return float(longest), restart
 
-    comparison.alternate(rows, comparison.services, 1, grow)
+    comparison.alternate([waits, restarts], comparison.services, 1, grow)
 
 
 def three_members(comparison):

@@ -1,5 +1,6 @@
 """Starts Quorate, ZooKeeper, etcd and the floor on 127.0.0.1. The first three have their default settings, and flush each write."""
 import contextlib
+import copy
 import http.client
 import os
 import platform
@@ -18,6 +19,7 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 OUT = ROOT / 'artifacts' / 'compare'
 START_SECONDS_MAX = 120
+HEAP_STEP_MIB, HEAP_MIB_MAX = 100, 2000
 KEYS = 10_000  # KEYS_PER_PARENT of load/load.h
 FAILURES = (subprocess.CalledProcessError, OSError)
 
@@ -148,6 +150,10 @@ class Product:
     def settle(self, member):
         """Nothing is left to do after writes."""
 
+    def smallest_heap(self, measure):
+        """Returns the result of a measurement of memory, and the setting of the heap that it needed. Only a JVM has such a setting."""
+        return measure(self), None
+
 
 class Floor(Product):
     name = 'floor'
@@ -198,6 +204,17 @@ class ZooKeeper(ZooCfgProduct):
     def __init__(self, class_path, java_options=()):
         self.name = 'ZooKeeper ' + Path(class_path).parent.name.removeprefix('zookeeper-')
         self.command = ['java', *java_options, '-cp', class_path, 'org.apache.zookeeper.server.quorum.QuorumPeerMain']
+
+    def smallest_heap(self, measure):
+        """Tries growing heaps. Without a limit, a JVM keeps garbage for as long as the machine has memory to spare."""
+        for mib in range(HEAP_STEP_MIB, HEAP_MIB_MAX + 1, HEAP_STEP_MIB):
+            setting, limited = f'-Xmx{mib}m', copy.copy(self)
+            limited.command = ['java', setting, '-XX:+ExitOnOutOfMemoryError', *self.command[1:]]
+            try:
+                return measure(limited), setting
+            except subprocess.CalledProcessError:
+                say(f'{self.name} does not complete the row with {setting}.')
+        raise OSError(f'no heap of up to {HEAP_MIB_MAX} MiB is enough')
 
 
 class Etcd(Product):
