@@ -14,9 +14,9 @@ public sealed class ShortRunTests
         where folder.All(static text => text.Contains("\n[Slow]", StringComparison.Ordinal))
         select folder.Key);
 
-    /// <summary>Tells the reader of the output what a short run has left out. The runner prints the reason of a skip.</summary>
+    /// <summary>Tells the reader of the output what a short run has left out. The runner prints the name of a skipped test.</summary>
     [Fact]
-    public void The_slow_tests_run() => Assert.SkipUnless(
+    public void The_slow_tests_run_only_with_the_variable_QUORATE_ALL_TESTS_set_to_true() => Assert.SkipUnless(
         Environment.GetEnvironmentVariable("CI") == "true" || Environment.GetEnvironmentVariable("QUORATE_ALL_TESTS") == "true",
         """
         This run leaves out the slow tests: the swarm and its planted bugs, most tests with server processes, and foreign clients.
