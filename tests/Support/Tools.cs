@@ -143,6 +143,15 @@ internal static class Tools
 
     public static void NeedGit() => Need(Candidates("git").Any(), "git");
 
+    public static void NeedPerl() => Need(Candidates("perl").Any(), "perl");
+
+    /// <summary>Skips the test without bash, or if a script of the repository has CRLF line ends, which bash cannot run.</summary>
+    public static void NeedBashFor(string script)
+    {
+        Need(Candidates("bash").Any(), "bash");
+        Assert.SkipWhen(File.ReadAllText(script).Contains('\r', StringComparison.Ordinal), $"{script} has CRLF line ends");
+    }
+
     /// <summary>Skips the test without a shell, or without script, which gives the shell a terminal.</summary>
     public static void NeedShell(string shell) =>
         Need(OperatingSystem.IsLinux() && Candidates(shell).Any() && Candidates("script").Any(), $"{shell} and bsdutils (script)");

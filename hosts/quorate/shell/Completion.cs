@@ -47,7 +47,8 @@ internal static class Completion
 
             For bash, put this into ~/.bashrc: source <(quorate completion bash)
             """) { shell };
-        command.SetAction(parsed => Console.Out.WriteLines(Scripts[parsed.GetRequiredValue(shell)]));
+        // The scripts have the line ends of this file, and a shell does not accept CRLF.
+        command.SetAction(parsed => Console.Out.WriteLines(Scripts[parsed.GetRequiredValue(shell)].ReplaceLineEndings("\n")));
         return command;
     }
 }

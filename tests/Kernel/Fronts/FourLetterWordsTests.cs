@@ -44,7 +44,7 @@ public class FourLetterWordsTests
             Mode: standalone
             Node count: 5
 
-            """, Answer("srvr"));
+            """.ReplaceLineEndings("\n"), Answer("srvr"));
     }
 
     [Fact]
@@ -88,7 +88,7 @@ public class FourLetterWordsTests
              /127.0.0.1:45412[0](queued=2,recved=1,sent=0)
 
             Latency min/avg/max:
-            """, Answer("stat"));
+            """.ReplaceLineEndings("\n"), Answer("stat"));
 
     [Fact]
     public void Cons_shows_figures_of_a_session_only_if_there_is_one() =>
@@ -136,7 +136,7 @@ public class FourLetterWordsTests
             1 expire at Sun Nov 22 16:14:49 UTC 2026:
             	ip: /127.0.0.1:45446 sessionId: 0x100001d1ec20172
 
-            """, Answer("dump"));
+            """.ReplaceLineEndings("\n"), Answer("dump"));
 
     [Fact]
     public void Wchs_counts_data_watches() => Assert.Equal("2 connections watching 2 paths\nTotal watches:3\n", Answer("wchs"));

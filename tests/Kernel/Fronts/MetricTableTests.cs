@@ -68,7 +68,7 @@ public class MetricTableTests
             sum_snapshottime=5 p50_snapshottime=1 p95_snapshottime=2 p99_snapshottime=2 p999_snapshottime=2 avg_election_time=1.7
             min_election_time=1 max_election_time=2 cnt_election_time=3 sum_election_time=5 p50_election_time=1 p95_election_time=2
             p99_election_time=2 p999_election_time=2
-            """.Split([' ', '\n']);
+            """.ReplaceLineEndings(" ").Split(' ');
         Assert.Equal(expected, Mntr().Intersect(expected));
     }
 

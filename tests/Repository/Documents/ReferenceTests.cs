@@ -13,8 +13,11 @@ public sealed partial class ReferenceTests
     public async Task Links_in_the_documents_of_the_packages_lead_to_files_of_the_packages()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "the packages are built on Linux");
+        var script = Path.Combine(DotnetCommand.Root, "hosts", "deploy", "documents");
+        Tools.NeedBashFor(script);
+        Tools.NeedPerl();
         using var package = new TempFolder();
-        using var copying = Process.Start(Path.Combine(DotnetCommand.Root, "hosts", "deploy", "documents"), [package.Path]);
+        using var copying = Process.Start("bash", [script, package.Path]);
         await copying.WaitForExitAsync(TestContext.Current.CancellationToken);
         Assert.Equal(0, copying.ExitCode);
         var documents = Directory.GetFiles(package.Path, "*.md", SearchOption.AllDirectories).Select(static it => MarkdownFile.Find(it)!);
