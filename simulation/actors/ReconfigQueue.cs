@@ -25,6 +25,9 @@ internal sealed class ReconfigQueue(World world)
     /// <summary>Adds a change of the role of servers. Disks are emptied one at a time.</summary>
     public void Add(MemberChange change, ServerId[] ids)
     {
+        // A member that is removed before it knows the id of its ensemble is a stranger, and can return only with an empty disk.
+        if (world.Members.Any(static member => member.IsTakingOver))
+            return;
         foreach (var together in ids.Chunk(change is MemberChange.Replace or MemberChange.Renew ? 1 : byte.MaxValue))
             _requested.Enqueue((change, together));
     }

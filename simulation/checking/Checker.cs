@@ -39,6 +39,12 @@ internal abstract class Checker
     /// <summary>See <see cref="ITrace.Applied"/>.</summary>
     public virtual void Applied(ServerId member, in AppliedEntry entry) { }
 
+    /// <summary>Called in place of <see cref="Applied"/> for a transaction of ZooKeeper.</summary>
+    public virtual void Imported(ServerId member, LogIndex index, Zxid zxid, Digest digest) { }
+
+    /// <summary>Called when a member has given up an imported state that was not the ensemble's, and is empty.</summary>
+    public virtual void DiscardedImport(ServerId member) { }
+
     /// <summary>See <see cref="ITrace.Installed"/>.</summary>
     public virtual void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest) { }
 

@@ -61,6 +61,11 @@ internal sealed class Checkers(EventQueue events)
             checker.Applied(member, entry);
     }
 
+    public void Imported(ServerId member, LogIndex index, Zxid zxid, Digest digest) =>
+        Array.ForEach(_checkers, checker => checker.Imported(member, index, zxid, digest));
+
+    public void DiscardedImport(ServerId member) => Array.ForEach(_checkers, checker => checker.DiscardedImport(member));
+
     public void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest) =>
         Array.ForEach(_checkers, checker => checker.Installed(member, index, zxid, digest));
 

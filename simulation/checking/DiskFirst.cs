@@ -113,7 +113,7 @@ internal sealed class DiskFirst(World world) : Checker
             case (EffectKind.DiskWrite, DiskFileKind.Superblock) when SuperblockImage.Read(bytes, 0, out var image) == BlockCondition.Valid:
                 ref var slot = ref known.WrittenStates[request.Place.Offset / SuperblockImage.SlotBytes];
                 if (image!.State.Snapshot.Position.Index < slot?.Snapshot.Position.Index
-                    && !world.Members[world.NodeOf(member)].Disk.HasFailed)
+                    && world.Members[world.NodeOf(member)] is { Disk.HasFailed: false, Server.Raft.IsImportRejected: false })
                     Report($"Member {member} replaces its snapshot up to entry {slot.Snapshot.Position.Index} by an older one.");
                 slot = image.State;
                 Holds(member, slot.Snapshot.Position);
@@ -129,7 +129,7 @@ internal sealed class DiskFirst(World world) : Checker
                 break;
             case (EffectKind.DiskDrop, DiskFileKind.Journal) when known.SegmentEnds.Remove(request.Place.File.Number, out var end):
                 foreach (var state in known.States)
-                    if (end > state?.OldestSnapshotIndex)
+                    if (end > state?.OldestSnapshotIndex && !IsSetAsideImport(member, request.Place.File))
                         Report($"Member {member} deletes entry {end}, but keeps a snapshot up to entry {state.OldestSnapshotIndex}.");
                 break;
             case (EffectKind.DiskDrop, DiskFileKind.Snapshot):
@@ -172,6 +172,10 @@ internal sealed class DiskFirst(World world) : Checker
                 + $"but its tail mark is at entry {known.Mark.Position.Index}.");
         known.Cut = null;
     }
+
+    /// <summary>Returns whether a file belongs to an import that the member has given up, and has a copy that was set aside.</summary>
+    private bool IsSetAsideImport(ServerId member, DiskFile file) =>
+        world.TakeoverRule?.HasRejectedImport(member) == true && world.Members[world.NodeOf(member)].Disk.Has(file.ToSetAside());
 
     private void Holds(ServerId member, LogPosition entry) =>
         _newest[member.Value] = entry.IsNewerThan(NewestOf(member)) ? entry : NewestOf(member);

@@ -14,7 +14,7 @@ internal sealed class FormatRule(World world) : Checker
     public HashSet<ServerId> AskedToCommit { get; } = [];
 
     /// <summary>Whether a member has used the newest version. The previous release cannot work with it any more.</summary>
-    public bool IsUpgraded { get; private set; }
+    public bool IsUpgraded { get; private set; } = world.Scenario.ZooKeeper is not null;
 
     /// <summary>Returns whether the previous release refuses a disk: as it is, or as it would be after a loss of power.</summary>
     public static bool KeepsPreviousOut(MemberComputer member, bool isDurable) =>

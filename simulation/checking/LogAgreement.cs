@@ -7,35 +7,32 @@ namespace Quorate.Simulation.Checking;
 internal sealed class LogAgreement : Checker
 {
     private readonly Dictionary<ServerId, LogIndex> _reached = [];
-    private readonly List<(Term Term, ulong Chain, ServerId First)> _committed = [default];   // by index; index 0 is unused
+    private readonly Dictionary<LogIndex, (Term Term, ulong Chain, ServerId First)> _committed = [];
 
     /// <summary>The last index known to be committed on any member.</summary>
-    public LogIndex Last => new((ulong)(_committed.Count - 1));
+    public LogIndex Last { get; private set; }
 
     /// <summary>Returns whether an entry is committed; null if no member has reported an entry at its index.</summary>
-    public bool? IsCommitted(LogPosition entry) => entry.Index <= Last && _committed[(int)entry.Index.Value] is { First.Value: > 0 } agreed
-        ? (agreed.Term, agreed.Chain) == (entry.Term, entry.Chain) : null;
+    public bool? IsCommitted(LogPosition entry) =>
+        _committed.TryGetValue(entry.Index, out var agreed) ? (agreed.Term, agreed.Chain) == (entry.Term, entry.Chain) : null;
 
     /// <inheritdoc/>
-    public override void CutOver(LogIndex start, bool losesWrites) => _committed.RemoveRange(1, _committed.Count - 1);
+    public override void CutOver(LogIndex start, bool losesWrites)
+    {
+        _committed.Clear();
+        Last = LogIndex.Zero;
+    }
 
     /// <inheritdoc/>
     public override void Committed(ServerId member, LogIndex index, Term term, ulong chain)
     {
         Advance(member, index);
         // Entries that were only ever received in snapshots were never reported as committed, so the sequence can have gaps.
-        while ((ulong)_committed.Count < index.Value)
-            _committed.Add(default);
-        if ((ulong)_committed.Count == index.Value)
-        {
-            if (_committed[^1].Term > term)
-                Report($"Entry {index} of term {term} follows one of term {_committed[^1].Term} on member {member}.");
-            _committed.Add((term, chain, member));
-            return;
-        }
-        ref var agreed = ref System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_committed)[(int)index.Value];
-        if (agreed.First == default)
-            agreed = (term, chain, member);
+        if (index > Last && _committed.TryGetValue(index.Previous, out var previous) && previous.Term > term)
+            Report($"Entry {index} of term {term} follows one of term {previous.Term} on member {member}.");
+        Last = index > Last ? index : Last;
+        if (!_committed.TryGetValue(index, out var agreed))
+            _committed[index] = (term, chain, member);
         else if (agreed.Term != term || agreed.Chain != chain)
             Report($"Entry {index} is of term {agreed.Term} with chain {agreed.Chain:x16} on member {agreed.First}, " +
                 $"and of term {term} with chain {chain:x16} on member {member}.");
@@ -51,6 +48,9 @@ internal sealed class LogAgreement : Checker
 
     /// <summary>Resets the position of a member, since a restarted process commits again from what it has recovered.</summary>
     public override void Started(ServerId member) => _reached.Remove(member);
+
+    /// <inheritdoc/>
+    public override void DiscardedImport(ServerId member) => _reached.Remove(member);
 
     private void Advance(ServerId member, LogIndex index)
     {

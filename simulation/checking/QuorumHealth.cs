@@ -51,6 +51,8 @@ internal sealed class QuorumHealth(World world)
     {
         if (world.Leader is not { Switches.IsAnyEnabled: false } leader || !CanVote(leader) || !IsProgressPossible)
             return 0;
+        if (world.StoppedWrites.HaveStopped)
+            return 0;   // no leader may serve a client or close a session any more
         var led = UInt128.One << leader.Node;
         foreach (var member in world.Members)
             if (member != leader && CanVote(member) && !member.Switches.IsAnyEnabled && world.Network.IsClear(leader.Node, member.Node)

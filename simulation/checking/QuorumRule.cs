@@ -67,7 +67,10 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
                 break;
             case PeerKind.VoteAnswer when VoteAnswer.Read(message.Body).Granted:
                 Voted(member, key, to);
-                CheckLogs(member, to, _requests[(to, message.Term)]);
+                if (_requests.TryGetValue((to, message.Term), out var request))
+                    CheckLogs(member, to, request);
+                else
+                    Report($"Member {member.Id} votes in term {message.Term} for member {to}, which has not asked for a vote.");
                 if (_enteredAsOnlyVoter[member.Id.Value] == message.Term && IsOnlyVoter(member.Id, member.Server!.Raft))
                     Report($"Member {member.Id} is the only voter, and votes for member {to} in term {message.Term}.");
                 break;
@@ -175,11 +178,15 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
         raft.IsIntact && raft.Membership is { IsJoint: false, Voters: [var voter] }
         && (voter.Id, voter.Birth) == (member, raft.Identity.Birth);
 
-    private static bool HasMajorities(Membership membership, Func<ulong, bool> agrees) =>
+    private bool HasMajorities(Membership membership, Func<ulong, bool> agrees) =>
         HasMajority(membership.Voters, agrees) && (!membership.IsJoint || HasMajority(membership.Outgoing, agrees));
 
-    private static bool HasMajority(IReadOnlyList<Member> voters, Func<ulong, bool> agrees) =>
-        voters.Count(voter => agrees(voter.Birth)) > voters.Count / 2;
+    private bool HasMajority(IReadOnlyList<Member> voters, Func<ulong, bool> agrees) =>
+        voters.Count(voter => agrees(BirthOf(voter))) > voters.Count / 2;
+
+    /// <summary>Returns the birth id that may count for a voter. After a takeover the membership does not name it at once.</summary>
+    private ulong BirthOf(Member voter) =>
+        voter.Birth == Member.AnyBirth ? world.Members[world.NodeOf(voter.Id)].TakeoverBirth : voter.Birth;
 
     private sealed record Leadership(ulong Birth, Membership Membership);
 }

@@ -27,7 +27,7 @@ internal sealed class RecoveryRule(World world) : Checker
         if (raft.Log.Last < held && (forgets || kind is PeerKind.PreVote or PeerKind.Vote))
             Report($"Member {member.Id} had acknowledged the committed entry {held}. Its log ends at entry {raft.Log.Last}, and it "
                 + $"{(forgets ? "does not know the whole loss" : "starts an election")}.");
-        if (held > LogIndex.Zero && !raft.IsIntact && !member.Disk.HasFailed)
+        if (held > LogIndex.Zero && !raft.IsIntact && !member.Disk.HasFailed && world.TakeoverRule?.HasRejectedImport(member.Id) != true)
             Report($"Member {member.Id} takes its journal for damaged, although its disk had no errors.");
         if (kind is PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer && member.Settings.FlushBeforeReply && raft.IsIntact)
         {

@@ -3,8 +3,10 @@ namespace Quorate.Simulation.Checking;
 /// <summary>Checks that members that have applied the same entry have the same zxid and the same digest of the tree.</summary>
 internal sealed class TreeAgreement : Checker
 {
-    // by index; empty at 0 and where no member was observed
-    private readonly List<(Zxid Zxid, Digest Digest, ServerId First)> _states = [default];
+    private readonly Dictionary<LogIndex, (Zxid Zxid, Digest Digest, ServerId First)> _states = [];
+
+    /// <summary>The first entry after which the states must be equal. Servers of ZooKeeper can hand over states that differ.</summary>
+    public LogIndex From { get; set; }
 
     /// <inheritdoc/>
     public override void CutOver(LogIndex start, bool losesWrites) => _states.Clear();
@@ -13,14 +15,17 @@ internal sealed class TreeAgreement : Checker
     public override void Applied(ServerId member, in AppliedEntry entry) => Compare(member, entry.Index, entry.Zxid, entry.Digest);
 
     /// <inheritdoc/>
+    public override void Imported(ServerId member, LogIndex index, Zxid zxid, Digest digest) => Compare(member, index, zxid, digest);
+
+    /// <inheritdoc/>
     public override void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest) => Compare(member, index, zxid, digest);
 
     private void Compare(ServerId member, LogIndex index, Zxid zxid, Digest digest)
     {
-        while ((ulong)_states.Count <= index.Value)
-            _states.Add(default);
-        ref var state = ref CollectionsMarshal.AsSpan(_states)[(int)index.Value];
-        if (state.First == default)
+        if (index < From)
+            return;
+        ref var state = ref CollectionsMarshal.GetValueRefOrAddDefault(_states, index, out var isKnown);
+        if (!isKnown)
             state = (zxid, digest, member);
         var (knownZxid, knownDigest, first) = state;
         if (knownZxid != zxid)

@@ -33,7 +33,7 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         if (flushed == LogIndex.Max || raft.Committed == LogIndex.Zero || !raft.IsIntact)
             return;
         (_trials, _now) = (_trials + 1, member.Clock.Read(world.Now));
-        var (sound, files, held) = (DurableLog.Of(member.Disk), member.Disk.Flushed(), flushed < raft.Committed ? flushed : raft.Committed);
+        var (sound, files, held) = (DurableLog.Of(member.Disk), CopyOf(member), flushed < raft.Committed ? flushed : raft.Committed);
         (var damage, _seed) = (FlipBit(sound, files), _chance.Next());
         Try(member, files, damage, () => Judge(member, IsWhole(sound), held));
         var kind = Swarm.Pick(ref _rare, DiskFileKind.Journal, DiskFileKind.Snapshot, DiskFileKind.Superblock, DiskFileKind.TailMark);
@@ -45,17 +45,21 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
             case < 2:
                 Try(member, files, $"{damage}, after a failed start", () => Judge(member, IsWhole(sound), held, isSecond: true));
                 break;
-            case 2 when isNeeded && Reseal(files = member.Disk.Flushed(), kind, version):
+            case 2 when isNeeded && Reseal(files = CopyOf(member), kind, version):
                 Try(member, files, $" with a {kind} of format version {version}", () => Start(member) ? "accepts it."
                     : _disk!.Flushed().SelectMany(it => it.Bytes).SequenceEqual(files.SelectMany(it => it.Bytes)) ? null : "changes it.");
                 break;
             // A journal that does not continue the snapshot is dropped, so then nothing is known to be held.
-            case 3 when kind is DiskFileKind.Journal or DiskFileKind.TailMark && Reseal(files = member.Disk.Flushed(), kind, version: null):
+            case 3 when kind is DiskFileKind.Journal or DiskFileKind.TailMark && Reseal(files = CopyOf(member), kind, version: null):
                 Try(member, files, $" with a {kind} of another history",
                     () => Judge(member, isWhole: false, kind == DiskFileKind.Journal ? LogIndex.Zero : held));
                 break;
         }
     }
+
+    /// <summary>Leaves out an import that was set aside. An operator must remove those files before a repair, too.</summary>
+    private static (DiskFile Name, byte[] Bytes)[] CopyOf(MemberComputer member) =>
+        Array.FindAll(member.Disk.Flushed(), static file => !file.Name.IsSetAside);
 
     private void Try(MemberComputer member, (DiskFile Name, byte[] Bytes)[] files, string how, Func<string?> judge)
     {

@@ -31,6 +31,12 @@ internal sealed class ZxidOrder(uint counterLimit = uint.MaxValue) : Checker
     }
 
     /// <inheritdoc/>
+    public override void Imported(ServerId member, LogIndex index, Zxid zxid, Digest digest) => _last[member] = (index, zxid, default);
+
+    /// <inheritdoc/>
+    public override void DiscardedImport(ServerId member) => _last.Remove(member);
+
+    /// <inheritdoc/>
     public override void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest)
     {
         if (_last.TryGetValue(member, out var last) && zxid < last.Zxid)

@@ -67,6 +67,14 @@ internal enum FaultKind
     Tamper,
     /// <summary>Gives a member any request of an operator, with the amount as its argument.</summary>
     Ask,
+    /// <summary>Makes a member go on following ZooKeeper, so that it takes over only at the end.</summary>
+    Follow,
+    /// <summary>Stops all writes and exports the state through the target. At the end a new ensemble begins with the export.</summary>
+    Export,
+    /// <summary>Gives the links of the target to the receivers to the member of another ensemble that has the target's id.</summary>
+    Stranger,
+    /// <summary>Restarts a member on the disk of the member of another ensemble that has its id, and on its own disk at the end.</summary>
+    Swap,
 }
 
 /// <summary>The flush that a crash or a kill waits for after its start time.</summary>
@@ -219,7 +227,7 @@ internal sealed record Fault
     public bool IsEffectKnown => Kind == FaultKind.Rot && FileKind is DiskFileKind.Journal or DiskFileKind.Snapshot;
 
     /// <summary>Whether the fault has senders and receivers.</summary>
-    public bool HasTwoSides => Kind is FaultKind.Cut or FaultKind.Clog || AffectsFrames;
+    public bool HasTwoSides => Kind is FaultKind.Cut or FaultKind.Clog or FaultKind.Stranger || AffectsFrames;
 
     public bool AffectsFrames => Kind is FaultKind.Drop or FaultKind.Hold;
 

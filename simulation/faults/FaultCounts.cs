@@ -65,6 +65,12 @@ internal enum FaultClass
     SlowLookup,
     /// <summary>An ensemble changed to the newest format version.</summary>
     Upgrade,
+    /// <summary>A member took over from ZooKeeper.</summary>
+    Takeover,
+    /// <summary>An ensemble that had stopped all writes was replaced by its export.</summary>
+    Export,
+    /// <summary>A member of another ensemble connected.</summary>
+    Stranger,
 }
 
 /// <summary>How often each class of fault had an effect. A class that never has an effect in a whole campaign tests nothing.</summary>

@@ -165,6 +165,7 @@ internal sealed class Nemesis(World world) : IEventTarget
         FaultKind.Enable => world.Counts[FaultClass.RareBranch],
         FaultKind.Lookup => world.Counts[FaultClass.SlowLookup],
         FaultKind.Restore or FaultKind.Import => world.Cutovers.Count,
+        FaultKind.Stranger or FaultKind.Swap => world.Counts[FaultClass.Stranger],
         _ => _operatorRequests,
     };
 
@@ -179,6 +180,8 @@ internal sealed class Nemesis(World world) : IEventTarget
         foreach (var (from, to) in lasting.Directions)
             if (lasting.Fault.Kind == FaultKind.Cut)
                 world.Network.Heal(from, to);
+            else if (lasting.Fault.Kind == FaultKind.Stranger)
+                world.OtherEnsemble!.Misdirect(from, to, isOn: false);
             else if (lasting.Fault.AffectsFrames)
                 world.Network.Unfilter(from, to, lasting.Fault);
         CheckEffect(number);
@@ -252,6 +255,17 @@ internal sealed class Nemesis(World world) : IEventTarget
                 break;
             case FaultKind.Import:
                 world.Cutovers.Import(member);
+                break;
+            case FaultKind.Export:
+                _operatorRequests++;
+                world.Export.Begin(member);
+                break;
+            case FaultKind.Follow when member.Follower is { } follower:
+                _operatorRequests++;
+                follower.Delays++;
+                break;
+            case FaultKind.Swap:
+                world.OtherEnsemble!.Swap(member, isOn: true);
                 break;
             case FaultKind.Downgrade:
                 _operatorRequests++;
@@ -328,6 +342,15 @@ internal sealed class Nemesis(World world) : IEventTarget
             case FaultKind.Revert when computer is MemberComputer member:
                 member.Revert();
                 break;
+            case FaultKind.Export:
+                world.Export.End();
+                break;
+            case FaultKind.Follow when computer is MemberComputer { Follower: { } follower }:
+                follower.Delays--;
+                break;
+            case FaultKind.Swap when computer is MemberComputer member:
+                world.OtherEnsemble!.Swap(member, isOn: false);
+                break;
             case FaultKind.Downgrade when computer is MemberComputer member:
                 member.Downgrade(isOn: false);
                 break;
@@ -348,6 +371,8 @@ internal sealed class Nemesis(World world) : IEventTarget
     {
         if (fault.Kind == FaultKind.Cut)
             world.Network.Cut(from, to);
+        else if (fault.Kind == FaultKind.Stranger)
+            world.OtherEnsemble!.Misdirect(from, to, isOn: true);
         else if (fault.AffectsFrames)
             world.Network.Filter(from, to, fault);
         else

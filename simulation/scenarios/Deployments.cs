@@ -115,9 +115,9 @@ internal static class Deployments
     }
 
     /// <summary>Returns a time in the storm, in milliseconds.</summary>
-    private static int During(Scenario scenario, ref RandomStream chance) =>
+    public static int During(Scenario scenario, ref RandomStream chance) =>
         (int)scenario.WarmUp.TotalMilliseconds + chance.Below((int)scenario.Storm.TotalMilliseconds);
 
-    private static Scenario WithFaults(Scenario scenario, IEnumerable<string> lines) =>
+    public static Scenario WithFaults(Scenario scenario, IEnumerable<string> lines) =>
         scenario with { Faults = [.. scenario.Faults.Concat(lines.Select(FaultText.Parse)).OrderBy(static fault => fault.At)] };
 }

@@ -139,6 +139,18 @@ internal static class Knobs
 
     public static readonly Knob<NetworkPlan>[] Link = Array.FindAll(Network, static knob => knob.Name is "floor" or "tail" or "bandwidth");
 
+    public static readonly Knob<ZooKeeperPlan>[] ZooKeeper =
+    [
+        Knob<ZooKeeperPlan>.Of("end", z => z.End, (z, v) => z with { End = v }),
+        Knob<ZooKeeperPlan>.Of("transactions", z => z.Transactions, (z, v) => z with { Transactions = v }),
+        Knob<ZooKeeperPlan>.Of("epoch", z => z.Epoch, (z, v) => z with { Epoch = v }),
+        Knob<ZooKeeperPlan>.Of("elections", z => z.Elections, (z, v) => z with { Elections = v }),
+        Knob<ZooKeeperPlan>.Of("lag", z => z.Lag, (z, v) => z with { Lag = v }),
+        Knob<ZooKeeperPlan>.Of("orphans", z => z.Orphans, (z, v) => z with { Orphans = v }),
+        Knob<ZooKeeperPlan>.Of("diverged", z => z.Diverged, (z, v) => z with { Diverged = v }),
+        Knob<ZooKeeperPlan>.Of("ahead", z => z.IsOneAhead, (z, v) => z with { IsOneAhead = v }),
+    ];
+
     public static readonly Knob<DiskPlan>[] Disk =
     [
         Knob<DiskPlan>.Of("access", d => d.Access, (d, v) => d with { Access = v }),

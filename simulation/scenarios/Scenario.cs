@@ -84,6 +84,12 @@ internal sealed record Scenario
 
     public DiskPlan Disk { get; init; } = new();
 
+    /// <summary>The ZooKeeper that the voters and observers take over; null if they begin with empty disks.</summary>
+    public ZooKeeperPlan? ZooKeeper { get; init; }
+
+    /// <summary>The same for the other ensemble, which exists if a fault needs it.</summary>
+    public ZooKeeperPlan? OtherZooKeeper { get; init; }
+
     public IReadOnlyList<ClientPlan> Clients { get; init; } = [];
 
     /// <summary>The clients, then the further processes of fleets. Process i of client n has the number n + i × clients.</summary>
@@ -129,6 +135,11 @@ internal sealed record Scenario
 
     /// <summary>Whether a reconfig may change the membership.</summary>
     public bool ChangesMembers => Clients.Any(static client => client.Workload == Operator.Name);
+
+    public bool HasStrangers => Has(FaultKind.Stranger, FaultKind.Swap);
+
+    /// <summary>Whether a new ensemble may replace the first one.</summary>
+    public bool HasCutovers => Has(FaultKind.Restore, FaultKind.Import, FaultKind.Export);
 
     public IEnumerable<ServerId> Ids => Enumerable.Range(1, Servers).Select(static id => new ServerId((byte)id));
 
@@ -191,6 +202,8 @@ internal sealed record Scenario
                     + $"{string.Join(", ", LockWorkload.Names)}";
         if (Faults.Any(static it => it.Kind == FaultKind.Restore) && Clients.Any(static it => it is { Workload: "probe", Program: null }))
             return "a restore loses writes, which the workload probe reports: choose another workload";
+        if (CheckMigrations() is { } problem)
+            return problem;
         if (Drift is < 0 or >= 1_000_000 || AssumedDrift is < 0 or >= 1_000_000)
             return "drift and reckoned must be from 0 to 999999ppm";
         if (Slowdown < 1 || BatchInputs < 1 || Clients.Any(static it => it.NameCount < 1)
@@ -239,6 +252,21 @@ internal sealed record Scenario
                 IsObserver = one.Value > Members && one.Value <= Members + Observers,
             })],
     };
+
+    private string? CheckMigrations()
+    {
+        if (ZooKeeper is { IsValid: false } || OtherZooKeeper is { IsValid: false })
+            return "a zookeeper needs an epoch from 1 to 1048576, and up to 100000 transactions: 8 more than its elections and orphans";
+        if (ZooKeeper is not null && (HasCutovers || Has(FaultKind.Downgrade)))
+            return "members that take over from a zookeeper cannot restore, import, export or downgrade";
+        if (ZooKeeper is not null && Settings.ReadOnlyMode)
+            return "the model knows the state of a zookeeper only from the first leader on, so readOnly must be off";
+        if (Has(FaultKind.Export) && Has(FaultKind.Backup, FaultKind.Restore, FaultKind.Import, FaultKind.Downgrade))
+            return "a scenario with an export cannot back up, restore, import or downgrade";
+        return null;
+    }
+
+    private bool Has(params FaultKind[] kinds) => Faults.Any(fault => kinds.Contains(fault.Kind));
 
     private EnsembleMember LineOf(ServerId reader, ServerId id) =>
         Lines.FirstOrDefault(it => it.Reader == reader && it.Line.Id == id).Line ?? new(id, $"10.0.0.{id}:2888:3888", $"10.0.0.{id}:2181");

@@ -43,6 +43,10 @@ internal static class ScenarioText
         foreach (var link in scenario.Links)
             Line($"link {link.A} {link.B}{Values(Knobs.Link, link.Plan, scenario.Network)}");
         Group("disk", Knobs.Disk, scenario.Disk, Plain.Disk);
+        if (scenario.ZooKeeper is { } zooKeeper)
+            Line($"zookeeper{Values(Knobs.ZooKeeper, zooKeeper, new())}");
+        if (scenario.OtherZooKeeper is { } other)
+            Line($"other-zookeeper{Values(Knobs.ZooKeeper, other, new())}");
         foreach (var (reader, line) in scenario.Lines)
             Line($"line {reader} {line.Id}={line.PeerAddress};{line.ClientAddress}");
         foreach (var client in scenario.Clients)
@@ -120,6 +124,8 @@ internal static class ScenarioText
             "zones" => scenario with { Zones = [.. Only(rest).Split(',').Select(ScenarioValueText.ParseInt)] },
             "link" => scenario with { Links = [.. scenario.Links, Link(scenario.Network, rest)] },
             "disk" => scenario with { Disk = Set(Knobs.Disk, scenario.Disk, rest) },
+            "zookeeper" => scenario with { ZooKeeper = Set(Knobs.ZooKeeper, new(), rest) },
+            "other-zookeeper" => scenario with { OtherZooKeeper = Set(Knobs.ZooKeeper, new(), rest) },
             "line" => scenario with { Lines = [.. scenario.Lines, ServerLine(rest)] },
             "client" => scenario with { Clients = [.. scenario.Clients, Client(scenario.Clients.Count + 1, rest)] },
             "send" => WithRequest(scenario, rest),

@@ -13,8 +13,13 @@ internal static class Swarm
     public static Scenario Expand(ulong seed, int? members = null)
     {
         var scenario = DrawPlain(seed, members);
-        if (SpecialWorlds.Draw(scenario) is { } special)
-            return special;
+        if (Migrations.IsDrawn(seed))
+            return Migrations.Vary(DrawOrdinary(scenario));
+        return SpecialWorlds.Draw(scenario) ?? DrawOrdinary(scenario);
+    }
+
+    private static Scenario DrawOrdinary(Scenario scenario)
+    {
         var regular = SwarmClients.Vary(WithFaults(scenario));
         if (scenario.Members > 1 && scenario.Choice("swarm priorities") is var priorities && priorities.Below(3) == 0)
             regular = regular with { Priorities = [.. regular.Ids.Select(_ => priorities.Below(3))] };

@@ -16,6 +16,9 @@ internal sealed class Cutovers(World world) : IEventTarget
     /// <summary>The number of cutovers that have begun.</summary>
     public int Count { get; private set; }
 
+    /// <summary>Whether all members are stopped, and wait for the start of a new ensemble.</summary>
+    public bool IsWaiting => _tellCheckers is not null;
+
     private CommittedHistory History => world.HistoryCheckers.CommittedHistory;
 
     /// <summary>Copies the backup of a member if it is complete, as a host does after a batch.</summary>
@@ -25,22 +28,19 @@ internal sealed class Cutovers(World world) : IEventTarget
         if (backup.Stage is not (BackupStage.Ready or BackupStage.Failed) || _copied.GetValueOrDefault(server) == backup.Begun)
             return;
         _copied[server] = backup.Begun;
-        if (backup.Stage == BackupStage.Ready && !member.Disk.HasFailed)
-            _backup = [.. backup.HeaderBytes,
-                .. member.Disk.Files.First(it => it.Name == new DiskFile(DiskFileKind.Snapshot, backup.Snapshot)).Flushed()];
+        if (backup.Stage == BackupStage.Ready && world.Export.IsUnderWay && !member.Disk.Damage.HasHappened)
+            world.Export.Take(Read(CopyOf(member, backup)));
+        else if (backup.Stage == BackupStage.Ready && !member.Disk.HasFailed)
+            _backup = CopyOf(member, backup);
         member.Post(new((int)InputKind.Operator, (ulong)OperatorRequest.EndBackup, default, default));   // Ask would nest a batch
     }
 
     /// <summary>Restores the newest backup, unless its member took it without a leader.</summary>
     public void Restore(MemberComputer target)
     {
-        if (_backup is null || _tellCheckers is not null)
+        if (_backup is null || IsWaiting)
             return;
-        var reader = new BackupReader();
-        for (int at = 0, part; reader.Wanted > 0; at += part)
-            reader.Give(_backup.AsSpan(at, part = Math.Min(reader.Wanted, _backup.Length - at)));
-        if (reader.Refusal is { } refusal)
-            world.Checkers.Report(nameof(RestoreOrder), $"A backup from an intact disk is refused: {refusal}");
+        var reader = Read(_backup);
         if (reader.Summary is not { } copy || !copy.IsConfirmed)
             return;
         var restore = new FolderRestore(reader, world.Seed + (ulong)Count + 1, target.Clock.Read(world.Now).Wall);
@@ -75,6 +75,35 @@ internal sealed class Cutovers(World world) : IEventTarget
         _tellCheckers = () => world.Checkers.CutOver(FolderImport.Index, losesWrites: false);
     }
 
+    /// <summary>Imports an export of an ensemble that has stopped all writes. Only the sessions of a probation continue.</summary>
+    /// <param name="target">The member that gets the state.</param>
+    /// <param name="export">The export.</param>
+    /// <param name="deletions">The zxid with which it has deleted the ephemerals of the other sessions.</param>
+    /// <param name="earliest">The time at which the export command ends.</param>
+    public void Import(MemberComputer target, FolderExport export, Zxid deletions, TrueTime earliest)
+    {
+        world.Counts.Fired(FaultClass.Export);
+        var snapshot = new List<byte>();
+        for (var part = export.Next(); !part.IsEmpty; part = export.Next())
+            snapshot.AddRange(part);
+        var import = new FolderImport([export.SnapshotName], [], new() { TrustSnapshot = true });
+        import.Give(snapshot.ToArray());
+        var endsSessions = world.Scenario.Settings.ProbationEnd == default;
+        var sessions = endsSessions ? 0 : History.Model.OpenSessions.Count;
+        if (import.Summary!.Sessions != sessions)
+            world.Checkers.Report(nameof(StoppedWrites), $"The export has {import.Summary.Sessions} sessions instead of {sessions}.");
+        var cutover = import.CutoverAt(target.Clock.Read(world.Now).Wall);
+        var start = TrueTime.Later(earliest, world.Now + cutover.Wait);
+        Replace(target, effects => import.Begin(world.Seed + (ulong)Count, cutover, effects), import.Completed, start - world.Now);
+        _tellCheckers = () =>
+        {
+            // The model keeps its newest tree, whatever the export has.
+            if (endsSessions)
+                History.Restored(History.Zxid, deletions);
+            world.Checkers.CutOver(FolderImport.Index, losesWrites: endsSessions);
+        };
+    }
+
     /// <summary>Gives the right password of an imported session the value that the client would have from ZooKeeper.</summary>
     public void TranslatePassword(Span<byte> frame)
     {
@@ -91,17 +120,27 @@ internal sealed class Cutovers(World world) : IEventTarget
         Array.ForEach(world.Members, static member => member.AllowUp());
     }
 
+    private static byte[] CopyOf(MemberComputer member, OnlineBackup backup) =>
+    [
+        .. backup.HeaderBytes,
+        .. member.Disk.Files.First(it => it.Name == new DiskFile(DiskFileKind.Snapshot, backup.Snapshot)).Flushed(),
+    ];
+
+    private BackupReader Read(byte[] backup)
+    {
+        var reader = new BackupReader();
+        for (int at = 0, part; reader.Wanted > 0; at += part)
+            reader.Give(backup.AsSpan(at, part = Math.Min(reader.Wanted, backup.Length - at)));
+        if (reader.Refusal is { } refusal)
+            world.Checkers.Report(nameof(RestoreOrder), $"A backup from an intact disk is refused: {refusal}");
+        return reader;
+    }
+
     private void Replace(MemberComputer target, Action<Effects> begin, Action<DiskTicket, DiskOutcome, Effects> completed, TimeSpan wait)
     {
         Count++;
         Array.ForEach(world.Members, static member => member.Wipe());
-        var effects = new Effects();
-        begin(effects);
-        for (var i = 0; i < effects.Count; i++)
-        {
-            target.Disk.PerformAtOnce(effects[i], effects.Bytes(effects[i]));
-            completed(effects[i].Ticket, DiskOutcome.Done, effects);
-        }
+        target.Disk.PerformAtOnce(begin, completed);
         world.Events.Add(world.Now + wait, this, 0);
     }
 }

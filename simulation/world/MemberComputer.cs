@@ -14,6 +14,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     private int _downgrades;          // active faults that install the previous release
     private int _failedStarts;     // consecutive failed starts
     private int _idleCalls;    // consecutive calls for a deadline that was due again at once
+    private bool _hasServed;     // a server has served clients on the present disk
     private bool _hasRecovered;  // its server has read its disk and takes part
 
     public MemberComputer(World world, ServerId id, int node, DriftingClock clock) : base(world, $"member {id}", node, clock)
@@ -26,6 +27,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Disk = new(
             world.Events, world.Pool, world.Scenario.Disk, world.Counts, damage, new(world.Seed, $"disk {id}"),
             new(world.Seed, $"disk fate {id}"), this);
+        Follower = world.ZooKeeper?.ServerAt(node) is { } source ? new(this, world.ZooKeeper, source) : null;
     }
 
     public ServerId Id { get; }
@@ -33,6 +35,18 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public SimDisk Disk { get; }
 
     public Processor Processor { get; }
+
+    /// <summary>The command that follows ZooKeeper; null once the member has taken over, or if it never had to.</summary>
+    public ZooKeeperFollower? Follower { get; private set; }
+
+    /// <summary>Whether the process runs and has its ports.</summary>
+    public bool IsListening => IsUp && Follower is null;
+
+    /// <summary>The birth id with which the member has taken over from ZooKeeper; 0 if it has not.</summary>
+    public ulong TakeoverBirth { get; private set; }
+
+    /// <summary>Whether the member follows ZooKeeper, or has taken over and has not served yet.</summary>
+    public bool IsTakingOver => Follower is not null || (TakeoverBirth != 0 && !_hasServed && !IsWiped);
 
     /// <summary>The settings of the current server.</summary>
     public Settings Settings { get; private set; }
@@ -87,7 +101,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     private TrueTime ResumesAt => TrueTime.Start + World.Scenario.WarmUp + World.Scenario.Storm is var calm && World.Now <= calm
         ? TrueTime.Earlier(PausedUntil, calm) : PausedUntil;
 
-    /// <summary>Whether the server still reads its disk.</summary>
+    /// <summary>Whether the server still reads its disk, or the logs of ZooKeeper.</summary>
     public bool IsReading => IsUp && !_hasRecovered;
 
     /// <summary>Whether the disk has been emptied. Such a member is not healthy, unless a new ensemble has begun.</summary>
@@ -102,8 +116,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>The error of the last server that failed, or null.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>The deadline that the server had asked for before the present batch, and the zxid that it had applied.</summary>
-    public (Instant Deadline, Zxid Zxid) BeforeBatch { get; private set; }
+    /// <summary>The deadline that the server had asked for before the present batch, and what it had applied.</summary>
+    public (Instant Deadline, Zxid Zxid, LogIndex Applied) BeforeBatch { get; private set; }
 
     protected override bool HasWork => base.HasWork || _scheduler!.HasWork;
 
@@ -120,7 +134,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             (Settings, Limits) = (World.Scenario.SettingsOf(Id, World.Scenario.NextSettings), World.Scenario.NextLimits ?? Limits);
         Settings = Settings with { NewestFormat = FormatVersion.Newest - (_downgrades > 0 ? 1u : 0) };
         var limits = Limits with { FirstSequenceNumber = World.Scenario.FirstSequenceNumber };
-        _driver = new(new(Settings, limits, _seeds.Next(), this), new(this));
+        Follower?.Import();
+        _driver = new(new(Settings with { FollowsZooKeeper = Follower is not null }, limits, _seeds.Next(), this), new(this));
         _scheduler = new(Settings, limits, new(this));
         World.Checkers.Started(Id);
         Begin();
@@ -183,7 +198,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Disk.Wipe();
         World.Counts.Fired(FaultClass.Wipe);
         World.Checkers.Wiped(Id);
-        IsWiped = true;
+        (IsWiped, _hasServed, Follower) = (true, false, null);
         IsGivenUp = false;
     }
 
@@ -199,7 +214,21 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         AllowUp();
     }
 
+    /// <summary>
+    /// Returns whether this running member must know that another is a stranger. Before it has served, it can take each ensemble for its
+    /// own that still waits for a member (kernel/docs/design.md#identity-after-a-takeover).
+    /// </summary>
+    public bool MustRefuse(MemberComputer stranger) => _hasServed || (Server!.Raft.IsProvisional && stranger.KnowsAllDisks);
+
+    /// <summary>Passes on a request of an operator, who cannot reach a member that follows ZooKeeper.</summary>
     public void Ask(OperatorRequest request, params ReadOnlySpan<byte> argument)
+    {
+        if (Follower is null)
+            Request(request, argument);
+    }
+
+    /// <summary>Passes on a request of the host.</summary>
+    public void Request(OperatorRequest request, ReadOnlySpan<byte> argument)
     {
         Post(new((int)InputKind.Operator, (ulong)request, default, argument.IsEmpty ? default : World.Pool.Copy(argument)));
         Wake();
@@ -258,7 +287,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         var server = _driver!.Server;
         Processor.BeginBatch(server);
         Switches.Apply(server.Raft);
-        BeforeBatch = (server.NextDeadline, server.Machine.Zxid);
+        BeforeBatch = (server.NextDeadline, server.Machine.Zxid, server.Machine.AppliedIndex);
         // Deadlines come first: one that passed while the process was busy is handled before the inbox.
         var isDue = server.NextDeadline <= now.Instant;
         if (InboxCount == 0 || isDue)
@@ -279,18 +308,30 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.FormatRule.Check(this);
         World.Cutovers.Collect(this, server);
         World.Liveness.Ran(this);
+        World.TakeoverRule?.Ran(this);
+        _hasServed |= server.State == ServerState.Serving;
         if (server.State is ServerState.Failed or ServerState.Stopped)
             ServerEnded(server);
-        else if (server.State is not ServerState.Recovering && !_hasRecovered)
-        {
-            (_failedStarts, _hasRecovered) = (0, true);
-            World.LastCopy?.Recovered(this);
-            World.RecoveryRule?.Recovered(this);
-            World.QuorumHealth.Update();
-        }
+        else if (server.State is not ServerState.Recovering && !server.Raft.IsImporting && !_hasRecovered)
+            TakePart();
         if (_driver is not null && World.Copy is { } copy)
             _driver = new(copy(server, this), new(this));
         return time;
+    }
+
+    private void TakePart()
+    {
+        (_failedStarts, _hasRecovered) = (0, true);
+        if (Follower is not null)
+        {
+            (Follower, TakeoverBirth) = (null, Server!.Identity.Birth);
+            World.Counts.Fired(FaultClass.Takeover);
+            World.Checkers.Write($"member {Id} has taken over from ZooKeeper, with a log up to entry {Server.LogEnd}.", Id);
+            World.Network.Began(this);
+        }
+        World.LastCopy?.Recovered(this);
+        World.RecoveryRule?.Recovered(this);
+        World.QuorumHealth.Update();
     }
 
     /// <summary>Passes the messages of one batch to the server or the scheduler, and returns their number.</summary>
@@ -315,7 +356,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
                     Deliver(new() { Now = now, Kind = kind, Subject = message.Subject, Outcome = message.Outcome, Bytes = bytes.Span });
                     break;
             }
-            if (kind == InputKind.PeerFrame)
+            if (kind == InputKind.PeerFrame && !World.Network.IsDiverted(Node, World.NodeOf(new((byte)message.Subject))))
                 World.Liveness.Read(this, new((byte)message.Subject), PeerCodec.KindOf(bytes.Span));
             World.Pool.Return(bytes);
             if (kind == InputKind.PeerFrame)
@@ -396,6 +437,11 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         _connections.Clear();
     }
 
+    /// <summary>Whether the disk is only a copy of ZooKeeper's data. It need not survive a crash, and its log has gaps.</summary>
+    private bool IsCopy => Server!.Raft.IsImporting;
+
+    private bool KnowsAllDisks => _hasServed && !IsReading && !Server!.Raft.AppliedMembership.HasAnyBirth;
+
     private const int RestartEvent = 1;
     private const int IdleCallsMax = 1000;
 
@@ -423,7 +469,11 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.QuorumHealth.Update();
     }
 
-    void ITrace.Committed(LogIndex index, Term term, ulong chain) => World.Checkers.Committed(Id, index, term, chain);
+    void ITrace.Committed(LogIndex index, Term term, ulong chain)
+    {
+        if (!IsCopy)
+            World.Checkers.Committed(Id, index, term, chain);
+    }
 
     void ITrace.Installed(LogIndex index, Zxid zxid, Digest digest)
     {
@@ -441,7 +491,10 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     {
         (AppliedIndex, _idleCalls) = (entry.Index, 0);
         IsWiped &= World.Cutovers.Count == 0;
-        World.Checkers.Applied(Id, entry);
+        if (entry.Command.Kind == CommandKind.Imported)
+            World.Checkers.Imported(Id, entry.Index, entry.Zxid, entry.Digest);
+        else
+            World.Checkers.Applied(Id, entry);
     }
 
     /// <summary>The host functions that a simulated server and its scheduler call. The calls of the server only schedule events.</summary>
@@ -469,6 +522,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             World.EventDelay?.Sends(member, frames);
             if (!member._connections.TryGetValue(to.Value, out var link))
                 return;
+            World.StoppedWrites.Replies(member);
             member.Processor.CountSend(to.Value);
             World.Liveness.CountDemand(frames.Length);
             link.Reply(frames);
@@ -520,7 +574,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             World.Digest.Add(member.Node, (int)request.Kind, request.Ticket.Value, request.Place.Offset, bytes);
             World.Load.Flushes += request.Kind == EffectKind.DiskFlush ? 1 : 0;
             World.DiagramData?.Asked(member.Node, request);
-            World.DiskFirst?.Asked(member.Id, request, bytes);
+            if (!member.IsCopy)
+                World.DiskFirst?.Asked(member.Id, request, bytes);
             World.FormatRule.Check(member, request);
             World.LastCopy?.Asked(member, request);
             World.Liveness.CountLoad();

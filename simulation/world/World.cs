@@ -37,15 +37,19 @@ internal sealed class World : IEventTarget
     /// <param name="checkers">The checkers, or null for all.</param>
     /// <param name="diagramData">Records what the diagram shows.</param>
     /// <param name="newProgram">Creates the computer of a client that runs user code.</param>
+    /// <param name="host">The world whose time this one shares, as its other ensemble; null if it runs by itself.</param>
     public World(
         Scenario scenario, IReadOnlyList<Checker>? checkers = null, DiagramData? diagramData = null,
-        Func<World, ClientPlan, int, DriftingClock, ClientComputer>? newProgram = null)
+        Func<World, ClientPlan, int, DriftingClock, ClientComputer>? newProgram = null, World? host = null)
     {
         (Scenario, DiagramData) = (scenario, diagramData);
-        (Cutovers, FormatRule) = (new(this), new(this));
+        (Events, Pool) = (host?.Events ?? new(), host?.Pool ?? new());
+        (Cutovers, Export, FormatRule) = (new(this), new(this), new(this));
+        ZooKeeper = scenario.ZooKeeper is { } zooKeeper ? new(scenario, zooKeeper) : null;
+        TakeoverRule = ZooKeeper is null || checkers is not null ? null : new(this, ZooKeeper, _treeAgreement);
+        OtherEnsemble = scenario.HasStrangers ? new(this) : null;
         // A cutover needs a clock that gives terms, which it does since July 2026 (kernel/docs/design.md#cutover).
-        var cutsOver = scenario.Faults.Any(static fault => fault.Kind is FaultKind.Restore or FaultKind.Import);
-        _wallStart = new(cutsOver ? 1_800_000_000_000 : 1_700_000_000_000);
+        _wallStart = new(scenario.HasCutovers ? 1_800_000_000_000 : 1_700_000_000_000);
         diagramData?.Begin(this);
         (Checkers, QuorumHealth, Liveness) = (new(Events), new(this), new(this));
         HistoryCheckers = new(
@@ -81,7 +85,7 @@ internal sealed class World : IEventTarget
                 ?? throw new FormatException($"The scenario has the program {plan.Program}. Replay it in its chaos test."))];
         Computers = [.. _members, .. _actors.Take(scenario.Clients.Count)];
         _fleets = new(this);
-        ActiveCheckers = checkers ?? StandardCheckers();
+        ActiveCheckers = checkers ?? [.. MigrationCheckers(isOtherEnsemble: host is not null), .. StandardCheckers()];
         Checkers.Add(diagramData is null ? [FaultAtlas, .. ActiveCheckers] : [FaultAtlas, .. ActiveCheckers, diagramData]);
         _nemesis = new(this);
         _nemesis.Add(scenario.Faults);
@@ -91,13 +95,13 @@ internal sealed class World : IEventTarget
 
     public ulong Seed => Scenario.Seed;
 
-    public EventQueue Events { get; } = new();
+    public EventQueue Events { get; }
 
     public TrueTime Now => Events.Now;
 
     public Phase Phase { get; private set; }
 
-    public BytePool Pool { get; } = new();
+    public BytePool Pool { get; }
 
     /// <summary>The data for the diagram, or null.</summary>
     public DiagramData? DiagramData { get; }
@@ -159,6 +163,19 @@ internal sealed class World : IEventTarget
     public ReconfigQueue ReconfigQueue { get; }
 
     public Cutovers Cutovers { get; }
+
+    public Export Export { get; }
+
+    public StoppedWrites StoppedWrites { get; } = new();
+
+    /// <summary>The ZooKeeper that the members take over, or null.</summary>
+    public ZooKeeperEnsemble? ZooKeeper { get; }
+
+    /// <summary>The checker of the takeover, or null if there is none or other checkers were given.</summary>
+    public TakeoverRule? TakeoverRule { get; }
+
+    /// <summary>The ensemble whose members connect by mistake, or null.</summary>
+    public OtherEnsemble? OtherEnsemble { get; }
 
     public FormatRule FormatRule { get; }
 
@@ -229,6 +246,7 @@ internal sealed class World : IEventTarget
             Events.Add(TrueTime.Start + plan.Start + new RandomStream(Seed, $"start {i}").Between(default, plan.Spread), this,
                 (int)EventKind.Start, (ulong)i);
         Events.Add(TrueTime.Start + InspectionInterval, this, (int)EventKind.Inspect);
+        OtherEnsemble?.World.Start();
     }
 
     /// <summary>Ends the storm of a started world now, runs the calm phase, and returns the result.</summary>
@@ -324,6 +342,8 @@ internal sealed class World : IEventTarget
             foreach (var actor in _actors)
                 if (!actor.IsFinished)
                     return false;
+            if (Export.IsUnderWay)
+                return false;
             // A client that waits for an unhealthy member notices in the end, and has not finished until then.
             if (Leader is not { } leader || Waiting(Now + -PingTime) is not null)
                 return false;
@@ -448,6 +468,16 @@ internal sealed class World : IEventTarget
             && (Now - newest.HeldSince) * (1 + Scenario.Drift / 1e6) <= newest.Member.Settings.MaxSessionTimeout
             ? TrueTime.Later(newest.HeldSince, TrueTime.Later(QuorumHealth.Since, QuorumHealth.ElectedAt)) + 4 * Liveness.Hop
             : null;
+
+    /// <summary>Returns the checkers that come first. That of a takeover prepares the model for the first entry.</summary>
+    private IEnumerable<Checker> MigrationCheckers(bool isOtherEnsemble)
+    {
+        if (TakeoverRule is not null)
+            yield return TakeoverRule;
+        if (OtherEnsemble is not null || isOtherEnsemble)
+            yield return new StrangerRule(OtherEnsemble?.World.Checkers);
+        yield return StoppedWrites;
+    }
 
     private List<Checker> StandardCheckers() =>
     [

@@ -103,7 +103,11 @@ public class DeploymentTests
         Assert.Contains(scenarios, static it => it.Links.Select(static link => link.Plan).Distinct().Count() > 1);
         var faults = scenarios.SelectMany(static it => it.Faults).ToList();
         Assert.Contains(faults, static fault => fault is { Kind: FaultKind.Crash, Targets: [{ Kind: FaultTargetKind.Zone }] });
-        FaultKind[] kinds = [FaultKind.Lookup, FaultKind.Downgrade, FaultKind.Commit, FaultKind.Restore, FaultKind.Import];
+        FaultKind[] kinds =
+        [
+            FaultKind.Lookup, FaultKind.Downgrade, FaultKind.Commit, FaultKind.Restore, FaultKind.Import,
+            FaultKind.Follow, FaultKind.Export, FaultKind.Stranger, FaultKind.Swap,
+        ];
         Assert.All(kinds, kind => Assert.Contains(faults, fault => fault.Kind == kind));
     }
 

@@ -750,6 +750,30 @@ internal enum Mutants
     ReconfigKeepsConfigZxid,
     [Planted("Replaced disks", 3, "A reconfig adds a server with the birth id of its last frame, and waits for no answer.")]
     JoinerKeepsWipedDisk,
+    [Planted("Identity after a takeover", 3, "After a takeover, the ensemble id and the birth ids follow from the server ids.")]
+    TakeoverIdNotRandom,
+    [Planted("Identity after a takeover", 3, "A member takes the frames of another ensemble.")]
+    StrangersAccepted,
+    [Planted("Imports that differ", 3, "Each member deletes an orphaned ephemeral with the zxid at which its import ends.")]
+    OrphanTakesImportZxid,
+    [Planted("Imports that differ", 3, "A member keeps an orphaned ephemeral that ZooKeeper creates after the import.")]
+    FollowedOrphanKept,
+    [Planted("Imports that differ", 3, "A member keeps an imported state that differs from the ensemble's.")]
+    DifferentImportsKept,
+    [Planted("Imports that differ", 3, "A member gives up an imported state that is the ensemble's.")]
+    EqualImportRejected,
+    [Planted("Takeover", 3, "A member does not read the logs again after ZooKeeper has ended.")]
+    EndOfLogsNotRead,
+    [Planted("Takeover", 3, "The first term follows the last transaction, not the epoch that ZooKeeper had accepted.")]
+    TakeoverIgnoresAcceptedEpoch,
+    [Planted("Takeover", 1, "An import leaves out the sessions in ZooKeeper's snapshot.")]
+    SnapshotSessionsNotImported,
+    [Planted("Takeover", 3, "A member keeps its clients and reads their requests after all writes have stopped.")]
+    StoppedMemberServes,
+    [Planted("Takeover", 3, "Entries behind the one that stops all writes still take effect.")]
+    WritesApplyAfterStop,
+    [Planted("Cutover", 3, "An export with stopped writes leaves out the sessions of a probation.")]
+    ExportEndsProbationSessions,
 }
 
 /// <summary>The description of a planted bug.</summary>

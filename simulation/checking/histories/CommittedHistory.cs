@@ -13,10 +13,11 @@ internal sealed class CommittedHistory : Checker
     private readonly Dictionary<ReadOnlyMemory<byte>, IReadOnlyList<ProvenIdentity>> _identities = new(ByteStringComparer.Instance);
     private readonly Dictionary<Zxid, CommittedEntry> _numbered = [];   // entries that used a zxid or began a term
     private readonly Dictionary<SessionId, uint> _formerAttachments = [];   // an import counts the attachments from 1 again
+    private ulong _takenOver;   // the last index that ZooKeeper wrote; the fingerprints begin after it
 
     internal ZnodeModel Model { get; } = new();
 
-    public LogIndex Last => new((ulong)_fingerprints.Count);
+    public LogIndex Last => new(_takenOver + (ulong)_fingerprints.Count);
 
     /// <summary>The last zxid used.</summary>
     public Zxid Zxid { get; private set; }
@@ -31,7 +32,7 @@ internal sealed class CommittedHistory : Checker
             _fingerprints.Add(FingerprintOf(entry));
             Append(CommittedEntry.Of(entry, IdentitiesOf(entry.Command.Identities)));
         }
-        else if (_fingerprints[(int)entry.Index.Value - 1] != FingerprintOf(entry))
+        else if (entry.Index.Value <= _takenOver || _fingerprints[(int)(entry.Index.Value - _takenOver) - 1] != FingerprintOf(entry))
             Report($"Member {member} applied {CommittedEntry.Of(entry, IdentitiesOf(entry.Command.Identities))}, "
                 + "but another member has applied something else at that index.");
     }
@@ -39,6 +40,7 @@ internal sealed class CommittedHistory : Checker
     /// <inheritdoc/>
     public override void CutOver(LogIndex start, bool losesWrites)
     {
+        Model.WritesAreStopped = false;
         CollectionsMarshal.SetCount(_fingerprints, (int)start.Value);
         foreach (var session in Model.OpenSessions)
             _formerAttachments[session] = Model.FindSession(session, Zxid)!.Attachment - 1;
@@ -48,16 +50,34 @@ internal sealed class CommittedHistory : Checker
     internal void Restored(Zxid copied, Zxid deletions)
     {
         const CommandKind Expire = CommandKind.ExpireSession;
+        Model.WritesAreStopped = false;
         foreach (var id in Model.OpenSessions)
             Append(new() { Index = Last, Term = default, Kind = Expire, Session = id, Answer = ErrorCode.Ok, Zxid = new(Zxid.Value + 1) });
         Model.Restore(copied, deletions);
+    }
+
+    /// <summary>Begins the history with the transactions of ZooKeeper up to an index. The ephemerals of one session are left out.</summary>
+    internal void TakenOver(LogIndex start, IEnumerable<CommittedEntry> transactions, SessionId unknown)
+    {
+        _takenOver = start.Value;
+        foreach (var entry in transactions)
+        {
+            if (entry.Term > Model.Zxid.Epoch)
+                ZooKeeperHistory.BeginEpoch(Model, entry.Term);
+            // The checkers follow the sessions. They would miss the clients of the writes.
+            if (entry.Kind == CommandKind.Write || entry.Session == unknown)
+                Model.Apply(entry);
+            else
+                Append(entry);
+        }
+        Model.LeaveOut(unknown);
     }
 
     internal void Add(CommittedHistoryChecker checker) => _checkers.Add(checker);
 
     internal void Append(CommittedEntry entry)
     {
-        if (_fingerprints.Count < (int)entry.Index.Value)
+        if (Last < entry.Index)
             _fingerprints.Add(0);
         entry.Attachment += _formerAttachments.GetValueOrDefault(entry.Session);
         entry.Expected = Model.Apply(entry);

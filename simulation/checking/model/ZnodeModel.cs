@@ -30,6 +30,9 @@ internal sealed partial class ZnodeModel
     /// <summary>The number of the first sequential znode in a container.</summary>
     public int FirstSequenceNumber { get; set; }
 
+    /// <summary>Whether an entry has stopped all changes of znodes and sessions.</summary>
+    public bool WritesAreStopped { get; set; }
+
     /// <summary>The last zxid used.</summary>
     public Zxid Zxid { get; private set; }
 
@@ -78,6 +81,11 @@ internal sealed partial class ZnodeModel
             case CommandKind.Limits:
                 _limits = entry.Limits;
                 return null;
+            case not CommandKind.Membership when WritesAreStopped:
+                return null;
+            case CommandKind.StopWrites:
+                WritesAreStopped = true;
+                return null;
             case CommandKind.CreateSession:
                 return entry.Answer is null ? null : Open();
             case CommandKind.Attach:
@@ -108,6 +116,19 @@ internal sealed partial class ZnodeModel
             Remove(path, deletions);
         CollectionsMarshal.SetCount(_changes, changes);
     }
+
+    /// <summary>Forgets a session that ZooKeeper did not know, and its ephemerals. No transaction deletes them.</summary>
+    public void LeaveOut(SessionId session)
+    {
+        var changes = _changes.Count;
+        foreach (var path in Current(session)!.Ephemerals)
+            Remove(path, Current(PathRules.Parent(path))!.Pzxid);
+        Close(session, Zxid);
+        CollectionsMarshal.SetCount(_changes, changes);
+    }
+
+    /// <summary>Gives the root the data that one of ZooKeeper's servers had, without a transaction.</summary>
+    public void AdoptRootData(byte[] data) => Put(PathRules.Root, Current(PathRules.Root)! with { Data = data });
 
     private Znode? Current(string path) => _znodes.GetValueOrDefault(path.Length == 0 ? PathRules.Root : path)?.Value;
 

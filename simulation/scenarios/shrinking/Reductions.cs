@@ -81,6 +81,9 @@ internal static class Reductions
             WithClients(scenario, static client => client with { WritesGuarded = false }),
             WithClients(scenario, static client => client with { Habit = default }),
             WithClients(scenario, static client => client with { Witness = default }),
+            scenario with { ZooKeeper = null }, scenario with { OtherZooKeeper = null },
+            .. Simpler(scenario.ZooKeeper).Select(plan => scenario with { ZooKeeper = plan }),
+            .. Simpler(scenario.OtherZooKeeper).Select(plan => scenario with { OtherZooKeeper = plan }),
             .. limits, .. settings, .. network, .. disk, .. ResetEach(Knobs.Process, scenario, defaults),
         ];
     }
@@ -120,6 +123,8 @@ internal static class Reductions
         foreach (var target in fault.Receivers.Count > 1 ? fault.Receivers : [])
             yield return fault with { Receivers = [.. fault.Receivers.Where(other => other != target)] };
     }
+
+    private static IEnumerable<ZooKeeperPlan> Simpler(ZooKeeperPlan? plan) => plan is null ? [] : ResetEach(Knobs.ZooKeeper, plan, new());
 
     /// <summary>Returns a record with all values reset, and then with each value reset on its own.</summary>
     private static IEnumerable<T> ResetEach<T>(Knob<T>[] knobs, T record, T defaults) =>

@@ -189,12 +189,18 @@ internal sealed class SimDisk(
         }
     }
 
-    /// <summary>Performs a write or a flush for a command that runs before the server does.</summary>
-    public void PerformAtOnce(in Effect request, ReadOnlySpan<byte> bytes)
+    /// <summary>Performs the writes and flushes of a command that runs before the server does.</summary>
+    public void PerformAtOnce(Action<Effects> begin, Action<DiskTicket, DiskOutcome, Effects> completed)
     {
-        var copy = pool.Copy(bytes);
-        Change(new(request.Kind, request.Ticket, request.Place, copy));
-        pool.Return(copy);
+        var effects = new Effects();
+        begin(effects);
+        for (var i = 0; i < effects.Count; i++)
+        {
+            var copy = pool.Copy(effects.Bytes(effects[i]));
+            Change(new(effects[i].Kind, effects[i].Ticket, effects[i].Place, copy));
+            pool.Return(copy);
+            completed(effects[i].Ticket, DiskOutcome.Done, effects);
+        }
     }
 
     /// <summary>Deletes the files that were set aside, as an operator does.</summary>

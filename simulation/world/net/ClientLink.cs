@@ -285,8 +285,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     private void ArriveAtMember(Segment kind, PooledBytes bytes)
     {
-        _routes[1]?.Arrived(_open[1] || (kind == Segment.Dial && member.IsUp) ? null : "not connected");
-        if (kind == Segment.Dial && member.IsUp)
+        _routes[1]?.Arrived(_open[1] || (kind == Segment.Dial && member.IsListening) ? null : "not connected");
+        if (kind == Segment.Dial && member.IsListening)
         {
             _open[1] = true;
             _processNumber = member.ProcessNumber;

@@ -18,6 +18,7 @@ internal sealed class Network
     private readonly int _nodes;
     private readonly int _members;
     private readonly PeerLink[] _peers;
+    private readonly PeerLink?[] _diversions;   // the link that a member has to a stranger, by the member and the stranger's node
     private readonly Dictionary<(int From, int To), (NetworkPlan Plan, TrueTime FreeAt)> _zoneLinks = [];
     private readonly LinkedList<ClientLink> _clients = [];
     private readonly List<(int From, int To, Fault Fault, TrueTime Until)> _filters = [];
@@ -32,6 +33,7 @@ internal sealed class Network
         foreach (var link in world.Scenario.Links)
             _zoneLinks[(link.A, link.B)] = _zoneLinks[(link.B, link.A)] = (link.Plan, default);
         _peers = new PeerLink[members * members];
+        _diversions = new PeerLink?[members * members];
         for (var a = 0; a < members; a++)
             for (var b = a + 1; b < members; b++)
                 _peers[a * members + b] = _peers[b * members + a] = new(world, this, a, b);
@@ -51,7 +53,24 @@ internal sealed class Network
     public bool IsCutEitherWay(int a, int b) => IsCut(a, b) || IsCut(b, a);
 
     /// <summary>Returns whether the network between two computers has no fault in either direction.</summary>
-    public bool IsClear(int a, int b) => !IsCutEitherWay(a, b) && !IsFiltered(a, b) && !IsClogged(a, b) && !IsClogged(b, a);
+    public bool IsClear(int a, int b) =>
+        !IsCutEitherWay(a, b) && !IsFiltered(a, b) && !IsClogged(a, b) && !IsClogged(b, a) && !IsDiverted(a, b) && !IsDiverted(b, a);
+
+    public bool IsDiverted(int from, int to) => from < _members && to < _members && _diversions[from * _members + to] is not null;
+
+    /// <summary>Gives a member a link to a stranger, in place of its link to another member.</summary>
+    public void Divert(int from, int to, PeerLink link)
+    {
+        _peers[from * _members + to].Suspend();
+        _diversions[from * _members + to] = link;
+    }
+
+    public void EndDiversion(int from, int to)
+    {
+        _diversions[from * _members + to]!.Suspend();
+        _diversions[from * _members + to] = null;
+        _peers[from * _members + to].Resume();
+    }
 
     private bool IsClogged(int from, int to)
     {
@@ -153,7 +172,8 @@ internal sealed class Network
     /// <summary>Ends the clogging of a direction. Data that it has delayed still arrive at the planned end.</summary>
     public void Unclog(int from, int to) => _directions[from * _nodes + to].ClogUntil = default;
 
-    public PeerLink Between(int a, int b) => _peers[a * _members + b];
+    /// <summary>Returns the link that the first member has to the second.</summary>
+    public PeerLink Between(int a, int b) => _diversions[a * _members + b] ?? _peers[a * _members + b];
 
     public ClientLink Connect(ClientComputer client, MemberComputer member)
     {
@@ -194,6 +214,8 @@ internal sealed class Network
     {
         if (a < _members && b < _members)
             what(Between(a, b));
+        if (IsDiverted(a, b) || IsDiverted(b, a))
+            what(Between(b, a));
         foreach (var link in _clients.Reverse())
             if ((link.Client.Node == a && link.Member.Node == b) || (link.Client.Node == b && link.Member.Node == a))
                 what(link);

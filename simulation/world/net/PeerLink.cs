@@ -7,8 +7,9 @@ namespace Quorate.Simulation.Net;
 /// <remarks>
 /// The sides are 0 and 1. An epoch is a connection, and events of earlier epochs are ignored. A cut does not break the connection at once.
 /// Frames sent during the cut wait, and continue if the cut ends before it is detected.
+/// <para>The member on side 1 belongs to <c>other</c> if that is given: a wrong address or disk links two ensembles.</para>
 /// </remarks>
-internal sealed class PeerLink(World world, Network network, int a, int b) : IEventTarget, ILink
+internal sealed class PeerLink(World world, Network network, int a, int b, World? other = null) : IEventTarget, ILink
 {
     private static readonly TimeSpan DetectionDelayMin = TimeSpan.FromMilliseconds(200), DetectionDelayMax = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan BackoffMin = TimeSpan.FromMilliseconds(5), BackoffMax = TimeSpan.FromMilliseconds(300);
@@ -25,9 +26,23 @@ internal sealed class PeerLink(World world, Network network, int a, int b) : IEv
     private ulong _epoch;
     private bool _open;
     private bool _dialing;
+    private int _suspensions;
 
     /// <summary>Whether both members have been told that the link is up.</summary>
     public bool IsUp => _up[0] && _up[1];
+
+    /// <summary>Closes the connection, and opens no other until <see cref="Resume"/>.</summary>
+    public void Suspend()
+    {
+        _suspensions++;
+        Break();
+    }
+
+    public void Resume()
+    {
+        _suspensions--;
+        Redial();
+    }
 
     /// <summary>Sends a frame from a member to the other one.</summary>
     public void Send(int from, ReadOnlySpan<byte> frame)
@@ -167,8 +182,17 @@ internal sealed class PeerLink(World world, Network network, int a, int b) : IEv
     /// <summary>Opens a connection if both members run and no direction is cut. Otherwise the next change of these tries again.</summary>
     private void Dial()
     {
-        if (_open || !Member(0).IsUp || !Member(1).IsUp || network.IsCutEitherWay(_nodes[0], _nodes[1]))
+        if (_open || _suspensions > 0 || !Member(0).IsListening || !Member(1).IsListening || network.IsCutEitherWay(_nodes[0], _nodes[1]))
             return;
+        if (other is not null)
+        {
+            if (!Member(0).MustRefuse(Member(1)) || !Member(1).MustRefuse(Member(0)))
+            {
+                Redial();
+                return;
+            }
+            world.Counts.Fired(FaultClass.Stranger);
+        }
         _open = true;
         _epoch++;
         var lookup = network.LookUp(_nodes[0], _nodes[1]);
@@ -276,7 +300,7 @@ internal sealed class PeerLink(World world, Network network, int a, int b) : IEv
 
     private int Side(int node) => node == _nodes[0] ? 0 : 1;
 
-    private MemberComputer Member(int side) => world.Members[_nodes[side]];
+    private MemberComputer Member(int side) => (side == 0 ? world : other ?? world).Members[_nodes[side]];
 
     private TimeSpan DetectionDelay(int from) => network.Between(_nodes[from], _nodes[1 - from], DetectionDelayMin, DetectionDelayMax);
 }

@@ -1,0 +1,54 @@
+namespace Quorate.Simulation;
+
+/// <summary>
+/// The operator who runs <c>quorate export --stop-writes</c> on a member until it succeeds, and stops the ensemble some time later. An
+/// ensemble that imports the exported snapshot stands for ZooKeeper. The clients and the model go on, so they notice a lost write.
+/// </summary>
+internal sealed class Export(World world) : IEventTarget
+{
+    private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
+
+    private MemberComputer? _member;
+    private bool _mayStopEnsemble;
+    private (TrueTime At, WallTime Wall)? _stoppedAt;   // when the command saw that writes have stopped
+    private (FolderExport Export, Zxid Deletions)? _result;
+
+    /// <summary>Whether the operator has begun, and has not stopped the ensemble yet.</summary>
+    public bool IsUnderWay => _member is not null;
+
+    /// <summary>Runs the command, unless it runs already.</summary>
+    public void Begin(MemberComputer member)
+    {
+        if (IsUnderWay || world.Cutovers.IsWaiting)
+            return;
+        (_member, _mayStopEnsemble, _stoppedAt, _result) = (member, false, null, null);
+        world.Events.Add(world.Now, this, 0);
+    }
+
+    /// <summary>Lets the operator stop the ensemble as soon as the command has succeeded.</summary>
+    public void End() => _mayStopEnsemble = true;
+
+    /// <summary>Exports a backup that the command has asked for.</summary>
+    public void Take(BackupReader backup)
+    {
+        if (_stoppedAt is { } stopped && _result is null)
+            _result = (new(backup, stopped.Wall), backup.Machine.Zxid);
+    }
+
+    /// <inheritdoc/>
+    public void HandleEvent(int what, ulong subject, PooledBytes bytes)
+    {
+        var member = _member!;
+        if (_result is var (export, deletions) && _mayStopEnsemble)
+        {
+            _member = null;
+            world.Cutovers.Import(member, export, deletions, _stoppedAt!.Value.At + export.Cutover!.Wait);
+            return;
+        }
+        if (member.Server is { WritesAreStopped: true })
+            _stoppedAt ??= (world.Now, member.Clock.Read(world.Now).Wall);
+        if (_result is null)
+            member.Ask(_stoppedAt is null ? OperatorRequest.StopWrites : OperatorRequest.Backup);
+        world.Events.Add(world.Now + AskInterval, this, 0);
+    }
+}

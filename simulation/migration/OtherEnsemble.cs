@@ -1,0 +1,75 @@
+namespace Quorate.Simulation;
+
+/// <summary>
+/// A second ensemble with the same server ids and addresses, which runs beside that of the world with a client and checkers of its own.
+/// Faults connect its members, the strangers, to those of the world.
+/// </summary>
+internal sealed class OtherEnsemble
+{
+    private readonly World _world;
+    private readonly Dictionary<(int Stranger, int Member), int> _faults = [];   // the number of active ones, by nodes
+
+    public OtherEnsemble(World world)
+    {
+        var (own, settings) = (world.Scenario, world.Scenario.Settings);
+        _world = world;
+        World = new(
+            new()
+            {
+                Seed = own.Choice("other ensemble").Next(),
+                Members = own.Members,
+                Observers = own.Observers,
+                Settings = new() { ElectionTimeout = settings.ElectionTimeout, HeartbeatInterval = settings.HeartbeatInterval },
+                ZooKeeper = own.OtherZooKeeper,
+                Clients = [new() { Number = 1, Workload = Writer.Name, ThinkTime = TimeSpan.FromMilliseconds(100) }],
+            },
+            host: world);
+    }
+
+    public World World { get; }
+
+    /// <summary>Begins or ends a wrong address: a stranger has the link to a member, in place of the member with its id.</summary>
+    /// <remarks>A leader can do the most harm, so the stranger asks to lead its ensemble.</remarks>
+    public void Misdirect(int stranger, int member, bool isOn)
+    {
+        if (stranger >= World.Members.Length || member >= World.Members.Length)
+            return;   // the other ensemble has no spares
+        SwitchLink(stranger, member, isOn);
+        if (isOn)
+            World.Leader?.Ask(OperatorRequest.MoveLeadership, World.Members[stranger].Id.Value);
+    }
+
+    /// <summary>Begins or ends a wrong disk: a member is down, and a restarted stranger has all its links.</summary>
+    public void Swap(MemberComputer member, bool isOn)
+    {
+        if (member.Node >= World.Members.Length)
+            return;
+        var stranger = World.Members[member.Node];
+        stranger.ForceDown(mode: null);
+        if (isOn)
+            member.ForceDown(mode: null);
+        foreach (var other in World.Members.Where(other => other != stranger))
+            SwitchLink(stranger.Node, other.Node, isOn);
+        if (!isOn)
+            member.AllowUp();
+        stranger.AllowUp();
+    }
+
+    private void SwitchLink(int stranger, int member, bool isOn)
+    {
+        var active = _faults[(stranger, member)] = _faults.GetValueOrDefault((stranger, member)) + (isOn ? 1 : -1);
+        if (isOn && active == 1)
+        {
+            var link = new PeerLink(_world, _world.Network, member, stranger, World);
+            _world.Network.Divert(member, stranger, link);
+            World.Network.Divert(stranger, member, link);
+            link.Began();
+        }
+        else if (active == 0)
+        {
+            _world.Network.EndDiversion(member, stranger);
+            World.Network.EndDiversion(stranger, member);
+        }
+        World.QuorumHealth.Update();
+    }
+}

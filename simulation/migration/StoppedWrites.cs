@@ -1,0 +1,28 @@
+namespace Quorate.Simulation.Checking;
+
+/// <summary>The checker of the entry that stops writes: a member that has applied it answers no client, even after a restart.</summary>
+/// <remarks>The model skips all changes after the entry, so the other checkers notice a write that still takes effect.</remarks>
+internal sealed class StoppedWrites : Checker
+{
+    private LogIndex _stop = LogIndex.Max;
+
+    /// <summary>Whether a member has applied the entry. From then on no client is served and no session expires.</summary>
+    public bool HaveStopped => _stop != LogIndex.Max;
+
+    /// <inheritdoc/>
+    public override void CutOver(LogIndex start, bool losesWrites) => _stop = LogIndex.Max;
+
+    /// <inheritdoc/>
+    public override void Applied(ServerId member, in AppliedEntry entry)
+    {
+        if (entry.Command.Kind == CommandKind.StopWrites && !HaveStopped)
+            _stop = entry.Index;
+    }
+
+    /// <summary>Checks a member that sends a reply to a client.</summary>
+    public void Replies(MemberComputer member)
+    {
+        if (member.BeforeBatch.Applied >= _stop)
+            Report($"Member {member.Id} answers a client, although it has applied entry {_stop}, which stopped all writes.");
+    }
+}

@@ -1,0 +1,30 @@
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of ensembles that meet. A member follows only a leader that its own ensemble has elected in that term, and the other
+/// ensemble keeps all its properties, too.
+/// </summary>
+/// <param name="other">The checkers of the other ensemble, or null if this is the other one.</param>
+internal sealed class StrangerRule(Checkers? other) : Checker
+{
+    private readonly HashSet<(Term Term, ServerId Leader)> _elected = [];
+
+    /// <inheritdoc/>
+    public override void Became(ServerId member, Role role, Term term, ServerId leader)
+    {
+        if (role == Role.Leader)
+            _elected.Add((term, member));
+        else if (leader != default && !_elected.Contains((term, leader)))
+            Report($"Member {member} follows a member {leader} in term {term}, which its ensemble has not elected.");
+    }
+
+    /// <inheritdoc/>
+    public override void Inspect(TrueTime now)
+    {
+        if (other?.Violation is { } violation)
+            Report($"The other ensemble broke {violation.Checker} at {violation.At}: {violation.Text}");
+    }
+
+    /// <inheritdoc/>
+    public override void RunEnding(TrueTime now) => Inspect(now);
+}

@@ -1,0 +1,64 @@
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of a takeover. The first leader continues after each transaction that a majority of ZooKeeper's servers had logged, with
+/// all their sessions, and in a later term than any epoch that a majority had accepted. If the states of these servers differ, the
+/// members have the same state from the first entry with a membership on. Only then may a member give up its import.
+/// </summary>
+/// <remarks>It gives these transactions to the model. So the other checkers compare replies and trees with what ZooKeeper had.</remarks>
+internal sealed class TakeoverRule(World world, ZooKeeperEnsemble zooKeeper, TreeAgreement states) : Checker
+{
+    private readonly HashSet<ServerId> _rejecting = [];
+    private bool _hasBegun, _hasAgreed;
+
+    /// <summary>Returns whether a member has given up its imported state. It is then repaired like a member with a damaged disk.</summary>
+    public bool HasRejectedImport(ServerId member) => _rejecting.Contains(member);
+
+    /// <summary>Checks a member after a batch.</summary>
+    public void Ran(MemberComputer member)
+    {
+        if (member.Server!.Raft.IsImportRejected && _rejecting.Add(member.Id) && !zooKeeper.HasDifferences)
+            Report($"Member {member.Id} gives up its imported state, although the servers of ZooKeeper had the same.");
+        if (HasRejectedImport(member.Id) && member is { IsReading: false, Server.LogEnd.Value: 0 })
+            world.Checkers.DiscardedImport(member.Id);
+    }
+
+    /// <inheritdoc/>
+    public override void Started(ServerId member)
+    {
+        if (zooKeeper.HasDifferences && !_hasAgreed)
+            states.From = LogIndex.Max;
+    }
+
+    /// <inheritdoc/>
+    public override void Applied(ServerId member, in AppliedEntry entry)
+    {
+        var machine = world.Members[world.NodeOf(member)].Server!.Machine;
+        if (!_hasBegun)
+            Begin(member, machine, entry);
+        var isAlone = world.Scenario.Members + world.Scenario.Observers == 1;
+        if (!_hasAgreed && zooKeeper.HasDifferences && (isAlone || entry.Command.Kind == CommandKind.Membership))
+            Agree(machine, entry.Index);
+    }
+
+    private void Agree(Machine machine, LogIndex index)
+    {
+        (_hasAgreed, states.From) = (true, index);
+        world.HistoryCheckers.CommittedHistory.Model.AdoptRootData(machine.Tree.DataOf(Kernel.Trees.Tree.Root, out _).ToArray());
+    }
+
+    private void Begin(ServerId member, Machine machine, in AppliedEntry entry)
+    {
+        _hasBegun = true;
+        var start = entry.Index.Previous;
+        var taken = zooKeeper.History.Transactions.Select(static it => it.Entry).TakeWhile(it => it.Index <= start).ToList();
+        var last = taken.Count == 0 ? Zxid.Zero : taken[^1].Zxid;
+        if (last < zooKeeper.Acknowledged)
+            Report($"Member {member} continues after zxid {last}, but ZooKeeper had acknowledged {zooKeeper.Acknowledged}.");
+        if (entry.Term <= zooKeeper.LastEpoch)
+            Report($"Member {member} continues in term {entry.Term}, but ZooKeeper had reached epoch {zooKeeper.LastEpoch}.");
+        foreach (var session in zooKeeper.History.SessionsAt(last).Where(session => machine.Sessions.Find(session) == Sessions.None))
+            Report($"Member {member} has taken over without session {session}.");
+        world.HistoryCheckers.CommittedHistory.TakenOver(start, taken, zooKeeper.History.UnknownSession);
+    }
+}

@@ -1,0 +1,58 @@
+namespace Quorate.Simulation;
+
+/// <summary>The ZooKeeper that a world begins with: one history, and a server with a part of it beside each voter and observer.</summary>
+internal sealed class ZooKeeperEnsemble
+{
+    private readonly ZooKeeperPlan _plan;
+    private readonly List<ZooKeeperServer> _servers = [];
+    private readonly int _loggedAtStart;
+
+    public ZooKeeperEnsemble(Scenario scenario, ZooKeeperPlan plan)
+    {
+        (_plan, History) = (plan, new(plan, scenario.Choice("zookeeper history")));
+        var chance = scenario.Choice("zookeeper servers");
+        var (all, majority) = (History.Transactions.Count, scenario.Members / 2 + 1);
+        // A leader may have been elected that has logged nothing. Its clients have seen zxids of its epoch.
+        LastEpoch = new(History.Transactions[^1].Zxid.Epoch.Value + (uint)Swarm.Pick(ref chance, 0, 0, 1, 3));
+        // An import also applies the transaction after its snapshot. Each majority has that transaction, unless the server is ahead.
+        var latestSnapshot = all - ZooKeeperHistory.Unacknowledged - ZooKeeperServer.FuzzyMax - 1;
+        var firstOfMajority = chance.Below(scenario.Members);
+        for (var node = 0; node < scenario.Members + scenario.Observers; node++)
+        {
+            var isOfMajority = node < scenario.Members && (node + scenario.Members - firstOfMajority) % scenario.Members < majority;
+            var lacks = chance.Below(ZooKeeperHistory.Unacknowledged + (isOfMajority ? 0 : plan.Lag) + 1);
+            var isAhead = plan.IsOneAhead && node == scenario.Members - 1;
+            var length = isAhead ? all : Math.Max(1, all - lacks);
+            var snapshotAt = isAhead ? all : chance.Below(Math.Min(length, latestSnapshot) + 1);
+            var epoch = isOfMajority ? LastEpoch : History.Transactions[length - 1].Zxid.Epoch;
+            byte[] rootData = node < plan.Diverged ? [(byte)node] : [];
+            _servers.Add(new(History, length, snapshotAt, epoch.Value, rootData, scenario.Choice($"zookeeper server {node}")));
+        }
+        _loggedAtStart = chance.Below(all);
+        var lengths = _servers.Take(scenario.Members).Select(static server => server.Length).OrderDescending();
+        Acknowledged = History.Transactions[lengths.ElementAt(majority - 1) - 1].Zxid;
+    }
+
+    public ZooKeeperHistory History { get; }
+
+    /// <summary>The last transaction that a majority has logged.</summary>
+    public Zxid Acknowledged { get; }
+
+    /// <summary>The last epoch that a majority has accepted.</summary>
+    public Term LastEpoch { get; }
+
+    /// <inheritdoc cref="ZooKeeperPlan.HasDifferences"/>
+    public bool HasDifferences => _plan.HasDifferences;
+
+    /// <summary>Returns the server on the computer of a member; null for a spare.</summary>
+    public ZooKeeperServer? ServerAt(int node) => _servers.ElementAtOrDefault(node);
+
+    public bool HasEnded(TrueTime now) => now >= TrueTime.Start + _plan.End;
+
+    /// <summary>Returns the number of transactions that the leader has logged by a time.</summary>
+    public int LoggedBy(TrueTime now)
+    {
+        var all = History.Transactions.Count;
+        return HasEnded(now) ? all : _loggedAtStart + (int)((all - _loggedAtStart) * (now - TrueTime.Start).Ticks / _plan.End.Ticks);
+    }
+}

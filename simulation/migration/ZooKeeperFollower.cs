@@ -1,0 +1,68 @@
+using Quorate.Kernel.Importing;
+
+namespace Quorate.Simulation;
+
+/// <summary>
+/// The work of <c>quorate import --follow</c> on the computer of a member: it imports at each start, passes on what ZooKeeper logs, and
+/// lets the server take over once ZooKeeper has ended (kernel/docs/design.md#takeover).
+/// </summary>
+internal sealed class ZooKeeperFollower(MemberComputer member, ZooKeeperEnsemble ensemble, ZooKeeperServer source) : IEventTarget
+{
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
+
+    private RandomStream _seeds = new(member.World.Seed, $"import {member.Id}");
+    private ZooKeeperTail _tail = null!;
+
+    /// <summary>The number of active faults for which the operator has not yet given the command to take over.</summary>
+    public int Delays { get; set; }
+
+    private World World => member.World;
+
+    /// <summary>Replaces the content of the disk by an import, for the process that is about to start.</summary>
+    public void Import()
+    {
+        var files = source.FilesAt(ensemble.LoggedBy(World.Now));
+        var options = new ImportOptions { TrustSnapshot = true, Limits = member.Limits, HeldBack = Raft.UncommittedImports };
+        var import = new FolderImport(files.Keys, files.Keys, options);
+        while (import.Wanted is { } file)
+            import.Give(files[file.Name]);
+        if (import.Refusal is { } refusal)
+            throw new InvalidOperationException($"Member {member.Id} refuses the intact files of its ZooKeeper: {refusal}");
+        member.Disk.Wipe();
+        member.Disk.PerformAtOnce(effects => _tail = import.BeginFollowing(_seeds.Next(), member.Settings, effects), import.Completed);
+        World.Events.Add(World.Now + LookInterval, this, 0, member.ProcessNumber + 1);
+    }
+
+    /// <inheritdoc/>
+    public void HandleEvent(int what, ulong subject, PooledBytes bytes)
+    {
+        if (member.Server is not { } server || member.ProcessNumber != subject)
+            return;
+        var isReady = server.State != ServerState.Recovering && server.LogEnd == Chain.PositionOf(_tail.Last).Index;
+        if (isReady && member.PausedUntil <= World.Now && Look())
+            return;
+        World.Events.Add(World.Now + LookInterval, this, 0, subject);
+    }
+
+    /// <summary>Reads the logs once. Returns true if the server was told to take over.</summary>
+    private bool Look()
+    {
+        var (files, takesOver) = (source.FilesAt(ensemble.LoggedBy(World.Now)), Delays == 0 && ensemble.HasEnded(World.Now));
+        _tail.Begin(new(files.Keys, files.Keys), hasEnded: takesOver);
+        while (_tail.Wanted is var (name, offset, length))
+            _tail.Give(files[name].AsSpan((int)offset, Math.Min(length, files[name].Length - (int)offset)));
+        if ((_tail.Error?.ToString() ?? _tail.Interruption) is { } problem)
+            World.Checkers.Report(nameof(TakeoverRule), $"Member {member.Id} cannot follow the intact logs of its ZooKeeper: {problem}");
+        if (!_tail.Found.IsEmpty)
+        {
+            member.Request(OperatorRequest.Import, _tail.Found);
+            return false;
+        }
+        if (!takesOver || !_tail.IsAtEnd)
+            return false;
+        Span<byte> epoch = stackalloc byte[sizeof(uint)];
+        BinaryPrimitives.WriteUInt32LittleEndian(epoch, source.AcceptedEpoch);
+        member.Request(OperatorRequest.TakeOver, epoch);
+        return true;
+    }
+}

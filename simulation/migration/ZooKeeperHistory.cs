@@ -1,0 +1,178 @@
+namespace Quorate.Simulation;
+
+/// <summary>A transaction of ZooKeeper, as an entry for the model and as the bytes in a log.</summary>
+internal sealed record ZooKeeperTransaction(CommittedEntry Entry, byte[] Bytes)
+{
+    public Zxid Zxid => Entry.Zxid;
+}
+
+/// <summary>The transactions of a simulated ZooKeeper. The model carries them out, so they share no mistake with the kernel.</summary>
+internal sealed class ZooKeeperHistory
+{
+    /// <summary>The number of newest transactions that only some servers have logged.</summary>
+    public const int Unacknowledged = 2;
+
+    /// <summary>The subtree of the transactions. Most workloads use it, too.</summary>
+    private const string Root = "/i0";
+
+    private const long FirstTime = 1_600_000_000_000;
+
+    private static readonly string[] Paths = [$"{Root}/a", $"{Root}/b", $"{Root}/c", $"{Root}/a/a", $"{Root}/a/b", $"{Root}/b/a"];
+
+    private readonly List<ZooKeeperTransaction> _transactions = [];
+    private RandomStream _chance;
+
+    public ZooKeeperHistory(ZooKeeperPlan plan, RandomStream chance)
+    {
+        _chance = chance;
+        BeginEpoch(Model, new((uint)plan.Epoch));
+        UnknownSession = OpenSession(isLogged: false);
+        Write(OpenSession(isLogged: true), new Request.Create(OpCode.Create, Root, [], Acl.Open));
+        var steps = new List<Action>();
+        InsertAnywhere(steps, plan.Transactions - _transactions.Count - plan.Elections - plan.Orphans - Unacknowledged, Work);
+        InsertAnywhere(steps, plan.Elections, Elect);
+        InsertAnywhere(steps, plan.Orphans, LeaveOrphan);
+        steps.AddRange(Enumerable.Repeat(Work, Unacknowledged));
+        steps.ForEach(static step => step());
+    }
+
+    public IReadOnlyList<ZooKeeperTransaction> Transactions => _transactions;
+
+    /// <summary>The tree and the sessions after each transaction.</summary>
+    public ZnodeModel Model { get; } = new();
+
+    /// <summary>The owner of the orphans. Only the model has this session; no log and no snapshot does.</summary>
+    public SessionId UnknownSession { get; }
+
+    /// <summary>The timeout of all sessions. Their clients do not return.</summary>
+    public static TimeSpan SessionTimeout => TimeSpan.FromSeconds(3);
+
+    /// <summary>Lets a model continue with the first zxid of an epoch.</summary>
+    public static void BeginEpoch(ZnodeModel model, Term epoch) =>
+        model.Apply(new() { Index = default, Term = epoch, Kind = CommandKind.Open, Zxid = new(epoch, 0) });
+
+    public List<SessionId> SessionsAt(Zxid zxid) =>
+    [
+        .. _transactions.Where(static it => it.Entry.Kind == CommandKind.CreateSession).Select(static it => it.Entry.Session)
+            .Where(session => session != UnknownSession && Model.FindSession(session, zxid) is not null),
+    ];
+
+    private Zxid NextZxid => new(Model.Zxid.Value + 1);
+
+    private void InsertAnywhere(List<Action> steps, int count, Action step)
+    {
+        for (var i = 0; i < count; i++)
+            steps.Insert(_chance.Below(steps.Count + 1), step);
+    }
+
+    private void Elect()
+    {
+        BeginEpoch(Model, new(Model.Zxid.Epoch.Value + 1 + (uint)_chance.Below(2)));
+        Work();
+    }
+
+    private void LeaveOrphan() =>
+        Write(UnknownSession, new Request.Create(OpCode.Create, $"{Root}/orphan-{_transactions.Count}", [], Acl.Open, Flags: 1));
+
+    private void Work()
+    {
+        var sessions = Model.OpenSessions;
+        sessions.Remove(UnknownSession);
+        var choice = _chance.Below(16);
+        if (sessions.Count == 0 || choice == 0)
+            OpenSession(isLogged: true);
+        else if (choice == 1)
+            CloseSession(sessions[_chance.Below(sessions.Count)]);
+        else
+            Write(sessions[_chance.Below(sessions.Count)], DrawRequest());
+    }
+
+    private Request DrawRequest()
+    {
+        var (path, data) = (Paths[_chance.Below(Paths.Length)], Encoding.ASCII.GetBytes($"{_chance.Next():x}"));
+        return _chance.Below(8) switch
+        {
+            < 3 => new Request.Create(OpCode.Create, path, data, Acl.Open),
+            3 => new Request.Create(OpCode.Create, path, data, Acl.Open, Flags: 1),
+            < 6 => new Request.SetData(path, data),
+            _ => new Request.Delete(path),
+        };
+    }
+
+    private SessionId OpenSession(bool isLogged)
+    {
+        var entry = NewEntry(CommandKind.CreateSession, new(NextZxid.Value));
+        Model.Apply(entry);
+        if (isLogged)
+            Log(entry, OpCode.CreateSession, static record => record.Int((int)SessionTimeout.TotalMilliseconds));
+        else
+            Log(entry, OpCode.Error, static record => record.Int((int)ErrorCode.SessionExpired));
+        return entry.Session;
+    }
+
+    private void CloseSession(SessionId session)
+    {
+        var entry = NewEntry(CommandKind.ExpireSession, session);
+        Model.Apply(entry);
+        Log(entry, OpCode.CloseSession, static _ => { });
+    }
+
+    private void Write(SessionId session, Request request)
+    {
+        var entry = NewEntry(CommandKind.Write, session, request);
+        var error = Model.Apply(entry)!.Error;
+        if (error == ErrorCode.Ok)
+            Log(entry, request.Op, record => WriteRecord(record, request));
+        else
+            Log(entry, OpCode.Error, record => record.Int((int)error));
+    }
+
+    /// <summary>Writes the record of a request that has succeeded. It holds the versions that have resulted.</summary>
+    private void WriteRecord(JuteWriter record, Request request)
+    {
+        record.Buffer(Encoding.UTF8.GetBytes(request.Path));
+        switch (request)
+        {
+            case Request.Create create:
+                record.Buffer(create.Data);
+                record.Int(1);
+                record.Int((int)Permissions.All);
+                record.Buffer("world"u8);
+                record.Buffer("anyone"u8);
+                record.Bool(create.Flags == 1);
+                record.Int(Model.Find(PathRules.Parent(create.Path), Model.Zxid)!.Creates);
+                break;
+            case Request.SetData set:
+                record.Buffer(set.Data);
+                record.Int(Model.Find(set.Path, Model.Zxid)!.Version);
+                break;
+        }
+    }
+
+    private CommittedEntry NewEntry(CommandKind kind, SessionId session, Request? request = null) => new()
+    {
+        Index = Chain.PositionOf(NextZxid).Index,
+        Term = NextZxid.Epoch,
+        Time = new(FirstTime + _transactions.Count),
+        Kind = kind,
+        Session = session,
+        Attachment = 1,
+        Sequence = Model.FindSession(session, Model.Zxid)?.NextSequence ?? 0,
+        Request = request,
+        Timeout = SessionTimeout,
+        Answer = ErrorCode.Ok,
+        Zxid = NextZxid,
+    };
+
+    private void Log(CommittedEntry entry, OpCode type, Action<JuteWriter> writeRecord)
+    {
+        var writer = new JuteWriter(new Arena());
+        writer.Long(entry.Session.Value);
+        writer.Int((int)entry.Sequence);
+        writer.Long(entry.Zxid.Value);
+        writer.Long(entry.Time.Milliseconds);
+        writer.Int((int)type);
+        writeRecord(writer);
+        _transactions.Add(new(entry, writer.Arena.Written.ToArray()));
+    }
+}

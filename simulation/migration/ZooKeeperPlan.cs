@@ -1,0 +1,34 @@
+namespace Quorate.Simulation;
+
+/// <summary>The ZooKeeper ensemble that the members take over. What its transactions do follows from the seed.</summary>
+internal sealed record ZooKeeperPlan
+{
+    /// <summary>The time at which all its servers end. Until then they log transactions at a steady rate.</summary>
+    public TimeSpan End { get; init; } = TimeSpan.FromSeconds(1);
+
+    public int Transactions { get; init; } = 40;
+
+    /// <summary>The epoch of the first transaction.</summary>
+    public int Epoch { get; init; } = 1;
+
+    /// <summary>The number of later epochs.</summary>
+    public int Elections { get; init; }
+
+    /// <summary>The most acknowledged transactions that a server outside of a majority lacks.</summary>
+    public int Lag { get; init; }
+
+    /// <summary>The number of ephemerals whose session ZooKeeper does not know. Bugs of ZooKeeper leave such znodes behind.</summary>
+    public int Orphans { get; init; }
+
+    /// <summary>The number of servers, from the first on, whose states differ from all others. Bugs of ZooKeeper cause that, too.</summary>
+    public int Diverged { get; init; }
+
+    /// <summary>Whether the last voter has a snapshot with all transactions, also with those that a majority lacks.</summary>
+    public bool IsOneAhead { get; init; }
+
+    /// <summary>Whether the members may begin with states that differ.</summary>
+    public bool HasDifferences => Diverged > 0 || IsOneAhead;
+
+    /// <summary>Whether the plan has room for its elections and orphans, and for transactions that are not acknowledged.</summary>
+    public bool IsValid => Epoch is >= 1 and <= 1 << 20 && Transactions <= 100_000 && Transactions >= 8L + Elections + Orphans;
+}

@@ -1,0 +1,118 @@
+using static Quorate.Simulation.Swarm;
+
+namespace Quorate.Simulation;
+
+/// <summary>The part of the swarm that draws takeovers from ZooKeeper, exports to it, and members of another ensemble.</summary>
+internal static class Migrations
+{
+    private const ulong Period = 64, TakeoverSeeds = 47, StrangerSeeds = 50, ExportSeeds = 61;
+
+    private static readonly TimeSpan LongerStorm = TimeSpan.FromSeconds(3);
+
+    /// <summary>Returns whether a seed has one of these worlds.</summary>
+    public static bool IsDrawn(ulong seed) => seed % Period is TakeoverSeeds or StrangerSeeds or ExportSeeds;
+
+    /// <summary>Varies an ordinary scenario that has its faults.</summary>
+    public static Scenario Vary(Scenario scenario)
+    {
+        // All members of these worlds run the same release.
+        scenario = Without(scenario, static fault => fault.Kind is FaultKind.Downgrade or FaultKind.Commit);
+        return (scenario.Seed % Period) switch
+        {
+            ExportSeeds => WithExport(scenario),
+            StrangerSeeds when scenario.Members > 1 => WithStrangers(scenario),
+            _ => WithTakeover(scenario),
+        };
+    }
+
+    /// <summary>Lets ZooKeeper end before or during the storm. Some members take over late, and some fail while they take over.</summary>
+    private static Scenario WithTakeover(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm takeover");
+        var end = Pick(ref chance, 0, 1000, 2100, 3000) + chance.Below(500);
+        var faults = new List<string>();
+        for (var id = 1; id <= scenario.Members + scenario.Observers; id++)
+        {
+            if (chance.Below(3) == 0)
+                faults.Add($"at 0s follow {id} for {end + 1 + chance.Below(Pick(ref chance, 300, 5000))}ms");
+            var cue = Pick(
+                ref chance, "", "on elected", "before superblock", "after superblock", "before journal", "after journal", "after snapshot");
+            var at = Math.Max(0, end - 50 + chance.Below(Pick(ref chance, 100, 1500)));
+            if (chance.Below(2) == 0)
+                faults.Add($"at {at}ms {Pick(ref chance, "crash", "kill")} {id} for {1 + chance.Below(1000)}ms {cue}".TrimEnd());
+        }
+        if (scenario.ChangesMembers)   // the operator waits for the end of the takeover
+            scenario = scenario with { Faults = [.. scenario.Faults.Select(fault => fault with { At = fault.At + LongerStorm })] };
+        var zooKeeper = DrawZooKeeper(ref chance) with { End = TimeSpan.FromMilliseconds(end) };
+        if (zooKeeper.HasDifferences)   // members that give up their imports need the others, as damaged members do
+            scenario = Without(scenario, static fault => fault.IsDamage) with { Core = [], Others = OthersState.Well };
+        return Deployments.WithFaults(scenario, faults) with
+        {
+            ZooKeeper = zooKeeper,
+            Storm = scenario.Storm + LongerStorm,
+            Settings = scenario.Settings with { ReadOnlyMode = false },
+            NextSettings = scenario.NextSettings is { } next ? next with { ReadOnlyMode = false } : null,
+        };
+    }
+
+    private static ZooKeeperPlan DrawZooKeeper(ref RandomStream chance) => new()
+    {
+        Transactions = Pick(ref chance, 15, 60, 200),
+        Epoch = Pick(ref chance, 1, 3, 40),
+        Elections = chance.Below(3),
+        Lag = Pick(ref chance, 0, 5, 200),
+        Orphans = Pick(ref chance, 0, 1, 3),
+        Diverged = Pick(ref chance, 0, 0, 0, 0, 1, 2),
+        IsOneAhead = chance.Below(6) == 0,
+    };
+
+    /// <summary>Adds wrong addresses and wrong disks. Mostly both ensembles have taken over. Either may have the higher term.</summary>
+    private static Scenario WithStrangers(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm strangers");
+        if (chance.Below(4) > 0)
+            scenario = WithTakeover(scenario);
+        scenario = scenario with
+        {
+            OtherZooKeeper = chance.Below(4) > 0 ? DrawZooKeeper(ref chance) : null,
+            Storm = scenario.Storm + TimeSpan.FromSeconds(4),
+        };
+        var faults = new List<string>();
+        for (var times = 2 + chance.Below(3); times > 0; times--)
+        {
+            var stranger = 1 + chance.Below(scenario.Members);
+            var member = 1 + (stranger + chance.Below(scenario.Members - 1)) % scenario.Members;
+            var (at, lasts) = (Deployments.During(scenario, ref chance), 500 + chance.Below(5000));
+            var what = Pick(ref chance, $"swap {stranger}", $"stranger {stranger} -> {member}", $"stranger {stranger} -> others");
+            faults.Add($"at {at}ms {what} for {lasts}ms");
+            if (chance.Below(2) == 0)   // a member without a leader listens to anybody
+                faults.Add($"at {at + chance.Below(lasts)}ms kill leader for {1 + chance.Below(2000)}ms");
+        }
+        return Deployments.WithFaults(scenario, faults);
+    }
+
+    /// <summary>Stops all writes among the ordinary faults. In half of these worlds a probation lets the sessions continue.</summary>
+    private static Scenario WithExport(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm export");
+        var probationEnd = new WallTime(Pick(ref chance, 0, long.MaxValue));
+        // The command needs its member, and the new ensemble needs all members and a clock that is right.
+        scenario = Without(scenario, static fault => fault.IsDamage || fault.Kind is FaultKind.Jump or FaultKind.Reconfig);
+        var export = $"at {Deployments.During(scenario, ref chance)}ms export {1 + chance.Below(scenario.Members)}";
+        return Deployments.WithFaults(scenario, [$"{export} for {1 + chance.Below(Pick(ref chance, 200, 5000))}ms"]) with
+        {
+            // An import counts the usage of quotas anew, as ZooKeeper does at each start. The model does not.
+            Clients = [.. scenario.Clients.Select(static plan => plan.Workload == "quotas" ? plan with { Workload = "mixed" } : plan)],
+            Core = [],
+            Others = OthersState.Well,
+            Storm = scenario.Storm + TimeSpan.FromSeconds(4),
+            Settings = scenario.Settings with { ProbationEnd = probationEnd },
+            NextSettings = scenario.NextSettings is { } next ? next with { ProbationEnd = probationEnd } : null,
+            Limits = scenario.Limits with { ZxidCounter = uint.MaxValue },
+            NextLimits = scenario.NextLimits is { } limits ? limits with { ZxidCounter = uint.MaxValue } : null,
+        };
+    }
+
+    private static Scenario Without(Scenario scenario, Func<Fault, bool> isLeftOut) =>
+        scenario with { Faults = [.. scenario.Faults.Where(fault => !isLeftOut(fault))] };
+}
