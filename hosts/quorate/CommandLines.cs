@@ -88,6 +88,5 @@ internal static class CommandLines
     };
 
     private static bool NamesFiles(SymbolResult result) => ((result as OptionResult)?.Option.HelpName
-        ?? (result as ArgumentResult)?.Argument.Name) is "FILE" or "DIR" or "DATADIR" or "CONFIG" or "SOURCE" or "RECORDING"
-        or "PEM_FILE";
+        ?? (result as ArgumentResult)?.Argument.Name) is "FILE" or "DIR" or "DATADIR" or "CONFIG" or "SOURCE" or "PEM_FILE";
 }

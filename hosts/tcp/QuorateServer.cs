@@ -32,7 +32,6 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     private PeerLinks? _links;
     private BackupRequests? _backups;
     private ControlSocket? _control;
-    private RecordingWriter? _recording;
 
     /// <summary>The endpoints for clients after the start: plain, then TLS.</summary>
     public IReadOnlyList<IPEndPoint> Endpoints => _listeners?.Clients ?? [];
@@ -92,9 +91,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             HostLog.Note(log, note.Level, note.Text);
 
         FileDescriptors.RaiseLimit();
-        SafePaths.RefusePlanted(options.Recording?.Folder);
         FolderAccess.RefuseNewOfRoot(options.DataLogDir, options.DataDir);
-        FolderAccess.RefuseNewOfRoot(options.Recording?.Folder, options.DataDir);
+        if (options.ScreensCertificates && (options.Tls ?? options.Peers?.Tls) is not null)
+            ChainScreen.Install();
         var settings = options.Settings;
         string[] hosts = [.. settings.Ensemble.Select(static it => PeerAddress.TryParse(it.PeerAddress, out var peer) ? peer.Host : "")];
         var tls = options.Tls is null ? null : new TlsAcceptor(
@@ -139,7 +138,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         var trace = new LoggerTrace(log, _clientLog, Leaders, options.AuditsRequests ? Audit : null);
         var server = new Server(settings, options.Limits, RandomNumber(), trace);
         Queries = new(_mailbox);
-        var runner = new BatchRunner(server, options, _disk, _meters, _backups, Queries, _links, _listeners, services, sasl, Record(trace));
+        var runner = new BatchRunner(server, options, _disk, _meters, _backups, Queries, _links, _listeners, services, sasl);
         _kernel = new(runner, _mailbox, log, lastRead: () => files.PathOrFolder(_disk.LastRead));
         _disk.Start();
         _kernel.Start();
@@ -200,7 +199,6 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             return;
         }
         _disk.Stop();
-        _recording?.Dispose();
         HostLog.Stopped(log, HostMeters.LongestStep.TotalMilliseconds, HostMeters.LongestPause.TotalMilliseconds);
     }
 
@@ -212,7 +210,6 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         _control?.Dispose();
         Files?.Dispose();
         _backups?.Dispose();
-        _recording?.Dispose();
         _meters.Dispose();
         Audit.Dispose();
         _folder?.Dispose();
@@ -222,14 +219,6 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         (address, isSecure) => new ClientListener(
             address, options.ListenBacklog, _connectionLimiter!, services, isSecure || options.Tls is { UnifiesPort: true } ? tls : null)
         { AcceptsPlain = !isSecure };
-
-    private Recorder? Record(ITrace trace)
-    {
-        if (options.Recording is null)
-            return null;
-        _recording = new(options.Recording, options.Settings.Id, run: RandomNumber());
-        return new(_recording, options.Recording, trace, log);
-    }
 
     /// <summary>Binds the ports of a member. Its log must have been read, since a reconfig may have changed the ports.</summary>
     private async Task TakePorts(BatchRunner runner, CancellationToken cancellationToken)

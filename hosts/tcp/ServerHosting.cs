@@ -13,9 +13,13 @@ public static class ServerHosting
     /// <exception cref="StartRefusedException">The configuration is invalid. The message says where.</exception>
     public static IHostApplicationBuilder AddQuorateServer(this IHostApplicationBuilder builder)
     {
+        // An application does not take the place of a ZooKeeper, so the options for a JVM in its environment are those of other programs.
+        var variables = Environment.GetEnvironmentVariables();
+        foreach (var name in JvmOptions.Variables)
+            variables.Remove(name);
         var options = new ZooConfig()
             .AddSection(builder.Configuration.GetSection(ZooConfig.Section))
-            .AddEnvironment(Environment.GetEnvironmentVariables())
+            .AddEnvironment(variables)
             .Build();
         if (options.Http is { } http && (http.Admin ?? http.Metrics) is { } port)
         {

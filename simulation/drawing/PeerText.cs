@@ -15,7 +15,7 @@ internal static class PeerText
         return (layer, string.Create(CultureInfo.InvariantCulture, $"{words}\nin term {message.Term}, {frame.Length} bytes"));
     }
 
-    public static Layer LayerOf(PeerKind kind) => kind switch
+    private static Layer LayerOf(PeerKind kind) => kind switch
     {
         PeerKind.PreVote or PeerKind.Vote or PeerKind.PreVoteAnswer or PeerKind.VoteAnswer or PeerKind.TimeoutNow => Layer.Elections,
         PeerKind.Append or PeerKind.AppendAnswer => Layer.Replication,

@@ -1,13 +1,37 @@
+using System.Buffers;
+
 namespace Quorate.Simulation.Drawing;
 
 /// <summary>Writes a recorded run as JSON for the script of the page. A lane is the node of a computer.</summary>
-internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string command) : PageJson
+/// <remarks>
+/// The JSON consists of arrays of numbers. Texts are indexes into a list, since most of them occur often. Times are in microseconds.
+/// </remarks>
+internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string command)
 {
     private const int OperationsMax = 12_000;
+    private const int CharactersMax = 400;
 
     private readonly World _world = diagramData.World;
+    private readonly OrderedDictionary<string, int> _words = new(StringComparer.Ordinal);
 
-    protected override void WriteContent(Utf8JsonWriter json)
+    /// <summary>Returns the JSON text. Characters with a meaning in HTML are escaped.</summary>
+    public string Json()
+    {
+        var bytes = new ArrayBufferWriter<byte>(1 << 20);
+        using (var json = new Utf8JsonWriter(bytes))
+        {
+            json.WriteStartObject();
+            WriteContent(json);
+            json.WriteStartArray("words");
+            foreach (var word in _words.Keys)
+                json.WriteStringValue(word);
+            json.WriteEndArray();
+            json.WriteEndObject();
+        }
+        return Encoding.UTF8.GetString(bytes.WrittenSpan);
+    }
+
+    private void WriteContent(Utf8JsonWriter json)
     {
         WriteHead(json);
         Rows(json, "lanes", _world.Computers, WriteLane);
@@ -104,4 +128,48 @@ internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string c
 
     /// <summary>Returns a time in microseconds, or −1 for never.</summary>
     private static long Micros(TrueTime at) => at == TrueTime.Never ? -1 : at.Ticks / TimeSpan.TicksPerMicrosecond;
+
+    /// <summary>Returns the index of a text.</summary>
+    private int Word(string text) => _words.TryAdd(text, _words.Count) ? _words.Count - 1 : _words[text];
+
+    /// <summary>Returns the beginning of a long text.</summary>
+    private static string Clip(string text) => text.Length <= CharactersMax ? text : text[..CharactersMax] + "…";
+
+    /// <summary>Describes a write or a flush.</summary>
+    private static string DiskText(EffectKind kind, DiskPlace place)
+    {
+        var file = place.File.Kind is DiskFileKind.Journal or DiskFileKind.Snapshot
+            ? $"{ScenarioValueText.Name(place.File.Kind)} {place.File.Number}"
+            : ScenarioValueText.Name(place.File.Kind);
+        return kind == EffectKind.DiskFlush
+            ? $"flush {file}"
+            : $"write {place.Length} bytes to {file} at {place.Offset}";
+    }
+
+    /// <summary>Writes an array of arrays.</summary>
+    private static void Rows<T>(Utf8JsonWriter json, string name, IEnumerable<T> items, Action<Utf8JsonWriter, T> write)
+    {
+        json.WriteStartArray(name);
+        foreach (var item in items)
+        {
+            json.WriteStartArray();
+            write(json, item);
+            json.WriteEndArray();
+        }
+        json.WriteEndArray();
+    }
+
+    private static void NumberList(Utf8JsonWriter json, ReadOnlySpan<long> numbers)
+    {
+        json.WriteStartArray();
+        Numbers(json, numbers);
+        json.WriteEndArray();
+    }
+
+    /// <summary>Writes numbers into an array.</summary>
+    private static void Numbers(Utf8JsonWriter json, params ReadOnlySpan<long> numbers)
+    {
+        foreach (var number in numbers)
+            json.WriteNumberValue(number);
+    }
 }

@@ -32,7 +32,7 @@ internal static class SpaceTimeDiagram
     }
 
     /// <summary>Returns a page that draws a run.</summary>
-    public static string Page(PageJson run) => Text("page.html")
+    private static string Page(RunJson run) => Text("page.html")
         .Replace("{{style}}", Text("page.css"), StringComparison.Ordinal)
         .Replace("{{run}}", run.Json(), StringComparison.Ordinal)
         .Replace("{{script}}", Text("page.model.js") + Text("page.picture.js") + Text("page.controls.js"), StringComparison.Ordinal);

@@ -59,10 +59,6 @@ function makeLegend() {
 
 // The initial view: readable, at the violation or at the first fault.
 function firstView() {
-  if (run.focus) {
-    const [from, to] = run.focus, margin = (to - from) * 0.15 + 1000;
-    return [from - margin, to + margin];
-  }
   const focus = verdict ? verdict.at : blows.length > 0 ? blows[0].from : Math.max(0, run.from);
   const near = flights.filter(f => f.layer !== 2).map(f => f.sent).filter(t => verdict ? t <= focus : t >= focus);
   const enough = verdict ? near.slice(-60)[0] : near[60];
@@ -279,23 +275,13 @@ function describeSeed(count, members, observers, clients) {
     `${seconds(run.end, 1)} simulated`, `trace digest ${run.digest}`].join(' · ');
 }
 
-function describeRecording() {
-  $('badge').remove();
-  document.title = $('title').textContent = run.title;
-  $('facts').textContent = run.facts;
-}
-
 function begin() {
   const members = run.lanes.filter(lane => lane[1] === 0).length, observers = run.lanes.filter(lane => lane[1] === 1).length;
   const clients = run.lanes.length - members - observers;
   const count = (n, what) => `${n.toLocaleString('en')} ${what}${n === 1 ? '' : 's'}`;
-  if (run.title)
-    describeRecording();
-  else
-    describeSeed(count, members, observers, clients);
+  describeSeed(count, members, observers, clients);
   $('command').textContent = run.command;
   $('scenario').textContent = run.scenario;
-  $('scenario').parentElement.style.display = run.scenario ? '' : 'none';
   $('home').textContent = verdict ? 'to the violation' : 'to the start';
   $('story').innerHTML = story.map((s, i) => `<li class="${s.kind}" data-i="${i}"><time>${clock(s.at, 3)}</time><span>${escaped(s.text)}</span></li>`).join('');
   $('story').addEventListener('click', event => {

@@ -6,14 +6,8 @@ const word = place => run.words[place];
 const isMember = lane => run.lanes[lane][1] < 2;
 const endOf = time => time < 0 ? run.end : time;
 
-// A run of the simulator counts its time from 0. A recording has the time of day, in UTC.
-const clock = (time, digits) => {
-  if (!run.began)
-    return (time / 1e6).toFixed(digits);
-  const at = run.began + Math.round(time);
-  return new Date(Math.floor(at / 1000)).toISOString().slice(11, 19) + (digits > 0 ? '.' + String(at % 1e6).padStart(6, '0').slice(0, digits) : '');
-};
-const seconds = (time, digits = 6) => clock(time, digits) + (run.began ? '' : ' s');
+const clock = (time, digits) => (time / 1e6).toFixed(digits);
+const seconds = (time, digits = 6) => clock(time, digits) + ' s';
 const span = time => time >= 1e6 ? (time / 1e6).toFixed(2) + ' s' : time >= 1000 ? (time / 1000).toFixed(time >= 1e5 ? 0 : 2) + ' ms' : time + ' µs';
 
 const LAYERS = ['elections', 'replication', 'heartbeats', 'snapshots', 'forwarding', 'claims', 'introductions', 'clients', 'watches', 'connections'];
@@ -39,7 +33,7 @@ const stands = [];
   stands.push(...last.filter(Boolean));
 }
 const standText = s => ({
-  down: run.began ? 'is not running, or was not recorded' : 'is not running', starting: 'starts: reads its disk', follower: `follows member ${s.leader} in term ${s.term}`,
+  down: 'is not running', starting: 'starts: reads its disk', follower: `follows member ${s.leader} in term ${s.term}`,
   seeking: `knows no leader, term ${s.term}`, candidate: `stands for election, term ${s.term}`, leader: `leads term ${s.term}`,
 })[s.state];
 

@@ -7,7 +7,7 @@ const shown = {};          // whether each kind is shown, by name
 let searched = '';
 let hits = [];             // items with a tooltip, and their positions
 
-const layout = { width: 0, height: 0, faults: run.began ? 96 : 70, lanes: 0, gap: 0 };
+const layout = { width: 0, height: 0, faults: 70, lanes: 0, gap: 0 };
 const laneX = lane => layout.lanes + lane * layout.gap;
 const yOf = time => (time - view.from) / (view.to - view.from) * layout.height;
 const timeOf = y => view.from + y / layout.height * (view.to - view.from);

@@ -314,8 +314,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             ServerEnded(server);
         else if (server.State is not ServerState.Recovering && !server.Raft.IsImporting && !_hasRecovered)
             TakePart();
-        if (_driver is not null && World.Copy is { } copy)
-            _driver = new(copy(server, this), new(this));
         return time;
     }
 

@@ -106,12 +106,6 @@ internal sealed class World : IEventTarget
     /// <summary>The data for the diagram, or null.</summary>
     public DiagramData? DiagramData { get; }
 
-    /// <summary>
-    /// Replaces the server of a member at the end of a batch, for the test that a copy of its state behaves like the original; null for
-    /// none.
-    /// </summary>
-    public Func<Server, ITrace, Server>? Copy { get; init; }
-
     public FaultCounts Counts { get; } = new();
 
     /// <summary>The load since the start.</summary>

@@ -21,6 +21,13 @@ internal static class Serve
     /// <summary>Kept, because the working folder can be deleted while the server runs, as that of a former release.</summary>
     private static readonly Lazy<string> SettingsPath = new(static () => Path.GetFullPath(SettingsName));
 
+    /// <summary>The keys that the help shows. The options for all other keys work too.</summary>
+    private static readonly string[] CommonKeys =
+    [
+        "dataDir", "dataLogDir", "clientPort", "clientPortAddress", "secureClientPort", "maxClientCnxns", "tickTime",
+        "4lw.commands.whitelist", "admin.serverPort", "quorate.peerSecretFile",
+    ];
+
     public static Command Command()
     {
         var file = new Argument<string?>("CONFIG")
@@ -38,12 +45,12 @@ internal static class Serve
             if (result.Tokens is [{ Value: ['-', ..] option }])
                 result.AddError($"There is no option {option}. See: quorate serve --help");
         });
-        var sets = ValueOption.Of<string[]>("--set", "KEY=VALUE", "sets any key of a zoo.cfg, as in --set snapCount=50000");
+        var sets = ValueOption.Of<string[]>("--set", "KEY=VALUE",
+            "sets any key of a zoo.cfg, as in --set snapCount=50000; hosts/docs/operating/configuration.md lists the keys");
         var console = new Option<bool>(ConsoleOption) { Hidden = true };
         var command = new Command("serve", "Runs a server until you stop it (Ctrl-C, SIGTERM).") { file, sets, console };
         var log = new LogOptions(command);
-        var keys = Array.ConvertAll(
-            ConfigKeys.Honoured, static key => new Option<string>("--" + key.Name) { Description = key.Description, HelpName = "VALUE" });
+        var keys = Array.ConvertAll(ConfigKeys.Honoured, OptionFor);
         foreach (var key in keys)
             command.Add(key);
 
@@ -63,6 +70,9 @@ internal static class Serve
         return command;
     }
 
+    private static Option<string> OptionFor(ConfigKey key) =>
+        new("--" + key.Name) { Description = key.Description, HelpName = "VALUE", Hidden = !CommonKeys.Contains(key.Name) };
+
     private static ServerOptions AddConsole(ServerOptions options, bool evenWithFile) =>
         options.ConfigFile is null || evenWithFile ? options with { Http = options.HttpWithConsole ?? options.Http } : options;
 
@@ -77,7 +87,7 @@ internal static class Serve
         using var limit = OperatingSystem.IsWindows()
             ? null
             : PosixSignalRegistration.Create(FileSizeExceeded, static signal => signal.Cancel = true);
-        var options = configure();
+        var options = configure() with { ScreensCertificates = true };
         var builder = Host.CreateEmptyApplicationBuilder(new());
         log(builder.Logging);
         builder.Services.Configure<ConsoleLifetimeOptions>(static lifetime => lifetime.SuppressStatusMessages = true);

@@ -31,12 +31,10 @@ internal static class Simulate
         var members = ValueOption.Of<int?>("--members", "N", "Number of voting members, instead of the seed's.");
         var replay = new Option<string[]>("--replay")
         {
-            Description = "Runs scenarios from files instead of seeds, or recordings and their redacted copies: files or folders.",
+            Description = "Runs scenarios from files instead of seeds.",
             AllowMultipleArgumentsPerToken = true,
             HelpName = "FILE",
         };
-        var until = ValueOption.Of<string?>("--until", "TIME",
-            "Stops the replay of a recording at this time for a debugger, as in 03:12:04.5 (UTC).");
         var save = ValueOption.Of<string?>("--save", "FILE",
             "Writes the scenario to a file for --replay. With several seeds, the scenario of the seed that failed.");
         var shrink = new Option<int?>("--shrink")
@@ -49,8 +47,7 @@ internal static class Simulate
         var draw = ValueOption.Of<string?>("--draw", "FILE",
             "Draws the run as an HTML page. With several seeds, the run of the seed that failed.");
         var drawFrom = ValueOption.Of<string?>("--draw-from", "TIME",
-            "The time from which messages are drawn, as in 12.5s, or 03:12:04.5 for a recording. Default: around the "
-            + "violation, the first fault, or the longest wait of a client.");
+            "The time from which messages are drawn, as in 12.5s. Default: around the violation or the first fault.");
         var log = new Option<bool>("--log") { Description = "Prints the log of all members and the injected faults, for a single run." };
         var command = new Command(Name, """
             Searches for bugs in simulated servers. They meet drifting clocks, partitions, pauses, crashes and bad disks.
@@ -58,7 +55,7 @@ internal static class Simulate
 
             Exit code 0: all checks passed. 1: a check failed; the last line is the command that repeats the run. 2: an argument is not
             valid. 130 (128 plus the number of the signal): interrupted; the last line is the command that runs the remaining seeds.
-            """) { seed, seeds, minutes, jobs, shard, members, replay, until, save, shrink, draw, drawFrom, log };
+            """) { seed, seeds, minutes, jobs, shard, members, replay, save, shrink, draw, drawFrom, log };
         command.SetAction((parsed, _) => Task.FromResult(Guarded(() =>
         {
             var plan = new CampaignPlan(
@@ -69,21 +66,12 @@ internal static class Simulate
                 Shard(parsed.GetValue(shard)),
                 parsed.GetValue(members)).Validated();
             var files = parsed.GetValue(replay) ?? [];
-            if (files.Length > 0 && Array.TrueForAll(files, Recordings.IsRecording))
-            {
-                Refuse(parsed, "--replay runs a recording as it is", seed, seeds, minutes, shard, members, save, shrink);
-                return new Replay(files, new(
-                    parsed.GetValue(draw), parsed.GetValue(drawFrom), parsed.GetValue(until), parsed.GetValue(log))).Run();
-            }
-            Refuse(parsed, "This option is for recordings only", until);
             var options = new SimulateOptions(
                 parsed.GetValue(save),
                 parsed.GetResult(shrink) is null ? null : parsed.GetValue(shrink) ?? ShrinkingRuns,
                 parsed.GetValue(draw),
                 parsed.GetValue(drawFrom) is { } from ? ScenarioValueText.ParseSpan(from) : null,
                 parsed.GetValue(log)).Validated();
-            if (Array.Exists(files, Recordings.IsRecording))
-                throw new StartRefusedException("--replay cannot mix scenarios and recordings. Name only one of the two kinds.");
             if (files.Length > 0)
             {
                 Refuse(parsed, "--replay takes its settings from the file", seed, seeds, shard, members);
@@ -273,8 +261,7 @@ internal static class Simulate
         return (shrinker.Scenario, shrinker.Violation);
     }
 
-    internal static string ReplayCommand(params IEnumerable<string> files) =>
-        $"quorate simulate --replay {string.Join(' ', files.Select(DataFolder.Quoted))}";
+    private static string ReplayCommand(string file) => $"quorate simulate --replay {DataFolder.Quoted(file)}";
 
     private static string Faults(FaultCounts counts)
     {

@@ -32,7 +32,7 @@ internal sealed record ServerStatus
 
     public string? DataLogDir { get; init; }
 
-    /// <summary>The blocks that all files in the folders of data and journal take, in bytes. Recordings there count, too.</summary>
+    /// <summary>The blocks that all files in the folders of data and journal take, in bytes.</summary>
     public long UsedBytes { get; init; }
 
     /// <summary>The free space on the device of the data folder, or of the journal if that has less; null if neither tells it.</summary>

@@ -5,7 +5,6 @@ internal static class ConfigKeys
 {
     private const int Day = 86_400_000;
     private const long BytesMax = 24L << 30;
-    private const long RecordingBytesMin = 16 << 20;
 
     /// <summary>Quorate's own keys for limits. <see cref="Limits"/> says what happens at each of them.</summary>
     private static readonly ConfigKey[] OwnLimits =
@@ -72,11 +71,6 @@ internal static class ConfigKeys
             "bytes of replies that all clients have not read (a sixteenth of the memory, at most 256 MiB); above, the client that has read "
                 + "nothing for the longest time is disconnected",
             1024, BytesMax, "bytes", static (l, n) => l with { UnreadBytes = n }),
-        Limit("quorate.maxReadBytesPerBatch",
-            "bytes of replies to reads that one client gets in a batch (131072); above, its further reads wait for the next batch",
-            1024, int.MaxValue, "bytes", static (l, n) => l with { AnswerBytesPerBatch = (int)n }),
-        Limit("quorate.maxReadWindow", "reads of one client that are answered at once (256); further ones wait",
-            2, 1_000_000, "reads", static (l, n) => l with { ReadWindowMax = (int)n }),
         Limit("quorate.maxListBytes",
             "bytes of the names in one list of children or ephemerals (a 64th of the memory, at most 16777216); above, it fails as "
             + "SystemError",
@@ -93,11 +87,6 @@ internal static class ConfigKeys
             1, 1_000_000, "lines", static (l, n) => l with { ListingLines = (int)n }),
         Limit("quorate.maxListingBytes", "bytes of these lines (4194304); further lines are left out",
             1024, 256 << 20, "bytes", static (l, n) => l with { ListingBytes = (int)n }),
-        Limit("quorate.maxEntriesPerBatch", "writes that are applied in a batch (1024); further ones wait for the next batch",
-            1, 1_000_000, "writes", static (l, n) => l with { EntriesPerBatch = (int)n }),
-        Limit("quorate.maxWorkPerBatch",
-            "items visited and units of 64 bytes touched for the writes of a batch (65536); further writes wait for the next batch",
-            1, int.MaxValue, "units", static (l, n) => l with { WorkPerBatch = (int)n }),
         Limit("quorate.maxTlsHandshakes",
             "TLS handshakes of clients at a time (512); above, the oldest is ended if it is slow, else the new one",
             1, 1_000_000, "handshakes", static (l, n) => l with { TlsHandshakes = (int)n }),
@@ -187,11 +176,6 @@ internal static class ConfigKeys
             static (s, v) => s with { ProbationEnd = v.Time() }),
         new("audit.enable", "true: the log says which client has changed or tried to change what (false)",
             static (d, v) => d.Audit = v.Boolean()),
-        new("quorate.recordingBytes",
-            "bytes of a recording of all inputs, for quorate simulate --replay; 0 for none (0)",
-            static (d, v) => d.RecordingBytes = v.Value == "0" ? 0 : v.Number(RecordingBytesMin, long.MaxValue, "bytes, or 0 for none")),
-        new("quorate.recordingDir", "folder of the recording (recording in dataDir)",
-            static (d, v) => d.RecordingDir = v.Folder()),
         Setting("reconfigEnabled", "true: clients may change the members with reconfig (false)",
             static (s, v) => s with { ReconfigEnabled = v.Boolean() }),
         Setting("znode.container.checkIntervalMs", "milliseconds between deletions of empty containers and expired TTL znodes (60000)",

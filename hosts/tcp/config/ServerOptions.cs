@@ -33,6 +33,13 @@ public sealed record ServerOptions
     /// <summary>The TLS options of <see cref="SecureClients"/>.</summary>
     public TlsOptions? Tls { get; init; }
 
+    /// <summary>Whether a TLS handshake ends early unless the signatures of the trust store lead to the other side.</summary>
+    /// <remarks>
+    /// Without it, a made-up certificate can cost seconds. It needs Linux with OpenSSL 3, and adds a callback to every TLS context that
+    /// the process creates from then on, also to those of the application. The command <c>quorate serve</c> sets it.
+    /// </remarks>
+    public bool ScreensCertificates { get; init; }
+
     /// <summary>The options for the authentication of clients with SASL; null if it is not configured.</summary>
     internal SaslOptions? Sasl { get; init; }
 
@@ -62,9 +69,6 @@ public sealed record ServerOptions
 
     /// <summary>What can replace <see cref="Http"/> to open the web console unasked; null if the configuration rules that out.</summary>
     internal HttpOptions? HttpWithConsole { get; init; }
-
-    /// <summary>Where and how much to record for <c>quorate simulate --replay</c>; null for no recording.</summary>
-    internal RecordingOptions? Recording { get; init; }
 
     /// <summary>Notes about the configuration, for the log.</summary>
     internal IReadOnlyList<ConfigNote> Notes { get; init; } = [];

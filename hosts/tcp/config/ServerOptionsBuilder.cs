@@ -33,8 +33,6 @@ internal sealed class ServerOptionsBuilder
     public int? SnapshotsKept { get; set; }
     public int? SlowFlush { get; set; }
     public bool Audit { get; set; }
-    public long RecordingBytes { get; set; }
-    public string? RecordingDir { get; set; }
     public bool X509Scheme { get; set; }
     public string? JaasFile { get; set; }
     public bool SaslScheme { get; set; }
@@ -93,12 +91,6 @@ internal sealed class ServerOptionsBuilder
             Peers = Ensemble.HasPeers ? Ensemble.Build(dataDir) : null,
             ListenBacklog = Backlog,
             AuditsRequests = Audit,
-            Recording = RecordingBytes == 0
-                ? null
-                : new(Path.GetFullPath(RecordingDir ?? Path.Combine(dataDir, "recording")), RecordingBytes)
-                {
-                    PauseMax = RecordingOptions.PauseFor(settings),
-                },
             SlowFlush = TimeSpan.FromMilliseconds(SlowFlush ?? 1000),
             Http = Http.Build(Note),
             Notes = _notes,

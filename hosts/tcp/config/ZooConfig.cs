@@ -114,14 +114,15 @@ public sealed class ZooConfig
         // An operator may rely on a line that a later one overrides. The warning omits the values, because they can be secret.
         foreach (var lost in _values.Where(it => it.Value != last[it.Key].Value && Source(it) == Source(last[it.Key])))
             _builder.Note(LogLevel.Warning, $"{lost.Origin}: {lost.Key} has no effect, because {last[lost.Key].Origin} sets it again.");
-        var pasted = _ignored.SelectMany(static line => JvmOptions.In($"{line.Key}={line.Value}", line.Origin)).ToArray();
+        var pasted = _ignored.SelectMany(JvmOptions.PastedInto).ToArray();
         var ofJvm = pasted.Concat(_variables is null ? [] : JvmOptions.Find(_variables, _builder.File)).ToArray();
         if (last.Values.FirstOrDefault(it => it.Flaw is not null && (JvmOptions.Lifts().IsMatch($"{it.Key}={it.Value}")
-            || _values.Concat(ofJvm).Any(other => other.Key == it.Key && other.Flaw is null && other.Value != it.Value))) is { } flawed)
+            || _values.Concat(ofJvm.Select(static option => option.Setting))
+                .Any(other => other.Key == it.Key && other.Flaw is null && other.Value != it.Value))) is { } flawed)
             throw flawed.Refused($"ZooKeeper does not apply a line with {flawed.Flaw} in it. Remove the line, or write it without that");
-        foreach (var value in ofJvm)
-            if (!last.TryGetValue(value.Key, out var own) || JvmOptions.Overrules(value, own))
-                CheckUnread(value, "Quorate takes no settings from options for a JVM. Move it into the zoo.cfg, without -D and the prefix");
+        foreach (var option in ofJvm)
+            if (!last.TryGetValue(option.Setting.Key, out var own) || JvmOptions.Overrules(option.Setting, own))
+                CheckJvmOption(option);
         foreach (var name in _variables is null ? [] : ImageVariables(_variables))
             CheckImageVariable(name, _variables![name] as string ?? "");
         if (!_values.Exists(IsServerLine) && last.Values.FirstOrDefault(static it =>
@@ -243,6 +244,17 @@ public sealed class ZooConfig
 
         static string Numbered(string stem, string list) => string.Join(' ', list
             .Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select((it, i) => $"{stem}.{i + 1}={it}"));
+    }
+
+    private void CheckJvmOption(JvmOption option)
+    {
+        const string Why = "Quorate takes no settings from options for a JVM";
+        var setting = option.Setting;
+        if (option.MayBeOfOtherProgram)
+            _builder.Note(LogLevel.Warning,
+                $"{setting.Origin}: {setting.Key} has no effect. {Why}. If it is meant for this server, move it into the zoo.cfg.");
+        else
+            CheckUnread(setting, $"{Why}. Move it into the zoo.cfg, without -D and the prefix");
     }
 
     /// <summary>Checks a setting from a source that only ZooKeeper reads.</summary>

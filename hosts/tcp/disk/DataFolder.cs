@@ -21,7 +21,7 @@ internal sealed class DataFolder : IDisposable
 
     /// <summary>The beginnings of the names that a server chooses. Others, such as myid, may be links of the operator.</summary>
     private static readonly string[] OwnNames = [LockName, "quorate.journal-", "quorate.following", "quorate.taken-over",
-        "superblock", "tailmark", "journal-", "snapshot-", "set-aside", "recording"];
+        "superblock", "tailmark", "journal-", "snapshot-", "set-aside"];
 
     private static readonly byte[] ProcessId = Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
 

@@ -21,8 +21,6 @@ internal static partial class FileSync
     private const int FullFlushOnMac = 51;
     private const int NotSupportedOnMac = 45;
     private const int DropPagesOnLinux = 4;
-    private const int WriteAndWaitOnLinux = 7;
-    private const int NotImplementedOnLinux = 38;
 
     /// <summary>Waits until the device has stored everything that was written to a file.</summary>
     /// <remarks>
@@ -70,19 +68,6 @@ internal static partial class FileSync
     {
         if (OperatingSystem.IsLinux() && Advise(file, 0, 0, DropPagesOnLinux) is not 0 and var error)
             throw Failure(path, error);
-    }
-
-    /// <summary>
-    /// Sends the cached data of a file to the device, and drops them from the cache. They are not durable then: neither the journal of the
-    /// file system nor the cache of the device is flushed. On systems other than Linux this does nothing.
-    /// </summary>
-    /// <exception cref="IOException">The device has not accepted the data.</exception>
-    public static void WriteBack(SafeFileHandle file, string path)
-    {
-        if (OperatingSystem.IsLinux() && SynchronizeRange(file, 0, 0, WriteAndWaitOnLinux) != 0
-            && Marshal.GetLastPInvokeError() is not (Interrupted or NotImplementedOnLinux))
-            throw Failure(path);
-        ForgetCached(file, path);
     }
 
     /// <summary>Renames a file within its folder, durably.</summary>
@@ -201,9 +186,6 @@ internal static partial class FileSync
 
     [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
     private static partial int SynchronizeData(SafeFileHandle file);
-
-    [LibraryImport("libc", EntryPoint = "sync_file_range", SetLastError = true)]
-    private static partial int SynchronizeRange(SafeFileHandle file, long offset, long length, int flags);
 
     [LibraryImport("libc", EntryPoint = "pwrite", SetLastError = true)]
     private static partial nint WriteEmpty(SafeFileHandle file, nint buffer, nint count, long offset);

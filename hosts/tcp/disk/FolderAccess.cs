@@ -42,7 +42,7 @@ internal static partial class FolderAccess
             DataFolder.RefuseLinks(folder);   // chown would not change the target of a link
         // Without the permission x, only the names can be read.
         string?[] names = Access(folder, Read) != 0 ? [] : [.. Directory.EnumerateDirectories(folder).Select(Path.GetFileName)];
-        var other = Array.Find(names, static name => name is not ("lost+found" or "version-2" or "recording" or "set-aside" or ['.', ..]));
+        var other = Array.Find(names, static name => name is not ("lost+found" or "version-2" or "set-aside" or ['.', ..]));
         if (other is not null && !names.Contains("version-2") && !FilesOfServer(folder).Any() && Path.Combine(folder, "quorate") is var own)
             throw new StartRefusedException($"{key}={folder} is not writable for this user, and holds folders of other programs. If this "
                 + $"server has had data, name their folder. Otherwise set {key}={own}, and run as root: {CommandToOwn(own)}");

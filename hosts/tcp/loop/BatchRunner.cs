@@ -18,7 +18,6 @@ internal sealed class BatchRunner : IBatchRunner
     private readonly ClientScheduler<ClientPorts> _scheduler;
     private readonly RefusedConnections _refused;
     private readonly SaslExchanges? _sasl;
-    private readonly Recorder? _recorder;
     private readonly Clients _clients = new();
     private readonly Peers _peers = new();
     private readonly LoadDetector _load = new();
@@ -29,17 +28,14 @@ internal sealed class BatchRunner : IBatchRunner
     private MemberList? _list;
 
     /// <summary>Connects a kernel with the parts of the host.</summary>
-    /// <remarks>
-    /// <paramref name="links"/> is null in an ensemble of one, <paramref name="sasl"/> without SASL, and <paramref name="recorder"/>
-    /// without a recording.
-    /// </remarks>
+    /// <remarks><paramref name="links"/> is null in an ensemble of one, and <paramref name="sasl"/> without SASL.</remarks>
     public BatchRunner(
         Server server, ServerOptions options, DiskThread disk, KernelMeters meters, BackupRequests backups, KernelQueries queries,
-        PeerLinks? links, ServerListeners listeners, ClientServices services, SaslExchanges? sasl, Recorder? recorder)
+        PeerLinks? links, ServerListeners listeners, ClientServices services, SaslExchanges? sasl)
     {
         (_server, _id) = (server, options.Settings.Id);
         _scheduler = new(options.Settings, options.Limits, new(this)) { IsListedDigest = services.IsListedDigest };
-        _driver = new(server, new TcpPorts(_clients, _scheduler, _unflushed, _peers, disk, services.Budget, recorder?.Effects));
+        _driver = new(server, new TcpPorts(_clients, _scheduler, _unflushed, _peers, disk, services.Budget));
         _meters = meters;
         _backups = backups;
         _queries = queries;
@@ -48,7 +44,6 @@ internal sealed class BatchRunner : IBatchRunner
         _listeners = listeners;
         _refused = services.Refused;
         _sasl = sasl;
-        _recorder = recorder;
     }
 
     /// <summary>Whether the data are those of an ensemble with other voters, although the configuration names no other member.</summary>
@@ -63,9 +58,7 @@ internal sealed class BatchRunner : IBatchRunner
 
     public bool AllowsInline => _server.State is ServerState.Serving && !_load.IsHigh;
 
-    public Instant NextDeadline => _scheduler.HasWork
-        ? Instant.Origin
-        : Instant.Earlier(Instant.Earlier(_server.NextDeadline, _meters.NextPublish), _recorder?.NextDeadline ?? Instant.Never);
+    public Instant NextDeadline => _scheduler.HasWork ? Instant.Origin : Instant.Earlier(_server.NextDeadline, _meters.NextPublish);
 
     public void Run(ReadOnlySpan<QueuedInput> inputs, int queued)
     {
@@ -80,7 +73,6 @@ internal sealed class BatchRunner : IBatchRunner
         _scheduler.Serve(inputs.Length, queued);
         _driver.EndBatch();
         Flush();
-        _recorder?.EndBatch(_server, now.Instant);   // after the replies are sent
         UpdateMembers();
         if (isServing)
             HostMeters.Batch(inputs.Length, SystemClock.Instant() - now.Instant);
@@ -92,8 +84,6 @@ internal sealed class BatchRunner : IBatchRunner
 
     public void Close(bool afterException)
     {
-        if (afterException)
-            _recorder?.Failed();
         _queries.End();
         foreach (var client in _clients.All().ToArray())
         {
@@ -180,13 +170,7 @@ internal sealed class BatchRunner : IBatchRunner
 
     private void Deliver(
         InputKind kind, ClockReading now, ulong subject, ReadOnlySpan<byte> bytes, DiskOutcome outcome = DiskOutcome.Done) =>
-        Deliver(new Input { Now = now, Kind = kind, Subject = subject, Outcome = outcome, Bytes = bytes });
-
-    private void Deliver(in Input input)
-    {
-        _recorder?.Add(in input);
-        _driver.Deliver(in input);
-    }
+        _driver.Deliver(new Input { Now = now, Kind = kind, Subject = subject, Outcome = outcome, Bytes = bytes });
 
     private void CountRequest(ClientSocket client, ReadOnlySpan<byte> frame)
     {
@@ -203,7 +187,7 @@ internal sealed class BatchRunner : IBatchRunner
                 runner.CountRequest((ClientSocket)connection!, input.Bytes);
             else if (input.Kind == InputKind.ClientClosed)
                 runner._closing.Add((ClientSocket)connection!);
-            runner.Deliver(in input);
+            runner._driver.Deliver(in input);
         }
 
         public bool TryBeginSasl(ScheduledConnection connection, ReadOnlySpan<byte> frame)

@@ -7,20 +7,14 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="peers">The links with other members.</param>
 /// <param name="disk">The disk thread.</param>
 /// <param name="budget">The limit for unsent replies.</param>
-/// <param name="recorded">The digest for the recording; null if there is none.</param>
 internal readonly struct TcpPorts(
     Clients clients, ClientScheduler<BatchRunner.ClientPorts> scheduler, ClientsToFlush unflushed, Peers peers, DiskThread disk,
-    OutputBudget budget, EffectDigest? recorded) : IPorts
+    OutputBudget budget) : IPorts
 {
-    public void Send(ServerId to, ReadOnlySpan<byte> frame)
-    {
-        recorded?.Send(to, frame);
-        peers.Send(to, frame);
-    }
+    public void Send(ServerId to, ReadOnlySpan<byte> frame) => peers.Send(to, frame);
 
     public void Reply(ConnectionId to, ReadOnlySpan<byte> frames)
     {
-        recorded?.Reply(to, frames);
         if (clients.Find(to) is not { } client)
             return;
         if (budget.IsExhausted)
@@ -38,7 +32,6 @@ internal readonly struct TcpPorts(
 
     public void HangUp(ConnectionId connection)
     {
-        recorded?.HangUp(connection);
         if (clients.Find(connection) is not { } client)
             return;
         client.HangUp();
@@ -47,14 +40,9 @@ internal readonly struct TcpPorts(
 
     public void Throttle(ConnectionId connection, bool hold)
     {
-        recorded?.Throttle(connection, hold);
         if (clients.Find(connection) is { } client)
             scheduler.Throttle(client, hold);
     }
 
-    public void Disk(in Effect request, ReadOnlySpan<byte> bytes)
-    {
-        recorded?.Disk(in request, bytes);
-        disk.Begin(in request, bytes);
-    }
+    public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => disk.Begin(in request, bytes);
 }

@@ -123,14 +123,4 @@ internal static partial class HostLog
 
     [LoggerMessage(33, LogLevel.Warning, "{Warning}")]
     public static partial void FileWarning(ILogger log, string warning);
-
-    [LoggerMessage(70, LogLevel.Information, "Recording the inputs of the kernel to {Folder}.")]
-    public static partial void RecordingBegins(ILogger log, string folder);
-
-    [LoggerMessage(
-        71, LogLevel.Debug, "A new file of the recording begins, with an image of {Bytes} bytes that took {Milliseconds:F1} ms.")]
-    public static partial void RecordingContinues(ILogger log, long bytes, double milliseconds);
-
-    [LoggerMessage(72, LogLevel.Warning, "The recording to {Folder} is suspended, and the server continues. {Problem}")]
-    public static partial void RecordingSuspended(ILogger log, string folder, string problem);
 }

@@ -17,18 +17,23 @@ internal sealed partial class ChainScreen(X509Certificate2Collection trusted, Ac
 
     private static readonly AsyncLocal<ChainScreen> Current = new();
 
-    /// <summary>.NET does not expose its SSL_CTX. But OpenSSL shows each new one to those who have registered for extra data.</summary>
-    private static readonly unsafe bool IsInstalled = OperatingSystem.IsLinux() && NativeLibrary.TryLoad(Ssl, out _)
-        && CRYPTO_get_ex_new_index(SslContexts, 0, 0, &OnNewContext, 0, 0) >= 0;
+    private static readonly Lazy<bool> Installation = new(RegisterWithOpenSsl);
 
-    /// <summary>Prepares the screen for the certificates that are first used after this call.</summary>
-    public static bool Install() => IsInstalled;
+    public static bool IsInstalled => Installation is { IsValueCreated: true, Value: true };
+
+    /// <summary>Prepares the screen for the certificates that are first used after this call. That affects the whole process.</summary>
+    /// <returns>False if the system has no OpenSSL 3.</returns>
+    public static bool Install() => Installation.Value;
 
     public async Task Run(Func<Task> handshake)
     {
         Current.Value = this;
         await handshake();
     }
+
+    /// <summary>.NET does not expose its SSL_CTX. But OpenSSL shows each new one to those who have registered for extra data.</summary>
+    private static unsafe bool RegisterWithOpenSsl() => OperatingSystem.IsLinux() && NativeLibrary.TryLoad(Ssl, out _)
+        && CRYPTO_get_ex_new_index(SslContexts, 0, 0, &OnNewContext, 0, 0) >= 0;
 
     [UnmanagedCallersOnly]
     private static unsafe void OnNewContext(nint context, nint data, nint all, int index, nint number, nint argument) =>

@@ -25,7 +25,6 @@ internal sealed class TlsCertificates
 
     private TlsCertificates(TlsOptions options, string prefix, X509Certificate2[]? kept = null)
     {
-        ChainScreen.Install();
         var (own, others) = kept is not null ? (kept[0], [.. kept[1..]]) :
             TlsFiles.Identity(options.KeyStore, PasswordOf(options.KeyStorePassword, options.KeyStorePasswordFile), prefix + "keyStore");
         _chain = [own, .. others];

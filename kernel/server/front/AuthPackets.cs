@@ -5,7 +5,7 @@ namespace Quorate.Kernel;
 /// <summary>Auth and sasl packets without their passwords: the content of <see cref="InputKind.ClientAuth"/>.</summary>
 /// <remarks>
 /// The server answers such a packet like the original. <see cref="ClientScheduler{TPorts}"/> delivers them, which keeps passwords out of
-/// the inputs and the state of the server, and so out of recordings.
+/// the inputs and the state of the server.
 /// </remarks>
 internal static class AuthPackets
 {

@@ -114,19 +114,6 @@ public sealed class HostileInputTests : IDisposable
         Assert.Contains("appsettings.json is a pipe", await server.StandardError.ReadToEndAsync(cancel), StringComparison.Ordinal);
     }
 
-    [Fact(Timeout = 300_000)]
-    public async Task The_search_for_recordings_opens_no_link_and_no_pipe()
-    {
-        var cancel = TestContext.Current.CancellationToken;
-        using var shell = Shell($"cd {_folder.Path} && mkdir private planted && echo private > private/a.recording && cd planted "
-            + "&& ln -s ../private folder && ln -s ../private/a.recording b.recording && mkfifo c.recording");
-        await shell.WaitForExitAsync(cancel);
-        Assert.True(File.Exists(_folder["planted/b.recording"]));
-        var run = await QuorateProcess.Run(cancel, "redact", _folder["planted"], "--to", _folder["copy"]);
-        Assert.Contains("no recording found", run.Errors, StringComparison.Ordinal);
-        Assert.DoesNotContain("a file is skipped", run.Errors, StringComparison.Ordinal);
-    }
-
     [Fact]
     public async Task A_link_of_another_user_in_the_place_of_a_configuration_is_refused()
     {
@@ -306,10 +293,6 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Fact]
-    public async Task An_empty_recording_is_not_taken_for_a_scenario() =>
-        Assert.Equal(2, (await QuorateProcess.Run(Cancel, "simulate", "--replay", _folder.Write("member-1-000001.recording", ""))).Item1);
-
-    [Fact]
     public void A_snapshot_that_unpacks_to_gigabytes_is_refused_without_their_memory()
     {
         using var part = new MemoryStream();
@@ -339,16 +322,6 @@ public sealed class HostileInputTests : IDisposable
         var output = await shell.StandardOutput.ReadToEndAsync(cancel);
         Assert.Matches("(?s)the content.*null character.*Cannot read loop.*dangling", output);
         Assert.DoesNotContain("bug", output, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task A_forged_file_ends_a_command_with_a_message()
-    {
-        await using (var copy = new GZipStream(File.Create(_folder["member-1.redacted.gz"]), CompressionLevel.Fastest))
-            copy.Write("quorate redacted recording 1, member 1\nEnd 1 1\n"u8);   // it ends without a beginning
-        var (code, _, errors) = await QuorateProcess.Run(Cancel, "simulate", "--replay", _folder.Path);
-        Assert.Equal(2, code);
-        Assert.Matches("^quorate: [^\n]*redacted.gz [^\n]*\n$", errors);
     }
 
     [Theory(Timeout = 300_000)]
@@ -392,7 +365,7 @@ public sealed class HostileInputTests : IDisposable
         var data = _folder["data"];
         await using var server = await RunningServer.Start(data, Cancel);
         Directory.CreateSymbolicLink(_folder["link"], data);
-        foreach (var name in (string[])["link/tailmark", "data/myid", "data/quorate.sock", "data/snapshot-9", "data/recording/1"])
+        foreach (var name in (string[])["link/tailmark", "data/myid", "data/quorate.sock", "data/snapshot-9"])
             Assert.Throws<StartRefusedException>(() => PrivateFiles.WriteText(_folder[name], ""));
         Assert.Throws<StartRefusedException>(() => DataFolder.Fresh(_folder["data/set-aside"], "restore"));
         Assert.Throws<StartRefusedException>(() => new ZooKeeperDataDir(_folder["data/journal-9"]));

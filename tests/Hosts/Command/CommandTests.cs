@@ -101,13 +101,20 @@ public sealed class CommandTests : IDisposable
     }
 
     [Fact]
-    public async Task The_help_of_serve_lists_every_key_and_where_keys_can_be_set()
+    public async Task The_help_of_serve_lists_the_common_keys_and_where_keys_can_be_set()
     {
         var (code, output, _) = await Run("serve", "--help");
         Assert.Equal(0, code);
         Assert.Contains("QUORATE_clientPort=2181", output, StringComparison.Ordinal);
-        foreach (var (name, _, _) in ConfigKeys.Honoured)
-            Assert.Contains($"--{name} ", output, StringComparison.Ordinal);
+        Assert.Contains("--set ", output, StringComparison.Ordinal);
+        Assert.Equal(10, ConfigKeys.Honoured.Count(key => output.Contains($"--{key.Name} ", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task A_key_that_the_help_leaves_out_is_an_option_too()
+    {
+        var (_, _, errors) = await Run("serve", "--snapCount", "many");
+        Assert.Contains("--snapCount: snapCount=many is not allowed", errors, StringComparison.Ordinal);
     }
 
     [Theory]

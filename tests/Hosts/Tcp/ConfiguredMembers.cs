@@ -31,6 +31,9 @@ internal sealed class ConfiguredMembers : IAsyncDisposable
     /// <summary>ZooKeeper's election ports. They are not used, but must differ.</summary>
     public int[] Elections { get; } = FreePorts();
 
+    /// <summary>Changes the options that a member has read from its zoo.cfg.</summary>
+    public Func<ServerOptions, ServerOptions> Adjust { get; init; } = static options => options;
+
     /// <summary>Returns the server line of a member.</summary>
     public string Line(int id, string host = "127.0.0.1", int? peers = null, int? clients = null, string role = "") =>
         $"server.{id}={host}:{peers ?? Peers[id]}:{Elections[id]}{role};127.0.0.1:{clients ?? Clients[id]}";
@@ -61,7 +64,7 @@ internal sealed class ConfiguredMembers : IAsyncDisposable
     {
         foreach (var id in ids)
             _running[id] = await RunningServer.Start(
-                _folder[$"{id}"], Cancel, _ => new ZooConfig().AddFile(_folder[$"{id}.cfg"]).Build(), _logs[id] = new());
+                _folder[$"{id}"], Cancel, _ => Adjust(new ZooConfig().AddFile(_folder[$"{id}.cfg"]).Build()), _logs[id] = new());
     }
 
     public async Task Stop(params int[] ids)

@@ -43,16 +43,12 @@ public class ZooConfigTests
         { "quorate.maxUncommittedBytes", "5001", o => o.Limits.UncommittedBytes, 5001L },
         { "quorate.maxUnreadBytesPerConnection", "5002", o => o.Limits.UnreadBytesPerConnection, 5002L },
         { "quorate.maxUnreadBytes", "5003", o => o.Limits.UnreadBytes, 5003L },
-        { "quorate.maxReadBytesPerBatch", "5004", o => o.Limits.AnswerBytesPerBatch, 5004 },
-        { "quorate.maxReadWindow", "74", o => o.Limits.ReadWindowMax, 74 },
         { "quorate.maxListBytes", "5006", o => o.Limits.ListBytes, 5006 },
         { "quorate.maxNotificationBytesPerTransaction", "5007", o => o.Limits.NotificationBytesPerTransaction, 5007L },
         { "quorate.pacedListBytes", "5008", o => o.Limits.PacedListBytes, 5008 },
         { "quorate.maxMultiReadBytes", "5005", o => o.Limits.MultiReadBytes, 5005 },
         { "quorate.maxListingLines", "80", o => o.Limits.ListingLines, 80 },
         { "quorate.maxListingBytes", "5006", o => o.Limits.ListingBytes, 5006 },
-        { "quorate.maxEntriesPerBatch", "75", o => o.Limits.EntriesPerBatch, 75 },
-        { "quorate.maxWorkPerBatch", "76", o => o.Limits.WorkPerBatch, 76 },
         { "quorate.maxTlsHandshakes", "77", o => o.Limits.TlsHandshakes, 77 },
         { "quorate.maxPeerHandshakes", "78", o => o.Limits.PeerHandshakes, 78 },
         { "quorate.maxSaslExchanges", "5", o => o.Limits.SaslExchanges, 5 },
@@ -76,7 +72,6 @@ public class ZooConfigTests
         { "preAllocSize", "64", o => o.Settings.SegmentBytes, 4L << 20 },
         { "autopurge.snapRetainCount", "5", o => o.Settings.SnapshotsKept, 5 },
         { "autopurge.snapRetainCount", "1", o => o.Settings.SnapshotsKept, 3 },
-        { "quorate.recordingBytes", "20000000", o => o.Recording!.Bytes, 20_000_000L },
         { "forceSync", "no", o => o.Settings.FlushBeforeReply, false },
         { "fsync.warningthresholdms", "20", o => o.SlowFlush, TimeSpan.FromMilliseconds(20) },
         { "4lw.commands.whitelist", "stat, ruok ,*", o => string.Join('|', o.Settings.FourLetterWordsAllowed), "stat|ruok|*|srvr" },
@@ -235,19 +230,12 @@ public class ZooConfigTests
     }
 
     [Fact]
-    public void A_recording_can_have_its_own_folder()
-    {
-        var options = new ZooConfig().AddOption("quorate.recordingBytes", "20000000").AddOption("quorate.recordingDir", "other").Build();
-        Assert.Equal(Path.GetFullPath("other"), options.Recording!.Folder);
-    }
-
-    [Fact]
     public void The_table_above_has_every_honoured_key()
     {
         string[] elsewhere = ["enforce.auth.enabled", "enforce.auth.schemes", "sessionRequireClientSASLAuth", "sasl.serverconfig",
             "kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal", "ssl.keyStore.passwordPath",
             "ssl.trustStore.passwordPath"];
-        elsewhere = [.. elsewhere, "client.certReload", "sslQuorumReloadCertFiles", "quorate.recordingDir", "quorate.httpHostNames"];
+        elsewhere = [.. elsewhere, "client.certReload", "sslQuorumReloadCertFiles", "quorate.httpHostNames"];
         elsewhere = [.. elsewhere, "ssl.ciphersuites", "ssl.quorum.ciphersuites"];
         elsewhere = [.. elsewhere, "ssl.hostnameVerification", "ssl.clientHostnameVerification"];
         elsewhere = [.. elsewhere, "portUnification", "client.portUnification", "security.auth_to_local", "datadir.autocreate"];
@@ -257,7 +245,7 @@ public class ZooConfigTests
         Assert.Empty(ConfigKeys.Honoured.Select(key => key.Name).Except(tested));
     }
 
-    /// <summary>The remaining limits are about the log, the disk and other members.</summary>
+    /// <summary>The remaining limits are about the log, the disk and other members, or tune the scheduler.</summary>
     [Fact]
     public void Every_limit_that_protects_a_server_from_its_clients_has_a_key()
     {
@@ -267,6 +255,7 @@ public class ZooConfigTests
             nameof(Limits.InflightFrames), nameof(Limits.InflightBytes), nameof(Limits.SnapshotBytesInFlight), nameof(Limits.ZxidCounter),
             nameof(Limits.CachedListBytes), nameof(Limits.PacedWatchers), nameof(Limits.PacedBytesPerSecond),
             nameof(Limits.FirstSequenceNumber),
+            nameof(Limits.EntriesPerBatch), nameof(Limits.WorkPerBatch), nameof(Limits.AnswerBytesPerBatch), nameof(Limits.ReadWindowMax),
         ];
         var limits = typeof(Limits).GetProperties(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
             .Where(static limit => limit.SetMethod is not null).ToArray();

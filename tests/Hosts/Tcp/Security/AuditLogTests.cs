@@ -310,9 +310,13 @@ public sealed class AuditLogTests : IDisposable
     public async Task A_member_that_is_restarted_under_writes_repeats_no_line()
     {
         int[] ids = [1, 2, 3];
-        await using var members = new ConfiguredMembers();
-        foreach (var id in ids)   // small batches, so that the stop finds writes that are not applied
-            members.Configure(id, members.Line(1), members.Line(2), members.Line(3), "audit.enable=true", "quorate.maxEntriesPerBatch=16");
+        // Small batches, so that the stop finds writes that are not applied.
+        await using var members = new ConfiguredMembers
+        {
+            Adjust = static options => options with { Limits = options.Limits with { EntriesPerBatch = 16 } },
+        };
+        foreach (var id in ids)
+            members.Configure(id, members.Line(1), members.Line(2), members.Line(3), "audit.enable=true");
         await members.Start(ids);
         var modes = await Task.WhenAll(ids.Select(id => members.Serves(members.Clients[id])));
         var follower = ids[Array.IndexOf(modes, "follower")];

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
 
@@ -11,6 +12,9 @@ internal sealed class Certificates : IDisposable
     private static readonly DateTimeOffset To = DateTimeOffset.UtcNow.AddDays(30);
 
     private readonly ECDsa _key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+
+    /// <summary>Lets all tests of TLS run as in the command. The screen affects the whole process, so no test can do without it.</summary>
+    static Certificates() => ChainScreen.Install();
 
     /// <summary>Creates a root, or an authority below another one. A root expires in 30 days, and the extra ones.</summary>
     public Certificates(string name = "CN=Test Authority", Certificates? parent = null, int extraDays = 0)

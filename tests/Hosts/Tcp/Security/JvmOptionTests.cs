@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
@@ -46,7 +47,7 @@ public sealed class JvmOptionTests : IDisposable
     [Theory]
     [InlineData("SERVER_JVMFLAGS", "zookeeper.quorate.closed=true")]
     [InlineData("JVMFLAGS", "zookeeper.audit.enable=true")]
-    [InlineData("KAFKA_OPTS", "java.security.auth.login.config=/etc/jaas.conf")]
+    [InlineData("SERVER_JVMFLAGS", "java.security.auth.login.config=/etc/jaas.conf")]
     [InlineData("KAFKA_HEAP_OPTS", "zookeeper.audit.enable=true")]
     [InlineData("ZOOKEEPER_OPTS", "zookeeper.audit.enable=true")]
     [InlineData("JAVA_TOOL_OPTIONS", "zookeeper.superUser.2=admin")]
@@ -64,6 +65,24 @@ public sealed class JvmOptionTests : IDisposable
         Assert.Contains($"{source}: {JvmOptions.Bare(setting)} is not allowed", refusal, StringComparison.Ordinal);
         Assert.Contains("Move it into the zoo.cfg, without -D", refusal, StringComparison.Ordinal);
         Assert.NotNull(Read(JvmOptions.Bare(setting), variables));
+    }
+
+    [Theory]
+    [InlineData("JAVA_TOOL_OPTIONS", "java.net.preferIPv4Stack", "true"), InlineData("JAVA_OPTS", "java.security.manager", "default")]
+    [InlineData("KAFKA_OPTS", "java.security.auth.login.config", "/etc/kafka/jaas.conf")]
+    public void An_option_that_may_be_meant_for_another_program_causes_only_a_warning(string variable, string key, string value)
+    {
+        var note = Assert.Single(Read("", new() { [variable] = $"-Xmx1g -D{key}={value}" }).Notes, note => note.Text.Contains(key));
+        Assert.Equal(LogLevel.Warning, note.Level);
+        Assert.StartsWith($"environment variable {variable}: {key} has no effect", note.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_included_file_is_shared_unless_a_source_of_ZooKeeper_includes_it_too()
+    {
+        _folder.Write("more", "-Djava.security.auth.login.config=/etc/jaas.conf");
+        Assert.Contains(Read("", new() { ["JDK_JAVA_OPTIONS"] = "@more" }).Notes, static note => note.Text.Contains("login.config"));
+        Assert.Throws<StartRefusedException>(() => Read("", new() { ["JDK_JAVA_OPTIONS"] = "@more", ["JVMFLAGS"] = "@more" }));
     }
 
     [Theory]

@@ -323,7 +323,7 @@ public sealed class ProtectiveKeyTests : IDisposable
 
     [Theory]
     [InlineData("QUORATE_WEIGHT_2", "0")]
-    [InlineData("EXTRA_ARGS", "-Djava.security.auth.login.config=/jaas"), InlineData("JVMFLAGS", "-D\"zookeeper.audit.enable=true\"")]
+    [InlineData("JVMFLAGS", "-Djava.security.auth.login.config=/jaas"), InlineData("JVMFLAGS", "-D\"zookeeper.audit.enable=true\"")]
     [InlineData("QUORATE_QUORUM_AUTH_SERVER_REQUIRE_SASL", "true")]
     [InlineData("JVMFLAGS", "-D\"zookeeper.audit.enable\"=true"), InlineData("JVMFLAGS", "-Dzookeeper.'audit.enable'=true")]
     [InlineData("JVMFLAGS", "-D\\\"zookeeper.audit.enable\\\"=true"), InlineData("JVMFLAGS", "-\"Dzookeeper.audit.enable=true\"")]

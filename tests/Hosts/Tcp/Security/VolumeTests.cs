@@ -80,14 +80,6 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_redacted_copy_that_root_makes_belongs_to_the_owner_of_its_folder()
-    {
-        await WhileServing("--dataDir data --set quorate.recordingBytes=67108864", "grep -q Recording log", "kill $!; wait; trap '' EXIT");
-        await Shell($"install -d -o 1234 out; '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' redact data --to out/copy");
-        Assert.Equal("1234 600", await Shell("stat -c '%u %a' out/copy/*"));
-    }
-
-    [Fact]
     public async Task Root_does_not_take_an_open_volume_from_the_user_of_its_server()
     {
         await (await RunningServer.Start(_folder["volume"], Cancel)).DisposeAsync();
@@ -270,23 +262,12 @@ public sealed class VolumeTests : IDisposable
         Assert.Contains(words, output, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("--dataLogDir"), InlineData("--quorate.recordingBytes 20000000 --quorate.recordingDir")]
-    public async Task Root_creates_no_folder_that_the_owner_of_the_data_could_not_use(string option)
+    [Fact]
+    public async Task Root_creates_no_folder_that_the_owner_of_the_data_could_not_use()
     {
         await Shell("install -d -o 1234 data");
-        await Shell((await Refusal($"serve --dataDir data {option} new/below")).Split("First run: ")[1]);
+        await Shell((await Refusal("serve --dataDir data --dataLogDir new/below")).Split("First run: ")[1]);
         Assert.Equal("new/below", await Shell("find new -user 1234"));
-    }
-
-    [Theory]
-    [InlineData("755", "Run as root: mkdir -p"), InlineData("700", "may not enter a folder above it")]
-    public async Task The_advice_for_a_folder_of_recordings_that_cannot_be_created_names_the_cause(string mode, string words)
-    {
-        await Shell($"install -d -o 1234 -m {mode} above");
-        var log = await WhileServing(
-            "--dataDir data --quorate.recordingBytes 20000000 --quorate.recordingDir above/recordings", "grep -q 'as root' log", "cat log");
-        Assert.Contains(words, log, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -433,7 +414,6 @@ public sealed class VolumeTests : IDisposable
     [Theory]
     [InlineData("serve planted/zoo.cfg", "planted is a link"), InlineData("serve --dataDir planted/data", "planted is a link")]
     [InlineData("export planted --to home/copy", "planted is a link"), InlineData("set /a --file planted/key", "planted is a link")]
-    [InlineData("serve --quorate.recordingBytes 20000000 --quorate.recordingDir planted", "planted is a link")]
     [InlineData("serve --secureClientPort 1 --ssl.clientAuth none --ssl.keyStore.location planted/key", "planted is a link")]
     [InlineData("snapshot home --to home/copy", "zoo.cfg belongs to another user than its dataDir")]
     public async Task A_command_follows_nothing_that_another_user_has_planted(string line, string refusal)
