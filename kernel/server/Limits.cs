@@ -167,7 +167,9 @@ public sealed record Limits
     /// <summary>Watches per connection. Beyond it, the connection is closed.</summary>
     public int WatchesPerConnection { get; init; } = 1_000_000;
 
-    /// <summary>Bytes of all watches; each path counts once. Beyond it, the server closes the connection with the most.</summary>
+    /// <summary>
+    /// Bytes of all watches; each path counts once. Beyond it, the server closes the connection with the most. Its session continues.
+    /// </summary>
     public long WatchBytes { get; init; } = 1L << 30;
 
     /// <summary>

@@ -12,7 +12,9 @@ internal sealed record ClientSettings
     /// <summary>The requested session timeout. The server may grant another.</summary>
     public TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The largest difference between a clock's rate and true time, in parts per million. The fence relies on it.</summary>
+    /// <summary>
+    /// The largest difference between a clock's rate and true time, in parts per million. The fence is safe only within it.
+    /// </summary>
     public int ClockDrift { get; init; } = 1000;
 
     /// <summary>Whether a member without a leader may serve the session. Such a session is only good for reads of any age.</summary>

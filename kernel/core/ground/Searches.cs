@@ -1,11 +1,30 @@
 namespace Quorate.Kernel.Ground;
 
-/// <summary>The searches of <see cref="List{T}"/> for any sequence. They allocate, so they are not for hot paths.</summary>
+/// <summary>Searches in lists. They take no other sequence, because the order of a hash table is undefined.</summary>
 internal static class Searches
 {
-    public static bool Exists<T>(this IEnumerable<T> items, Predicate<T> matches) => new List<T>(items).Exists(matches);
+    public static bool Exists<T>(this IReadOnlyList<T> items, Predicate<T> matches)
+    {
+        for (var i = 0; i < items.Count; i++)
+            if (matches(items[i]))
+                return true;
+        return false;
+    }
 
-    public static T? Find<T>(this IEnumerable<T> items, Predicate<T> matches) where T : class => new List<T>(items).Find(matches);
+    public static T? Find<T>(this IReadOnlyList<T> items, Predicate<T> matches) where T : class
+    {
+        for (var i = 0; i < items.Count; i++)
+            if (matches(items[i]))
+                return items[i];
+        return null;
+    }
 
-    public static List<T> FindAll<T>(this IEnumerable<T> items, Predicate<T> matches) => new List<T>(items).FindAll(matches);
+    public static List<T> FindAll<T>(this IReadOnlyList<T> items, Predicate<T> matches)
+    {
+        var found = new List<T>();
+        for (var i = 0; i < items.Count; i++)
+            if (matches(items[i]))
+                found.Add(items[i]);
+        return found;
+    }
 }

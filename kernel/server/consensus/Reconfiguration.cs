@@ -11,7 +11,7 @@ internal sealed class Reconfiguration
     private readonly bool[] _hasNewDisk = new bool[byte.MaxValue + 1];
 
     /// <summary>The requested members; the birth ids of joining servers are 0. Meaningless if the request was refused.</summary>
-    public IEnumerable<ServerSpec> Servers => _servers.Values;
+    public IReadOnlyList<ServerSpec> Servers => new List<ServerSpec>(_servers.Values);
 
     /// <summary>The reason for a refusal, for the log, if there is more to say than the error.</summary>
     public string? Refusal { get; private set; }
