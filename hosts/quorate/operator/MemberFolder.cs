@@ -24,10 +24,14 @@ internal static class MemberFolder
 
     /// <summary>Returns the place that the option or the argument names.</summary>
     /// <exception cref="StartRefusedException">They name two.</exception>
-    public static string? Either(string? option, string? argument) =>
-        argument is ['-', '-', ..] ? throw new StartRefusedException($"There is no option {argument}. See --help.")
-        : option is null || argument is null || option == argument ? option ?? argument
-        : throw new StartRefusedException($"Both {argument} and --dir {option} name the server. Leave one out.");
+    public static string? Either(string? option, string? argument)
+    {
+        if (argument is ['-', '-', ..])
+            throw new StartRefusedException($"There is no option {argument}. See --help.");
+        if (option is not null && argument is not null && option != argument)
+            throw new StartRefusedException($"Both {argument} and --dir {option} name the server. Leave one out.");
+        return option ?? argument;
+    }
 
     /// <summary>Returns the data folder of a running server.</summary>
     /// <param name="place">The folder, a zoo.cfg, or a folder with a zoo.cfg; null for the default.</param>
@@ -36,15 +40,24 @@ internal static class MemberFolder
     {
         var named = Find(place).DataDir;
         var folder = Path.GetFullPath(named);
-        if (ReadOnlyFiles.FolderExists(folder) && DataFolder.HolderOf(folder) is { } holder)
-            return !new TakeoverFiles(folder, folder).IsFollowing ? folder : throw new StartRefusedException(
+        if (!ReadOnlyFiles.FolderExists(folder) || DataFolder.HolderOf(folder) is not { } holder)
+            throw new StartRefusedException(DescribeNoServer(place, named, folder));
+        if (new TakeoverFiles(folder, folder).IsFollowing)
+            throw new StartRefusedException(
                 $"On {folder}, {holder} follows ZooKeeper, and has not taken over. Its output says what it waits for.");
-        throw new StartRefusedException($"No server runs on {folder}{(Path.Exists(folder) ? "" : ", which does not exist")}. "
-            + "If that should be on a volume, check first that it is mounted. "
-            + (place is null || named == place || Path.IsPathRooted(named) ? ""
-                : $"dataDir={named} is relative, so run this command in the working folder of the server. ")
-            + (named == place ? "" : "If you have changed dataDir while the server runs, undo that, or name the former folder. ")
-            + "Start the server, or name the data folder or the zoo.cfg of a running one: --dir PATH.");
+        return folder;
+    }
+
+    private static string DescribeNoServer(string? place, string dataDir, string folder)
+    {
+        var missing = Path.Exists(folder) ? "" : ", which does not exist";
+        var message = $"No server runs on {folder}{missing}. If that should be on a volume, check first that it is mounted. ";
+        var isNamedDirectly = dataDir == place;
+        if (!isNamedDirectly && place is not null && !Path.IsPathRooted(dataDir))
+            message += $"dataDir={dataDir} is relative, so run this command in the working folder of the server. ";
+        if (!isNamedDirectly)
+            message += "If you have changed dataDir while the server runs, undo that, or name the former folder. ";
+        return message + "Start the server, or name the data folder or the zoo.cfg of a running one: --dir PATH.";
     }
 
     /// <summary>Returns the data folder of a server, and the folder of its journal if a zoo.cfg names it.</summary>
@@ -53,39 +66,79 @@ internal static class MemberFolder
     {
         if (place is "")
             throw new StartRefusedException(CommandLines.EmptyArgument);
-        var config = place is null || File.Exists(place) ? place : Path.Combine(place, ConfigName);
-        SafePaths.RefusePlanted(config);
-        if (File.Exists(place) && new FileInfo(place).LinkTarget is { } target && OperatingSystem.IsLinux() && FileStatus.Of(place) is null)
-            throw new StartRefusedException($"{place} is a link to {target}, which this user cannot reach. Check that it is mounted.");
-        var (data, journal) = place is null ? Default() : File.Exists(config) ? Read(config) : (place, null);
+        if (place is not null)
+            return FindNamed(place);
+        var (data, journal) = Default();
         SafePaths.RefusePlanted(data);
-        return config == place || FileStatus.Of(config!, followsLink: false)?.IsForeign(data) != true
-            ? (JournalLocation.NoJournalFolder(data), journal)
-            : throw new StartRefusedException(
+        return (JournalLocation.NoJournalFolder(data), journal);
+    }
+
+    private static (string DataDir, string? DataLogDir) FindNamed(string place)
+    {
+        var isFile = File.Exists(place);
+        var config = isFile ? place : Path.Combine(place, ConfigName);
+        SafePaths.RefusePlanted(config);
+        if (isFile)
+            RefuseBrokenLink(place);
+        var (data, journal) = File.Exists(config) ? Read(config) : (place, null);
+        SafePaths.RefusePlanted(data);
+
+        // Another user may have put a zoo.cfg into the folder, to lead the command elsewhere.
+        if (!isFile && FileStatus.Of(config, followsLink: false)?.IsForeign(data) == true)
+            throw new StartRefusedException(
                 $"{config} belongs to another user than its dataDir, {data}. If you mean that folder, name it instead.");
+        return (JournalLocation.NoJournalFolder(data), journal);
+    }
+
+    private static void RefuseBrokenLink(string file)
+    {
+        if (new FileInfo(file).LinkTarget is { } target && OperatingSystem.IsLinux() && FileStatus.Of(file) is null)
+            throw new StartRefusedException($"{file} is a link to {target}, which this user cannot reach. Check that it is mounted.");
     }
 
     /// <summary>As <see cref="Find"/>, but another file is a backup, and a folder may be a copy whose zoo.cfg names the original.</summary>
     /// <param name="place">What the argument or the option names.</param>
     /// <param name="isOption">Whether the place is from --dir. A file after --dir is a configuration, and never a backup.</param>
-    public static (string Path, string? DataLogDir) FindData(string? place, bool isOption) =>
-        place is null or "" || IsConfig(place) || (isOption && File.Exists(place)) ? Find(place)
-        : (JournalLocation.NoJournalFolder(place), null);
+    public static (string Path, string? DataLogDir) FindData(string? place, bool isOption)
+    {
+        if (string.IsNullOrEmpty(place) || IsConfig(place) || (isOption && File.Exists(place)))
+            return Find(place);
+        return (JournalLocation.NoJournalFolder(place), null);
+    }
 
     /// <summary>Whether a path is a configuration, for commands that also take a backup file.</summary>
-    public static bool IsConfig(string path) => File.Exists(path) && (Path.GetExtension(path) is ".cfg" or ".conf" or ".properties"
-        || (FileStatus.Of(path) is { IsRegular: true, Length: < 1 << 20 } && PrivateFiles.DescriptorOf(path) is null
-            && ConfigValue.ReadBytes(path) is var bytes && !bytes.Contains((byte)0) && bytes.AsSpan().IndexOf("dataDir"u8) >= 0));
+    public static bool IsConfig(string path)
+    {
+        if (!File.Exists(path))
+            return false;
+        if (Path.GetExtension(path) is ".cfg" or ".conf" or ".properties")
+            return true;
+        var isSmallFile = FileStatus.Of(path) is { IsRegular: true, Length: < 1 << 20 } && PrivateFiles.DescriptorOf(path) is null;
+        if (!isSmallFile)
+            return false;
+        var bytes = ConfigValue.ReadBytes(path);
+        var isText = !bytes.Contains((byte)0);
+        return isText && bytes.AsSpan().IndexOf("dataDir"u8) >= 0;
+    }
 
-    private static (string DataDir, string? DataLogDir) Default() =>
-        Shell?.GetValue<string?>("--dir") is { } place ? Find(place)
+    private static (string DataDir, string? DataLogDir) Default()
+    {
+        if (Shell?.GetValue<string?>("--dir") is { } place)
+            return Find(place);
         // The server on this machine may belong to another ensemble.
-        : Shell?.GetResult("--server") is System.CommandLine.Parsing.OptionResult { Implicit: false }
-            ? throw new StartRefusedException("This command does not use the --server of the shell. Name a local server: --dir PATH.")
-        : Serve.DataDir() is var here && (Directory.Exists(here) || !Directory.Exists(Installed)) ? (here, null)
-        : Read(Path.Combine(Installed, ConfigName));
+        if (Shell?.GetResult("--server") is System.CommandLine.Parsing.OptionResult { Implicit: false })
+            throw new StartRefusedException("This command does not use the --server of the shell. Name a local server: --dir PATH.");
+        var here = Serve.DataDir();
+        if (Directory.Exists(here) || !Directory.Exists(Installed))
+            return (here, null);
+        return Read(Path.Combine(Installed, ConfigName));
+    }
 
-    private static (string DataDir, string? DataLogDir) Read(string config) => ZooKeeperFiles.Folders(config) is ({ } data, var journal)
-        ? (data, journal)
-        : throw new StartRefusedException($"{config} does not set dataDir. Name the data folder instead.");
+    private static (string DataDir, string? DataLogDir) Read(string config)
+    {
+        var (data, journal) = ZooKeeperFiles.Folders(config);
+        if (data is null)
+            throw new StartRefusedException($"{config} does not set dataDir. Name the data folder instead.");
+        return (data, journal);
+    }
 }

@@ -33,11 +33,12 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     internal IPAddress[]? Found { get; init; }
 
     /// <summary>Whether a failure of <see cref="Bind(int)"/> may pass: the host is a name that does not lead to this machine yet.</summary>
-    internal bool MayResolveLater(StartRefusedException failure) =>
-        Host is not null && !IPAddress.TryParse(Host, out _) && failure.InnerException is SocketException
-        {
-            SocketErrorCode: SocketError.AddressNotAvailable or SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData,
-        };
+    internal bool MayResolveLater(StartRefusedException failure)
+    {
+        var isName = Host is not null && !IPAddress.TryParse(Host, out _);
+        var error = (failure.InnerException as SocketException)?.SocketErrorCode;
+        return isName && error is SocketError.AddressNotAvailable or SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData;
+    }
 
     /// <summary>Whether two addresses have the same host and port.</summary>
     internal bool IsSameAs(ListenAddress? other) =>
@@ -46,12 +47,16 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     /// <summary>Refuses addresses of which two need the same port. The system would say that another process has it.</summary>
     internal static void RefuseShared(ListenAddress[] all)
     {
-        foreach (var (index, one) in all.Index())
-            if (one.Port != 0 && Array.Find(all[..index], it => it.Port == one.Port
-                && (it.IsSameAs(one) || ServerLine.IsAny(it.Host ?? "::") || ServerLine.IsAny(one.Host ?? "::"))) is { } first)
-                throw new StartRefusedException($"Port {one.Port} is set twice: for {first.Name} and for {one.Name}. "
-                    + $"Choose another port: {one.AnotherPort}.");
+        foreach (var (index, second) in all.Index())
+            if (Array.Find(all[..index], second.SharesPortWith) is { } first)
+                throw new StartRefusedException($"Port {second.Port} is set twice: for {first.Name} and for {second.Name}. "
+                    + $"Choose another port: {second.AnotherPort()}.");
     }
+
+    private bool SharesPortWith(ListenAddress other) =>
+        Port != 0 && Port == other.Port && (IsSameAs(other) || IsOnAllAddresses || other.IsOnAllAddresses);
+
+    private bool IsOnAllAddresses => ServerLine.IsAny(Host ?? "::");
 
     /// <summary>Returns whether this machine has an address of a host. It can wait for a name server.</summary>
     internal static bool IsLocal(string host)
@@ -74,11 +79,14 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     internal IPAddress[] LookUp()
     {
         var addresses = Resolve();
-        if (Restriction is { } only && only != Host && (this with { Host = only }).Resolve() is var allowed
-            && (addresses = Array.FindAll(addresses, it => IPAddress.IsLoopback(it) || allowed.Contains(it))) is [])
-            throw new StartRefusedException($"clientPortAddress={only} forbids {Host}. {AnotherHost}: a line with only the client port "
-                + "fits each value of that key. Or remove the key, and restart a server that runs with it.");
-        return addresses;
+        if (Restriction is null || Restriction == Host)
+            return addresses;
+        var allowed = (this with { Host = Restriction }).Resolve();
+        var usable = Array.FindAll(addresses, address => IPAddress.IsLoopback(address) || allowed.Contains(address));
+        if (usable.Length == 0)
+            throw new StartRefusedException($"clientPortAddress={Restriction} forbids {Host}. {AnotherHost()}: a line with only the "
+                + "client port fits each value of that key. Or remove the key, and restart a server that runs with it.");
+        return usable;
     }
 
     /// <summary>Creates a socket that listens on this address.</summary>
@@ -120,11 +128,24 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     internal void TryInPlaceOf(ListenAddress[] held)
     {
         // The own sockets can be in the way, so only the host is tried, unless another process listens there.
-        var isTaken = held is [] || (IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
-            .Where(it => it.Port == Port).Select(static it => it.Address).ToArray() is var all && all.Length > held.Length
-            && all.Except(held.SelectMany(static it => it.Resolve())).Any(other => Array.Exists(Found ?? Resolve(), it => it.Equals(other)
-                || it.Equals(IPAddress.IPv6Any) || (it.Equals(IPAddress.Any) && other.AddressFamily == it.AddressFamily))));
-        (isTaken ? this : this with { Port = 0 }).Bind(backlog: 1).Dispose();
+        var address = held is [] || IsTakenByAnother(held) ? this : this with { Port = 0 };
+        address.Bind(backlog: 1).Dispose();
+    }
+
+    /// <summary>Whether a socket other than those that this process holds listens on this address.</summary>
+    private bool IsTakenByAnother(ListenAddress[] held)
+    {
+        var listeners = IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners();
+        var listening = listeners.Where(it => it.Port == Port).Select(static it => it.Address).ToArray();
+        if (listening.Length <= held.Length)
+            return false;
+        var others = listening.Except(held.SelectMany(static it => it.Resolve()));
+        return others.Any(other => Array.Exists(Found ?? Resolve(), wanted => Includes(wanted, other)));
+
+        static bool Includes(IPAddress wanted, IPAddress other) =>
+            wanted.Equals(other)
+            || wanted.Equals(IPAddress.IPv6Any)
+            || (wanted.Equals(IPAddress.Any) && other.AddressFamily == wanted.AddressFamily);
     }
 
     private Socket Bind(IPAddress address, int backlog)
@@ -143,40 +164,91 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         catch (SocketException e)
         {
             socket.Dispose();
-            throw new StartRefusedException(e.SocketErrorCode switch
-            {
-                SocketError.AddressAlreadyInUse =>
-                    $"Port {Port} on {(Host is null ? "this machine" : IPAddress.IsValid(Host) ? Host : $"{Host} ({address})")} is in use "
-                    + $"by {UsedFor ?? "another process"}.{OtherId} Choose another port: {AnotherPort}."
-                    + (IsListed ? " If the line exchanges two ports of this server, it holds both itself: undo that." : ""),
-                SocketError.AddressNotAvailable => $"This machine has no address {Host}.{LateName}{OtherId} {AnotherHost}.",
-                SocketError.AccessDenied => $"This user may not listen on port {Port}. Choose one above 1023: {AnotherPort}.",
-                _ => $"Cannot listen on {this} ({Key}): {e.Message}",
-            }, e);
+            throw new StartRefusedException(DescribeBindFailure(e, address), e);
         }
+    }
+
+    private string DescribeBindFailure(SocketException failure, IPAddress address) => failure.SocketErrorCode switch
+    {
+        SocketError.AddressAlreadyInUse => DescribePortInUse(address),
+        SocketError.AddressNotAvailable => $"This machine has no address {Host}.{LateName()}{OtherId()} {AnotherHost()}.",
+        SocketError.AccessDenied => $"This user may not listen on port {Port}. Choose one above 1023: {AnotherPort()}.",
+        _ => $"Cannot listen on {this} ({Key}): {failure.Message}",
+    };
+
+    private string DescribePortInUse(IPAddress address)
+    {
+        var place = Host switch
+        {
+            null => "this machine",
+            _ when IPAddress.IsValid(Host) => Host,
+            _ => $"{Host} ({address})",
+        };
+        var user = UsedFor ?? "another process";
+        var exchange = IsListed ? " If the line exchanges two ports of this server, it holds both itself: undo that." : "";
+        return $"Port {Port} on {place} is in use by {user}.{OtherId()} Choose another port: {AnotherPort()}.{exchange}";
+    }
+
+    private string DescribeLookupFailure(Exception failure)
+    {
+        if (failure is SocketException { SocketErrorCode: SocketError.TryAgain })
+            return $"{Line ?? HostKey}: no name server answers for {Host}. Check the name servers, or put the name into /etc/hosts.";
+        if (Line is not null)
+            return $"{Line}: the host {Host} does not exist, or leads to 0.0.0.0.{LateName()} {AnotherHost()}.";
+        return $"{HostKey}={Host}: no such host, or it is 0.0.0.0. Use an address or a name of this machine. A member waits for it.";
     }
 
     private string Name => Line is null ? Key : $"the {Key} of {Line}";
 
     /// <summary>A wrong myid selects the line of another member, which must not be changed.</summary>
-    private string OtherId => Line is null || IsListed ? ""
-        : $" {Line} may be the line of another server. {PeerFaults.SwappedIds} If only this one has a wrong id, correct myid and "
+    private string OtherId()
+    {
+        if (Line is null || IsListed)
+            return "";
+        return $" {Line} may be the line of another server. {PeerFaults.SwappedIds} If only this one has a wrong id, correct myid and "
             + "restart it. Otherwise:";
+    }
 
-    private string LateName => Line is null || IPAddress.TryParse(Host, out _) ? ""
-        : " If the name is right, wait until DNS leads it to its machine, or correct DNS or /etc/hosts: a running member tries again.";
+    private string LateName()
+    {
+        if (Line is null || IPAddress.TryParse(Host, out _))
+            return "";
+        return " If the name is right, wait until DNS leads it to its machine, or correct DNS or /etc/hosts: a running member tries again.";
+    }
 
-    private string AnotherPort => IsListed ? $"{Name}, with quorate members add"
-        : IsAlsoListed ? $"{Name}, first with quorate members add on a running member, and then in the configuration"
-        : Line is null ? $"--{Key} PORT, or {Key}=PORT in the configuration" : $"{Name}, in the configuration of every member";
+    /// <summary>Says where to set another port.</summary>
+    private string AnotherPort()
+    {
+        if (IsListed)
+            return $"{Name}, with quorate members add";
+        if (IsAlsoListed)
+            return $"{Name}, first with quorate members add on a running member, and then in the configuration";
+        if (Line is null)
+            return $"--{Key} PORT, or {Key}=PORT in the configuration";
+        return $"{Name}, in the configuration of every member";
+    }
 
-    private string AnotherHost => Line is null || (IsListed && Host == Restriction)
-        ? $"Set {(IsListed ? "clientPortAddress" : HostKey)} to an address of this machine, or to 0.0.0.0 to listen on all"
-        : IsListed ? $"Correct {Line} with quorate members add"
-        : IsAlsoListed ? $"Correct {Line} in the configuration, start the server, and give that line to quorate members add"
-            + (Key != "peer port" ? "" : "; if only other machines use this address, set quorumListenOnAllIPs=true instead")
-        : Key != "peer port" ? $"Correct {Line}, or remove the host from its address for clients"
-        : $"Correct {Line}; if only other machines use this address, set quorumListenOnAllIPs=true";
+    /// <summary>Says how to set another host.</summary>
+    private string AnotherHost()
+    {
+        var isSetByKey = Line is null || (IsListed && Host == Restriction);
+        if (isSetByKey)
+        {
+            var key = IsListed ? "clientPortAddress" : HostKey;
+            return $"Set {key} to an address of this machine, or to 0.0.0.0 to listen on all";
+        }
+        if (IsListed)
+            return $"Correct {Line} with quorate members add";
+
+        const string ListenOnAll = "if only other machines use this address, set quorumListenOnAllIPs=true";
+        var isForPeers = Key == "peer port";
+        if (IsAlsoListed)
+        {
+            var correction = $"Correct {Line} in the configuration, start the server, and give that line to quorate members add";
+            return isForPeers ? $"{correction}; {ListenOnAll} instead" : correction;
+        }
+        return isForPeers ? $"Correct {Line}; {ListenOnAll}" : $"Correct {Line}, or remove the host from its address for clients";
+    }
 
     private IPAddress[] Resolve()
     {
@@ -188,14 +260,13 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         {
             // A resolver that blocks a name answers 0.0.0.0, which would open the port on all addresses. IPv4 comes first, as in Java.
             IPAddress[] all = [.. LocalNames.LookUp(Host).Where(static it => !ServerLine.IsAny($"{it}")).OrderBy(it => it.AddressFamily)];
-            return all is [] ? throw new SocketException((int)SocketError.NoData) : all;
+            if (all.Length == 0)
+                throw new SocketException((int)SocketError.NoData);
+            return all;
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
-            throw new StartRefusedException(e is SocketException { SocketErrorCode: SocketError.TryAgain }
-                ? $"{Line ?? HostKey}: no name server answers for {Host}. Check the name servers, or put the name into /etc/hosts."
-                : Line is not null ? $"{Line}: the host {Host} does not exist, or leads to 0.0.0.0.{LateName} {AnotherHost}."
-                : $"{HostKey}={Host}: no such host, or it is 0.0.0.0. Use an address or a name of this machine. A member waits for it.", e);
+            throw new StartRefusedException(DescribeLookupFailure(e), e);
         }
     }
 }

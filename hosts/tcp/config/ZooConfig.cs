@@ -40,6 +40,8 @@ public sealed class ZooConfig
     /// <summary>The variable with which programs are usually told where to send their metrics.</summary>
     private const string OtlpVariable = "OTEL_EXPORTER_OTLP_ENDPOINT";
 
+    private const string ImagesUnread = "Quorate takes no settings from the variables of ZooKeeper's images and scripts";
+
     private readonly ServerOptionsBuilder _builder = new();
     private readonly List<ConfigValue> _values = [], _ignored = [];
     private IDictionary? _variables;
@@ -59,8 +61,8 @@ public sealed class ZooConfig
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            throw new StartRefusedException($"The configuration {path} cannot be read: {e.Message}"
-                + (e.Message.EndsWith('.') ? " Name a file this user may read." : ""), e);
+            var advice = e.Message.EndsWith('.') ? " Name a file this user may read." : "";   // otherwise it ends with a command
+            throw new StartRefusedException($"The configuration {path} cannot be read: {e.Message}{advice}", e);
         }
         _builder.File = path;
         return this;
@@ -73,10 +75,13 @@ public sealed class ZooConfig
         if (section[FileKey] is { Length: > 0 } file)
             AddFile(file);
         foreach (var (name, value) in section.AsEnumerable(makePathsRelative: true))
+        {
+            var isArray = section[$"{name}:0"] is not null;
             if (value is not null && !name.Equals(FileKey, StringComparison.OrdinalIgnoreCase))
                 AddLoosely(name.Replace(':', '.'), value, $"{section.Path}:{name}");
-            else if (section[$"{name}:0"] is not null && KeyLike(name) is not (null or SuperUserKey))
+            else if (isArray && KeyLike(name) is not (null or SuperUserKey))
                 throw new StartRefusedException($"{section.Path}:{name} is an array. Write one string, with commas between its values.");
+        }
         return this;
     }
 
@@ -88,9 +93,11 @@ public sealed class ZooConfig
         if (variables[OtlpVariable] is string { Length: > 0 } collector)
             Add(OtlpKey, collector, $"environment variable {OtlpVariable}");
         foreach (var name in variables.Keys.OfType<string>().Order(StringComparer.Ordinal))
-            if (name.StartsWith(EnvironmentPrefix, StringComparison.OrdinalIgnoreCase) && !CommandVariables.Contains(name)
-                && variables[name] is string value)
+        {
+            var isKey = name.StartsWith(EnvironmentPrefix, StringComparison.OrdinalIgnoreCase) && !CommandVariables.Contains(name);
+            if (isKey && variables[name] is string value)
                 AddLoosely(name[EnvironmentPrefix.Length..], value, $"environment variable {name}");
+        }
         return this;
     }
 
@@ -108,32 +115,58 @@ public sealed class ZooConfig
         if (_values.FindLast(static value => value.Key == DynamicFileKey) is { } dynamic)
             AddDynamicFile(dynamic);
         var last = _values.GroupBy(static value => value.Key).ToDictionary(static same => same.Key, static same => same.Last());
+
         // In the order of the sources, so that the first error is reported. Only an invalid dataDir comes earlier.
+        var dataDir = last.GetValueOrDefault("dataDir")?.Folder() ?? "data";
         foreach (var value in _values.Where(value => ReferenceEquals(last[value.Key], value)))
-            Apply(value, dataDir: last.GetValueOrDefault("dataDir")?.Folder() ?? "data");
-        // An operator may rely on a line that a later one overrides. The warning omits the values, because they can be secret.
-        foreach (var lost in _values.Where(it => it.Value != last[it.Key].Value && Source(it) == Source(last[it.Key])))
-            _builder.Note(LogLevel.Warning, $"{lost.Origin}: {lost.Key} has no effect, because {last[lost.Key].Origin} sets it again.");
+            Apply(value, dataDir);
+        WarnOfOverriddenLines(last);
+
         var pasted = _ignored.SelectMany(JvmOptions.PastedInto).ToArray();
         var ofJvm = pasted.Concat(_variables is null ? [] : JvmOptions.Find(_variables, _builder.File)).ToArray();
-        if (last.Values.FirstOrDefault(it => it.Flaw is not null && (JvmOptions.Lifts().IsMatch($"{it.Key}={it.Value}")
-            || _values.Concat(ofJvm.Select(static option => option.Setting))
-                .Any(other => other.Key == it.Key && other.Flaw is null && other.Value != it.Value))) is { } flawed)
-            throw flawed.Refused($"ZooKeeper does not apply a line with {flawed.Flaw} in it. Remove the line, or write it without that");
+        RefuseFlawedLines(last.Values, Array.ConvertAll(ofJvm, static option => option.Setting));
         foreach (var option in ofJvm)
             if (!last.TryGetValue(option.Setting.Key, out var own) || JvmOptions.Overrules(option.Setting, own))
                 CheckJvmOption(option);
-        foreach (var name in _variables is null ? [] : ImageVariables(_variables))
-            CheckImageVariable(name, _variables![name] as string ?? "");
-        if (!_values.Exists(IsServerLine) && last.Values.FirstOrDefault(static it =>
-            Regex.IsMatch($"{it.Key}={it.Value}", @"^(standaloneEnabled=(?i)false|group\.\d+=.*:)")) is { } ofEnsemble)
+        if (_variables is not null)
+            foreach (var name in ImageVariables(_variables))
+                CheckImageVariable(name, _variables[name] as string ?? "");
+        if (!_values.Exists(IsServerLine) && last.Values.FirstOrDefault(NeedsEnsemble) is { } ofEnsemble)
             throw ofEnsemble.Refused("without server lines this server would serve alone. Add the lines of all members, or remove the key");
+
         var options = _builder.Build();
         ProtectiveKeys.Check(_ignored, _builder, options);
-        return AllowsDefaultConsole(options)
-            ? options with { HttpWithConsole = _builder.Http.Options with { HasDefaultConsole = true } }
-            : options;
+        if (!AllowsDefaultConsole(options))
+            return options;
+        return options with { HttpWithConsole = _builder.Http.Options with { HasDefaultConsole = true } };
     }
+
+    /// <summary>Warns of lines that a later one of the same source overrides, because an operator may rely on them.</summary>
+    private void WarnOfOverriddenLines(Dictionary<string, ConfigValue> last)
+    {
+        foreach (var line in _values)
+        {
+            var later = last[line.Key];
+            if (line.Value != later.Value && Source(line) == Source(later))   // the warning omits the values, because they can be secret
+                _builder.Note(LogLevel.Warning, $"{line.Origin}: {line.Key} has no effect, because {later.Origin} sets it again.");
+        }
+    }
+
+    /// <summary>Refuses a line that ZooKeeper does not apply, if it lifts a protection or contradicts what ZooKeeper applies.</summary>
+    private void RefuseFlawedLines(IEnumerable<ConfigValue> lines, ConfigValue[] ofJvm)
+    {
+        foreach (var line in lines.Where(static line => line.Flaw is not null))
+        {
+            var liftsProtection = JvmOptions.Lifts().IsMatch($"{line.Key}={line.Value}");
+            var contradicts = _values.Concat(ofJvm).Any(other => other.Key == line.Key && other.Flaw is null && other.Value != line.Value);
+            if (liftsProtection || contradicts)
+                throw line.Refused($"ZooKeeper does not apply a line with {line.Flaw} in it. Remove the line, or write it without that");
+        }
+    }
+
+    /// <summary>Whether a line is standaloneEnabled=false, or a group with several members.</summary>
+    private static bool NeedsEnsemble(ConfigValue line) =>
+        Regex.IsMatch($"{line.Key}={line.Value}", @"^(standaloneEnabled=(?i)false|group\.\d+=.*:)");
 
     /// <summary>An operator who has configured HTTP, or who keeps strangers out, gets no port without asking for it.</summary>
     private bool AllowsDefaultConsole(ServerOptions options)
@@ -160,8 +193,11 @@ public sealed class ZooConfig
             throw named.Refused($"a file with server lines that this user can read ({e.Message.TrimEnd('.')})");
         }
         if (_values[before..].Find(static it => !Regex.IsMatch(it.Key, @"^(server\.|group|weight|version$)")) is { } other)
-            throw (ConfigKeys.Find(other.Key) is null ? other with { Key = "…", Value = "…" } : other)   // it may be a file of passwords
-                .Refused($"a {DynamicFileKey} has only server lines. Correct the line, or move it into the zoo.cfg");
+        {
+            // It may be a file of passwords.
+            var shown = ConfigKeys.Find(other.Key) is null ? other with { Key = "…", Value = "…" } : other;
+            throw shown.Refused($"a {DynamicFileKey} has only server lines. Correct the line, or move it into the zoo.cfg");
+        }
         if (!_values.Exists(IsServerLine))
             throw named.Refused("the file has no server line, so this server would serve alone. Write the lines of all members into it");
     }
@@ -172,20 +208,44 @@ public sealed class ZooConfig
         var isOfCaller = path is "/dev/stdin" or "/dev/null" || Path.GetDirectoryName(path) is "/dev/fd" or "/proc/self/fd";
         var bytes = isOfCaller ? File.ReadAllBytes(path) : ConfigValue.ReadBytes(path);
         // ZooKeeper reads ISO 8859-1. Text in it is hardly ever valid UTF-8.
-        using var text = new StreamReader(new MemoryStream(bytes), Utf8.IsValid(bytes) ? Encoding.UTF8 : Encoding.Latin1);
-        foreach (var (first, second, line) in PropertiesFile.Read(text))
+        var encoding = Utf8.IsValid(bytes) ? Encoding.UTF8 : Encoding.Latin1;
+        using var text = new StreamReader(new MemoryStream(bytes), encoding);
+        foreach (var (key, value, number) in PropertiesFile.Read(text))
         {
-            // A line of a shell script. It gets the refusal of a misspelled key, if its setting protects.
-            var (word, rest) = first == "export" && second.Split('=', 2) is [var variable, var set]
-                && variable.StartsWith(EnvironmentPrefix, StringComparison.Ordinal) ? (variable, set) : (first, second);
-            // Text from a web page can have a no-break space or a full-width sign in the place of the separator.
-            var (key, value) = word.Split(['\u00a0', '\uff1a', '\uff1d'], 2) is [not "" and var name, var tail]
-                ? (name, tail + rest) : (word, rest);
-            var flaw = key != JvmOptions.Bare(key) ? "the prefix zookeeper." : key != word ? "a separator that is not ASCII"
-                : value != value.Trim() ? "an invisible space" : null;
-            _values.Add(new(JvmOptions.Bare(key), value.Trim(), $"{path}:{line}", flaw));
-            CheckCase(_values[^1]);
+            var line = ParseLine(key, value, $"{path}:{number}");
+            _values.Add(line);
+            CheckCase(line);
         }
+    }
+
+    /// <summary>Returns the setting that a line is meant to be, with the flaw that keeps ZooKeeper from reading it so.</summary>
+    private static ConfigValue ParseLine(string key, string value, string origin)
+    {
+        // A line of a shell script. It gets the refusal of a misspelled key, if its setting protects.
+        if (key == "export" && value.Split('=', 2) is [var variable, var assigned]
+            && variable.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
+        {
+            key = variable;
+            value = assigned;
+        }
+
+        // Text from a web page can have a no-break space or a full-width sign in the place of the separator.
+        var parts = key.Split(['\u00a0', '\uff1a', '\uff1d'], 2);
+        var hasOddSeparator = parts is [not "", _];
+        if (hasOddSeparator)
+        {
+            key = parts[0];
+            value = parts[1] + value;
+        }
+
+        var line = new ConfigValue(JvmOptions.Bare(key), value.Trim(), origin);
+        if (line.Key != key)
+            return line with { Flaw = "the prefix zookeeper." };
+        if (hasOddSeparator)
+            return line with { Flaw = "a separator that is not ASCII" };
+        if (line.Value != value)
+            return line with { Flaw = "an invisible space" };
+        return line;
     }
 
     /// <summary>ZooKeeper gives up these protections only for a word in lower case. With skipACL=YES it still checks every ACL.</summary>
@@ -210,40 +270,70 @@ public sealed class ZooConfig
 
     private void CheckImageVariable(string name, string text)
     {
-        const string Why = "Quorate takes no settings from the variables of ZooKeeper's images and scripts";
-        // A semicolon also separates a server from its address for clients.
-        if (name is "ZOO_SERVERS" or "ZOOKEEPER_SERVERS" && Math.Max(1, _values.Count(IsServerLine)) is var lines
-            && Regex.Split(text, @"[\s,;]").Count(static it => !Regex.IsMatch(it, @"^((\[.*\]|[^:]*):)?\d*$")) > lines)
-            throw new StartRefusedException($"{name} names an ensemble, but this server would serve {(lines == 1 ? "alone" : "in another")}"
-                + $": {Why}. Set a line for each member, as in QUORATE_SERVER_1=host1:2888:3888;2181. "
-                + "If the variable is not meant for this server, remove it.");
-        var settings = (name, text.ToUpperInvariant() is "YES" or "TRUE" or "1") switch
-        {
-            ("ZOO_CFG_EXTRA", _) => text,
-            ("ZOO_ENABLE_AUTH" or "ZOOKEEPER_SASL_ENABLED", true) or ("ZOOKEEPER_AUTH_PROVIDER_SASL", _) =>
-                "java.security.auth.login.config=FILE",
-            ("ZOO_DATADIR_AUTOCREATE_DISABLE", _) when text is not "" => JvmOptions.NoAutocreate,
-            ("ZOO_ADMINSERVER_ENABLED" or "ZOO_ENABLE_ADMIN_SERVER", false) when text is not "" => "admin.enableServer=false",
-            ("ZOO_MAX_CLIENT_CNXNS" or "ZOOKEEPER_MAX_CLIENT_CNXNS", _) when Regex.IsMatch(text, "^[1-5]?[1-9]$|^[1-5]0$") =>
-                $"maxClientCnxns={text}",   // below the default
-            ("ZOO_MAX_CNXNS" or "ZOOKEEPER_MAX_CNXNS", _) when Regex.IsMatch(text, "^[1-9][0-9]*$") => $"maxCnxns={text}",
-            ("ZOO_TLS_CLIENT_ENABLE", true) => "secureClientPort=PORT",
-            ("ZOO_TLS_QUORUM_ENABLE", true) => "sslQuorum=true",
-            ("ZOO_ENABLE_QUORUM_AUTH", true) => "quorum.auth.enableSasl=true",
-            ("ZOOKEEPER_GROUPS", _) => Numbered("group", text),
-            ("ZOOKEEPER_WEIGHTS", _) => Numbered("weight", text),
-            // Confluent's image misspells OCSP.
-            _ => text is not "" && KeyLike(name.Replace("OCPS", "OCSP", StringComparison.Ordinal)) is { } like
-                && (like == DynamicFileKey || ProtectiveKeys.Names.Contains(like) || ProtectiveKeys.Tightens(like, new(like, text, name)))
-                ? $"{like}={text}" : "",
-        };
-        foreach (var word in settings.Split())
-            if (JvmOptions.Bare(word).Split('=', 2) is [var key, var value] && !_values.Exists(other => other.Key == key))
-                CheckUnread(new(key, value, $"environment variable {name}"), $"{Why}. Set the key in a zoo.cfg or a QUORATE_ variable");
-        _builder.Note(LogLevel.Information, $"environment variable {name} is ignored: {Why}.");
+        if (name is "ZOO_SERVERS" or "ZOOKEEPER_SERVERS")
+            RefuseLargerEnsemble(name, text);
+        var advice = $"{ImagesUnread}. Set the key in a zoo.cfg or a QUORATE_ variable";
+        foreach (var setting in SettingsOfImageVariable(name, text).Split())
+            if (JvmOptions.Bare(setting).Split('=', 2) is [var key, var value] && !IsSet(key))
+                CheckUnread(new(key, value, $"environment variable {name}"), advice);
+        _builder.Note(LogLevel.Information, $"environment variable {name} is ignored: {ImagesUnread}.");
+    }
 
-        static string Numbered(string stem, string list) => string.Join(' ', list
-            .Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select((it, i) => $"{stem}.{i + 1}={it}"));
+    /// <summary>Refuses a variable of an image that lists more servers than the configuration has.</summary>
+    private void RefuseLargerEnsemble(string name, string servers)
+    {
+        // A semicolon also separates a server from its address for clients, which does not count.
+        var listed = Regex.Split(servers, @"[\s,;]").Count(static it => !Regex.IsMatch(it, @"^((\[.*\]|[^:]*):)?\d*$"));
+        var configured = Math.Max(1, _values.Count(IsServerLine));
+        if (listed <= configured)
+            return;
+        var how = configured == 1 ? "alone" : "in another";
+        throw new StartRefusedException($"{name} names an ensemble, but this server would serve {how}: {ImagesUnread}. "
+            + "Set a line for each member, as in QUORATE_SERVER_1=host1:2888:3888;2181. "
+            + "If the variable is not meant for this server, remove it.");
+    }
+
+    /// <summary>Returns the settings that matter among those that an image makes of a variable, separated by spaces.</summary>
+    private static string SettingsOfImageVariable(string name, string text)
+    {
+        var isOn = text.ToUpperInvariant() is "YES" or "TRUE" or "1";
+        var isOff = !isOn && text is not "";
+        return name switch
+        {
+            "ZOO_CFG_EXTRA" => text,
+            "ZOO_ENABLE_AUTH" or "ZOOKEEPER_SASL_ENABLED" when isOn => "java.security.auth.login.config=FILE",
+            "ZOOKEEPER_AUTH_PROVIDER_SASL" => "java.security.auth.login.config=FILE",
+            "ZOO_DATADIR_AUTOCREATE_DISABLE" when text is not "" => JvmOptions.NoAutocreate,
+            "ZOO_ADMINSERVER_ENABLED" or "ZOO_ENABLE_ADMIN_SERVER" when isOff => "admin.enableServer=false",
+            "ZOO_MAX_CLIENT_CNXNS" or "ZOOKEEPER_MAX_CLIENT_CNXNS" when IsBelowDefault(text) => $"maxClientCnxns={text}",
+            "ZOO_MAX_CNXNS" or "ZOOKEEPER_MAX_CNXNS" when IsPositive(text) => $"maxCnxns={text}",
+            "ZOO_TLS_CLIENT_ENABLE" when isOn => "secureClientPort=PORT",
+            "ZOO_TLS_QUORUM_ENABLE" when isOn => "sslQuorum=true",
+            "ZOO_ENABLE_QUORUM_AUTH" when isOn => "quorum.auth.enableSasl=true",
+            "ZOOKEEPER_GROUPS" => Numbered("group", text),
+            "ZOOKEEPER_WEIGHTS" => Numbered("weight", text),
+            _ => ProtectiveSettingLike(name, text),
+        };
+
+        static bool IsBelowDefault(string connections) => Regex.IsMatch(connections, "^[1-5]?[1-9]$|^[1-5]0$");   // 1 to 59
+
+        static bool IsPositive(string number) => Regex.IsMatch(number, "^[1-9][0-9]*$");
+
+        static string Numbered(string stem, string list)
+        {
+            var values = list.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+            return string.Join(' ', values.Select((value, index) => $"{stem}.{index + 1}={value}"));
+        }
+    }
+
+    /// <summary>Returns the setting of a variable that is named after a key, if it protects or defines members; otherwise empty.</summary>
+    private static string ProtectiveSettingLike(string name, string text)
+    {
+        var corrected = name.Replace("OCPS", "OCSP", StringComparison.Ordinal);   // Confluent's image misspells it
+        if (text is "" || KeyLike(corrected) is not { } key)
+            return "";
+        var matters = key == DynamicFileKey || ProtectiveKeys.Names.Contains(key) || ProtectiveKeys.Tightens(key, new(key, text, name));
+        return matters ? $"{key}={text}" : "";
     }
 
     private void CheckJvmOption(JvmOption option)
@@ -261,16 +351,24 @@ public sealed class ZooConfig
     private void CheckUnread(ConfigValue value, string advice)
     {
         _hasUnreadAdminKey |= IsAdminKey(value);
-        if (ConfigKeys.Find(NameOf(value.Key)) is null && !value.Key.StartsWith(ProviderKey, StringComparison.Ordinal)
-            && !(IsServerLine(value) && char.IsAsciiDigit(value.Key[^1])))
+        var wouldHaveEffect = ConfigKeys.Find(NameOf(value.Key)) is not null
+            || value.Key.StartsWith(ProviderKey, StringComparison.Ordinal)
+            || (IsServerLine(value) && char.IsAsciiDigit(value.Key[^1]));
+        if (!wouldHaveEffect)
+        {
             Ignore(value);
-        else if (JvmOptions.Harmless().IsMatch(value.Key)
-            || (value.Key.StartsWith("admin.", StringComparison.Ordinal) && !_builder.Http.IsAdminWanted)
-            || (value.Value == "false" && ProtectiveKeys.Tightens(value.Key, value with { Value = "true" })))
-            _builder.Note(LogLevel.Warning, $"{value.Origin}: {value.Key} has no effect. {advice}.");
-        else
+            return;
+        }
+
+        var isHarmless = JvmOptions.Harmless().IsMatch(value.Key);
+        var isForUnusedPort = value.Key.StartsWith("admin.", StringComparison.Ordinal) && !_builder.Http.IsAdminWanted;
+        var turnsProtectionOff = value.Value == "false" && ProtectiveKeys.Tightens(value.Key, value with { Value = "true" });
+        if (!isHarmless && !isForUnusedPort && !turnsProtectionOff)
             throw value.Refused($"the server would run without it, because {advice}. If it is not meant for this server, remove it");
+        _builder.Note(LogLevel.Warning, $"{value.Origin}: {value.Key} has no effect. {advice}.");
     }
+
+    private bool IsSet(string key) => _values.Exists(value => value.Key == key);
 
     private static bool IsServerLine(ConfigValue value) =>
         value.Key.StartsWith(ServerLine.Prefix, StringComparison.Ordinal) && value.Key is not ("server.principal" or "server.realm");
@@ -280,8 +378,12 @@ public sealed class ZooConfig
     private static string NameOf(string key) => key.StartsWith(SuperUserKey + ".", StringComparison.Ordinal) ? SuperUserKey : key;
 
     /// <summary>Returns the key that a name sets in a file or in the environment, or else the name.</summary>
-    internal static string KeyOf(string name) => name.StartsWith(EnvironmentPrefix, StringComparison.Ordinal)
-        ? KeyLike(name[EnvironmentPrefix.Length..]) ?? name : NameOf(JvmOptions.Bare(name));
+    internal static string KeyOf(string name)
+    {
+        if (name.StartsWith(EnvironmentPrefix, StringComparison.Ordinal))
+            return KeyLike(name[EnvironmentPrefix.Length..]) ?? name;
+        return NameOf(JvmOptions.Bare(name));
+    }
 
     private void AddLoosely(string name, string value, string origin) => Add(KeyLike(name) ?? name, value, origin);
 
@@ -290,10 +392,10 @@ public sealed class ZooConfig
     {
         var bare = Bare(name);
         var number = bare[bare.AsSpan().TrimEnd("0123456789").Length..];
-        return ConfigKeys.Honoured.Select(static it => it.Name).Concat(ProtectiveKeys.Names)
-            .Concat(NumberedKeys.Where(_ => number is not "").Select(it => it + number))
-            .Append($"{ProviderKey}.{name.Split('_', '.')[^1].ToLowerInvariant()}")
-            .FirstOrDefault(key => Same(key, bare) || Same(JvmOptions.Prefix + key, bare) || Same(key, Bare(OwnPrefix) + bare));
+        var numberedKeys = number is "" ? [] : NumberedKeys.Select(stem => stem + number);
+        var providerKey = $"{ProviderKey}.{name.Split('_', '.')[^1].ToLowerInvariant()}";
+        var keys = ConfigKeys.Honoured.Select(static it => it.Name).Concat(ProtectiveKeys.Names).Concat(numberedKeys).Append(providerKey);
+        return keys.FirstOrDefault(key => Same(key, bare) || Same(JvmOptions.Prefix + key, bare) || Same(key, Bare(OwnPrefix) + bare));
 
         bool Same(string key, string given) => allowsTypo ? IsTypo(Bare(key), given) : Bare(key) == given;
 
@@ -306,16 +408,14 @@ public sealed class ZooConfig
 
     private void Apply(ConfigValue value, string dataDir)
     {
-        // A line that was appended to a file without a last line end, or one with a word before its key.
-        foreach (var name in ConfigKeys.Honoured.Select(static it => it.Name).Where(name => !_values.Exists(it => it.Key == name)))
-            if (value.Value.Split(name, 2) is [var before, ['=' or ':' or ' ' or '\t', ..] rest]
-                && !before.Contains("-D", StringComparison.Ordinal)
-                && ProtectiveKeys.MustNotBeLost(name, value with { Value = rest.TrimStart('=', ':', ' ', '\t') }))
-                throw value.Refused($"{name} is in its value, where it protects nothing. Put each key at the beginning of its own line");
-        if (SecretExposure.Check(ConfigKeys.Find(value.Key) is null ? Nameless(value) : value, dataDir) is { } note)
+        RefuseKeyInValue(value);
+        var shown = ConfigKeys.Find(value.Key) is null ? Nameless(value) : value;
+        if (SecretExposure.Check(shown, dataDir) is { } note)
             _builder.Note(note.Level, note.Text);
-        if (value.Value is "" && Regex.IsMatch(value.Key, @"^ssl\..*(passwordPath|keyStore\.location)$|\.superDigest$"))
-            _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: it is empty.");   // as templates leave it
+
+        var isLeftByTemplate = value.Value is "" && Regex.IsMatch(value.Key, @"^ssl\..*(passwordPath|keyStore\.location)$|\.superDigest$");
+        if (isLeftByTemplate)
+            _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: it is empty.");
         else if (ConfigKeys.Find(NameOf(value.Key)) is { } key)
             key.Apply(_builder, value);
         else if (IsServerLine(value))
@@ -326,27 +426,70 @@ public sealed class ZooConfig
             Ignore(value);
     }
 
+    /// <summary>Refuses a protective line that was appended to a file without a last line end, or has a word before its key.</summary>
+    private void RefuseKeyInValue(ConfigValue line)
+    {
+        foreach (var key in ConfigKeys.Honoured.Select(static it => it.Name))
+        {
+            if (line.Value.Split(key, 2) is not [var before, ['=' or ':' or ' ' or '\t', ..] after] || IsSet(key))
+                continue;
+            var isJvmOption = before.Contains("-D", StringComparison.Ordinal);
+            var hidden = line with { Value = after.TrimStart('=', ':', ' ', '\t') };
+            if (!isJvmOption && ProtectiveKeys.MustNotBeLost(key, hidden))
+                throw line.Refused($"{key} is in its value, where it protects nothing. Put each key at the beginning of its own line");
+        }
+    }
+
+    /// <summary>Notes a key without effect, or refuses it if it is the misspelling of a key that must not be lost.</summary>
     private void Ignore(ConfigValue value)
     {
-        // A pasted -D option is no typo, and gets its own advice.
-        var meant = KeyLike(value.Key) ?? KeyLike(value.Key, allowsTypo: value.Key is not ['-', ..])
-            ?? (value.Key.ToUpperInvariant().Split(['.', '_'], 2) is ["QUORATE" or "QUORUM" or "ZK" or "ZOO", var rest]
-                ? KeyLike(rest) : KeyLike(Regex.Replace(value.Key, @"(?i)[._:]enabled?$", "")));
-        var unset = _values.Exists(other => other.Key == meant) ? null : meant;
-        if (unset is not null && ProtectiveKeys.MustNotBeLost(unset, value))
+        var meant = GuessKey(value.Key);
+        if (meant is null || IsSet(meant))
+        {
+            _ignored.Add(value);
+        }
+        else
+        {
+            RefuseMisspelling(value, meant);
+            var isWeight = ProtectiveKeys.WeightedMember(value.Key) >= 0;
+            _ignored.Add(isWeight ? value : value with { Key = meant });
+        }
+        NoteIgnored(value, meant);
+    }
+
+    /// <summary>Returns the key that the operator probably means; null if none is similar.</summary>
+    private static string? GuessKey(string name)
+    {
+        var isJvmOption = name is ['-', ..];   // that is no typo, and gets its own advice
+        if ((KeyLike(name) ?? KeyLike(name, allowsTypo: !isJvmOption)) is { } similar)
+            return similar;
+        if (name.ToUpperInvariant().Split(['.', '_'], 2) is ["QUORATE" or "QUORUM" or "ZK" or "ZOO", var withoutPrefix])
+            return KeyLike(withoutPrefix);
+        return KeyLike(Regex.Replace(name, @"(?i)[._:]enabled?$", ""));
+    }
+
+    private static void RefuseMisspelling(ConfigValue value, string meant)
+    {
+        if (ProtectiveKeys.MustNotBeLost(meant, value))
             throw value.Refused($"the key is spelled {meant}. Correct it, or the server would run without this protection");
-        if (unset != value.Key && (unset == DynamicFileKey || unset?.StartsWith(ServerLine.Prefix, StringComparison.Ordinal) == true))
+        var definesMembers = meant == DynamicFileKey || meant.StartsWith(ServerLine.Prefix, StringComparison.Ordinal);
+        if (definesMembers && meant != value.Key)
             throw value.Refused($"the key is spelled {meant}. Correct it, or the server would count another quorum");
-        _ignored.Add(unset is null || ProtectiveKeys.WeightedMember(value.Key) >= 0 ? value : value with { Key = unset });
-        if ((IgnoredKeys.Reason(value.Key) ?? (meant == value.Key ? "Quorate has no such setting" : null)) is { } reason)
+    }
+
+    private void NoteIgnored(ConfigValue value, string? meant)
+    {
+        if (IgnoredKeys.Reason(value.Key) is { } reason)
             _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: {reason}.");
+        else if (meant == value.Key)
+            _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: Quorate has no such setting.");
         else if (value.Key == "requireClientAuthScheme")   // many guides name it
             _builder.Note(LogLevel.Warning, $"{value.Origin}: {value.Key} has no effect, as in ZooKeeper. "
                 + "To refuse clients without SASL, set sessionRequireClientSASLAuth=true.");
+        else if (meant is null)
+            _builder.Note(LogLevel.Warning, $"{value.Origin}: unknown key {Nameless(value).Key}; it has no effect.");
         else
-            _builder.Note(LogLevel.Warning,
-                $"{value.Origin}: unknown key {(meant is null ? Nameless(value) : value).Key}; it has no effect"
-                + (meant is null ? "." : $" (is {meant} meant?)."));
+            _builder.Note(LogLevel.Warning, $"{value.Origin}: unknown key {value.Key}; it has no effect (is {meant} meant?).");
     }
 
     /// <summary>Hides a word without a value. It may be a password that has slipped onto a line of its own.</summary>

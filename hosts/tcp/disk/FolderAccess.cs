@@ -24,76 +24,137 @@ internal static partial class FolderAccess
     {
         if (FindUnreachable(folder) is { } unreachable)
             throw new StartRefusedException($"{key}={unreachable}");
-        // In a folder of root that is open to all, new files of root would have no other owner or group to go to.
-        if (FileStatus.Of(folder) is { Owner: Root } open && FileStatus.User() == Root && open.Mode.HasFlag(UnixFileMode.OtherWrite)
-            && !IsOfGroup(folder) && FilesOfServer(folder).Max(static it => FileStatus.Of(it, false)?.Owner) is > Root and var user)
-            throw new StartRefusedException($"{key}={folder} has files of the user {user}, who could not use those of root. "
-                + $"Run the command as that user. If that is the user of the server, you can also run: chown {user} {QuotedTree(folder)}");
-        if (IsOfGroup(folder) && FileStatus.User() == Root && FileStatus.Of(folder) is { Owner: Root } && HasAcl("access")
-            && !HasAcl("default"))
-            throw new StartRefusedException($"{key}={folder} has a POSIX ACL that new files do not get, so its users could not use those "
-                + $"of root. Run the command as the user of the server, or first run: setfacl -dm u:USER:rwx {DataFolder.Quoted(folder)}");
-        if (FileStatus.Of(folder) is { Owner: > Root and var owner } && FileStatus.User() == Root && IsPlanted(folder, owner))
-            throw new StartRefusedException($"{key}={folder} belongs to the user {owner}, who could not use files of root. Root does not "
-                + "hand them over, because any user can create a folder there. Run the command as that user, or name another folder.");
-        if (OperatingSystem.IsWindows() || (IsDenied(folder) ? folder : FilesOfServer(folder).FirstOrDefault(IsDenied)) is not { } path)
+        if (FileStatus.Of(folder) is { } status && FileStatus.User() == Root)
+            RefuseUnusableFilesOfRoot(folder, status, key);
+        if (!OperatingSystem.IsWindows())
+            RefuseUnwritable(folder, key);
+    }
+
+    /// <summary>Refuses a folder in which root would create files that the user of the server could not use.</summary>
+    private static void RefuseUnusableFilesOfRoot(string folder, FileStatus status, string key)
+    {
+        if (status.Owner != Root)
+        {
+            if (IsPlanted(folder, status.Owner))
+                throw new StartRefusedException($"{key}={folder} belongs to the user {status.Owner}, who could not use files of root. "
+                    + "Root does not hand them over, because any user can create a folder there. Run the command as that user, or name "
+                    + "another folder.");
+        }
+        else if (IsOfGroup(folder))
+        {
+            if (HasAcl(folder, "access") && !HasAcl(folder, "default"))
+                throw new StartRefusedException($"{key}={folder} has a POSIX ACL that new files do not get, so its users could not use "
+                    + "those of root. Run the command as the user of the server, or first run: "
+                    + $"setfacl -dm u:USER:rwx {DataFolder.Quoted(folder)}");
+        }
+        else if (status.Mode.HasFlag(UnixFileMode.OtherWrite))
+        {
+            // In a folder of root that is open to all, new files of root would have no other owner or group to go to.
+            var user = FilesOfServer(folder).Max(static path => FileStatus.Of(path, followsLink: false)?.Owner);
+            if (user > Root)
+                throw new StartRefusedException($"{key}={folder} has files of the user {user}, who could not use those of root. Run the "
+                    + $"command as that user. If that is the user of the server, you can also run: chown {user} {QuotedTree(folder)}");
+        }
+    }
+
+    private static void RefuseUnwritable(string folder, string key)
+    {
+        var denied = IsDenied(folder) ? folder : FilesOfServer(folder).FirstOrDefault(IsDenied);
+        if (denied is null)
             return;
-        if (path != folder)
+        if (denied != folder)
             DataFolder.RefuseLinks(folder);   // chown would not change the target of a link
+
         // Without the permission x, only the names can be read.
         string?[] names = Access(folder, Read) != 0 ? [] : [.. Directory.EnumerateDirectories(folder).Select(Path.GetFileName)];
         var other = Array.Find(names, static name => name is not ("lost+found" or "version-2" or "set-aside" or ['.', ..]));
-        if (other is not null && !names.Contains("version-2") && !FilesOfServer(folder).Any() && Path.Combine(folder, "quorate") is var own)
+        var hasZooKeeperFolder = names.Contains("version-2");
+        if (other is not null && !hasZooKeeperFolder && !FilesOfServer(folder).Any())
+        {
+            var own = Path.Combine(folder, "quorate");
             throw new StartRefusedException($"{key}={folder} is not writable for this user, and holds folders of other programs. If this "
                 + $"server has had data, name their folder. Otherwise set {key}={own}, and run as root: {CommandToOwn(own)}");
-        throw new StartRefusedException($"{key}={folder} is not writable for this user: {UserName} may not change {path}. "
-            + (path == folder ? "If it should be on a volume that is not mounted, mount that. " : "")
-            + (other is null ? "" : $"If a folder in it, such as {other}, is another program's and no dataLogDir, first move it away. ")
-            + (names.Contains("version-2") || ZooKeeperFiles.AreIn(folder)
-                ? "If ZooKeeper may need it again, run this command as the user of ZooKeeper. Otherwise" : "If the folder is right")
-            + $", run as root: {CommandToOwn(folder)}");
+        }
 
-        bool HasAcl(string kind) => GetAttribute(folder, $"system.posix_acl_{kind}", 0, 0) > 0;
+        var message = $"{key}={folder} is not writable for this user: {UserName} may not change {denied}. ";
+        if (denied == folder)
+            message += "If it should be on a volume that is not mounted, mount that. ";
+        if (other is not null)
+            message += $"If a folder in it, such as {other}, is another program's and no dataLogDir, first move it away. ";
+        if (hasZooKeeperFolder || ZooKeeperFiles.AreIn(folder))
+            message += "If ZooKeeper may need it again, run this command as the user of ZooKeeper. Otherwise";
+        else
+            message += "If the folder is right";
+        throw new StartRefusedException($"{message}, run as root: {CommandToOwn(folder)}");
     }
 
     /// <summary>Refuses a new folder that would be root's, although the data folder is that of the server's user.</summary>
     /// <remarks>Root must not give it to that user. A user who writes the configuration could then own a new folder below /etc.</remarks>
     public static void RefuseNewOfRoot(string? folder, string dataDir)
     {
-        var above = folder is null ? null : Path.GetFullPath(folder);
+        if (folder is null)
+            return;
+        var above = Path.GetFullPath(folder);
         while (above is not null && !Path.Exists(above))
             above = Path.GetDirectoryName(above);
-        if (above is not null && !Path.Exists(folder) && FileStatus.Of(above) is { Owner: Root } && !IsOfGroup(above)
-            && FileStatus.User() == Root && FileStatus.Of(dataDir)?.Owner is > Root and var user)
+        if (above is null || Path.Exists(folder))
+            return;
+
+        var wouldBeOfRoot = FileStatus.Of(above) is { Owner: Root } && !IsOfGroup(above) && FileStatus.User() == Root;
+        if (!wouldBeOfRoot)
+            return;
+        var user = FileStatus.Of(dataDir)?.Owner;
+        if (user > Root)
             throw new StartRefusedException($"{dataDir} belongs to the user {user}, who could not use a new {folder} of root. "
-                + $"First run: install -d -m 700 -o {user} {DataFolder.Quoted(folder!)}");
+                + $"First run: install -d -m 700 -o {user} {DataFolder.Quoted(folder)}");
     }
 
     /// <summary>Describes a folder below one that this user may not enter, or returns null. No chown of the folder would help.</summary>
-    public static string? FindUnreachable(string folder) =>
-        OperatingSystem.IsWindows() || Access(folder, Exists) == 0 || Marshal.GetLastPInvokeError() != Denied ? null
-        : $"{folder} cannot be reached: {UserName} may not enter a folder above it. Give this user the permission x on that one. "
+    public static string? FindUnreachable(string folder)
+    {
+        if (OperatingSystem.IsWindows() || !IsDenied(folder, Exists))
+            return null;
+        return $"{folder} cannot be reached: {UserName} may not enter a folder above it. Give this user the permission x on that one. "
             + $"To find it, run as root: namei -l {DataFolder.Quoted(Path.GetFullPath(folder))}";
+    }
 
     /// <summary>Returns the command of root that makes a folder usable for this user, and creates it if necessary.</summary>
     /// <remarks>On a volume, the folder stays open to the group, because the next server may be another user.</remarks>
     public static string CommandToOwn(string folder)
     {
-        var (tree, create) = (QuotedTree(folder), Directory.Exists(folder) ? "" : $"mkdir -p {DataFolder.Quoted(folder)} && ");
-        return Array.Find([folder, Path.GetDirectoryName(folder) ?? folder], static it => IsOfGroup(it) && !IsDenied(it)) is { } volume
-            ? $"{create}chown -R {UserName}:{FileStatus.Of(volume)?.Group} {tree} && chmod -R ug+rwX {tree} && chmod g+s {tree}"
-            : $"{create}chown -R {UserName} {tree} && chmod -R u+rwX {tree}";
+        var tree = QuotedTree(folder);
+        var create = Directory.Exists(folder) ? "" : $"mkdir -p {DataFolder.Quoted(folder)} && ";
+        var parent = Path.GetDirectoryName(folder) ?? folder;
+        var volume = Array.Find([folder, parent], static it => IsOfGroup(it) && !IsDenied(it));
+        if (volume is null)
+            return $"{create}chown -R {UserName} {tree} && chmod -R u+rwX {tree}";
+        return $"{create}chown -R {UserName}:{FileStatus.Of(volume)?.Group} {tree} && chmod -R ug+rwX {tree} && chmod g+s {tree}";
     }
 
     /// <summary>Returns the owner and group that root gives to new files in a folder, as chown takes them; empty for none.</summary>
-    public static string OwnersAfterRoot(string folder) =>
-        FileStatus.Of(folder) is not { } status ? Path.GetDirectoryName(folder) is { } parent ? OwnersAfterRoot(parent) : ""
-        : FileStatus.User() != Root || (status.IsForeign() && IsPlanted(folder, status.Owner)) ? ""
-        : (status.Owner == Root ? "" : $"{status.Owner}") + (IsOfGroup(folder) ? $":{status.Group}" : "");
+    public static string OwnersAfterRoot(string folder)
+    {
+        // This comes first, because Windows has no status, and cannot tell the user.
+        if (FileStatus.Of(folder) is not { } status)
+            return Path.GetDirectoryName(folder) is { } parent ? OwnersAfterRoot(parent) : "";
+        if (FileStatus.User() != Root)
+            return "";
+
+        // Anybody can create a folder in /tmp, so owning one there gives no right to root's files.
+        if (status.IsForeign() && IsPlanted(folder, status.Owner))
+            return "";
+
+        var owner = status.Owner == Root ? "" : $"{status.Owner}";
+        return IsOfGroup(folder) ? $"{owner}:{status.Group}" : owner;
+    }
 
     /// <summary>Returns a folder as the argument of chown -R, which would change only a link unless a slash follows its name.</summary>
-    public static string QuotedTree(string folder) =>
-        DataFolder.Quoted(FileStatus.Of(folder, followsLink: false) is { IsLink: true } ? $"{folder}/" : folder);
+    public static string QuotedTree(string folder)
+    {
+        var isLink = FileStatus.Of(folder, followsLink: false) is { IsLink: true };
+        var tree = isLink ? $"{folder}/" : folder;
+        return DataFolder.Quoted(tree);
+    }
 
     /// <summary>Says why a folder that has passed <see cref="Check"/> takes no changes, and what to do; null if it does.</summary>
     public static string? FindObstacle(string folder)
@@ -105,17 +166,25 @@ internal static partial class FolderAccess
                 return $"{path} cannot be written ({Marshal.GetLastPInvokeErrorMessage()}), so the server stops when it needs that. "
                     + "Check the system log, the options of the mount, and its attributes (lsattr -d).";
         var words = new ulong[StatVfsWords];
-        // A file system without a limit reports no inodes at all.
-        return StatVfs(folder, words) != 0 || words[InodesAt] == 0 || words[FreeInodesAt] >= FreeInodesMin ? null
-            : $"Only {words[FreeInodesAt]} inodes are free for {folder} (df -i). A server that cannot create a file stops. "
-                + "Delete files of other programs from that device.";
+        var limitsInodes = StatVfs(folder, words) == 0 && words[InodesAt] != 0;   // a file system without a limit reports none at all
+        if (!limitsInodes || words[FreeInodesAt] >= FreeInodesMin)
+            return null;
+        return $"Only {words[FreeInodesAt]} inodes are free for {folder} (df -i). A server that cannot create a file stops. "
+            + "Delete files of other programs from that device.";
     }
 
     /// <summary>Whether a folder was given to a group, as with fsGroup and in OpenShift. The next server may be another user.</summary>
-    public static bool IsOfGroup(string folder) =>
-        FileStatus.Of(folder) is { Mode: var mode } status && mode.HasFlag(GroupsFolder) && !mode.HasFlag(UnixFileMode.StickyBit)
-        && (mode.HasFlag(UnixFileMode.SetGroup)
-            || (!mode.HasFlag(UnixFileMode.OtherWrite) && (status.Owner == Root || status.Owner != FileStatus.User())));
+    public static bool IsOfGroup(string folder)
+    {
+        if (FileStatus.Of(folder) is not { } status)
+            return false;
+        if (!status.Mode.HasFlag(GroupsFolder) || status.Mode.HasFlag(UnixFileMode.StickyBit))
+            return false;
+        if (status.Mode.HasFlag(UnixFileMode.SetGroup))
+            return true;
+        var isOpenToAll = status.Mode.HasFlag(UnixFileMode.OtherWrite);
+        return !isOpenToAll && (status.Owner == Root || status.Owner != FileStatus.User());
+    }
 
     /// <summary>Gives a new file or folder to the group of its folder if that is a volume, and to its owner if root has made it.</summary>
     /// <remarks>It follows no link and skips hard links, which the owner of the folder could have planted for root.</remarks>
@@ -125,36 +194,58 @@ internal static partial class FolderAccess
     private static void Inherit(string path, string namedParent, bool isShared)
     {
         var parent = Path.GetDirectoryName(path)!;
-        if (FileStatus.Of(parent) is not { } folder || FileStatus.Of(path, followsLink: false) is not { } own
-            || own is not ({ IsFolder: true } or { IsRegular: true, Links: 1 } or { IsSocket: true, Links: 1 })
-            || own.Owner != FileStatus.User())
+        if (FileStatus.Of(parent) is not { } folder || FileStatus.Of(path, followsLink: false) is not { } own)
+            return;
+        var isPlain = own is { IsFolder: true } or { IsRegular: true, Links: 1 } or { IsSocket: true, Links: 1 };
+        if (!isPlain || own.Owner != FileStatus.User())
             return;
         if (folder.IsForeign() && IsPlanted(namedParent, folder.Owner))
             return;
+
         var isHandedOver = own.Owner == Root && folder.Owner != Root;
         var isOfGroup = isShared && !own.IsSocket && IsOfGroup(parent);   // the next server makes its own socket
+        var owner = isHandedOver ? folder.Owner : Unchanged;
         if (isHandedOver || isOfGroup)
-            _ = ChangeOwner(path, isHandedOver ? folder.Owner : Unchanged, folder.Group);
+            _ = ChangeOwner(path, owner, folder.Group);
         if (isOfGroup)
-            _ = ChangeMode(
-                FileStatus.CurrentFolder, path, own.Mode | (own.IsFolder ? GroupsFolder | UnixFileMode.SetGroup : GroupsFile),
-                FileStatus.OfLink);
+        {
+            var rights = own.IsFolder ? GroupsFolder | UnixFileMode.SetGroup : GroupsFile;
+            _ = ChangeMode(FileStatus.CurrentFolder, path, own.Mode | rights, FileStatus.OfLink);
+        }
     }
 
     /// <summary>Whether a user has a folder only because anybody can create one there, as in /tmp.</summary>
     /// <remarks>Neither that user nor the group of the folder must get the data of others. A volume is no such place.</remarks>
-    private static bool IsPlanted(string folder, uint user) =>
-        Path.GetDirectoryName(folder) is { } parent && FileStatus.Of(parent) is { } above
-        && ((above.Owner != user && above.Mode.HasFlag(UnixFileMode.OtherWrite) && !IsOfGroup(parent))
-            || (above.IsForeign() && IsPlanted(parent, above.Owner)));
+    private static bool IsPlanted(string folder, uint user)
+    {
+        if (Path.GetDirectoryName(folder) is not { } parent || FileStatus.Of(parent) is not { } above)
+            return false;
+        var isOpenToAll = above.Mode.HasFlag(UnixFileMode.OtherWrite) && !IsOfGroup(parent);
+        if (isOpenToAll && above.Owner != user)
+            return true;
+        return above.IsForeign() && IsPlanted(parent, above.Owner);
+    }
+
+    private static IEnumerable<string> FilesOfServer(string folder) => Directory.EnumerateFileSystemEntries(folder).Where(IsFileOfServer);
 
     // Not myid, zoo.cfg or a backup, which the server does not change.
-    private static IEnumerable<string> FilesOfServer(string folder) => Directory.EnumerateFileSystemEntries(folder).Where(
-        static path => Path.GetFileName(path) is var name && (DiskFiles.FileOf(name) is not null
-            || name is "quorate.lock" or "quorate.pid" or "set-aside" || name.StartsWith("quorate.journal-", StringComparison.Ordinal)));
+    private static bool IsFileOfServer(string path)
+    {
+        var name = Path.GetFileName(path);
+        return DiskFiles.FileOf(name) is not null
+            || name is "quorate.lock" or "quorate.pid" or "set-aside"
+            || name.StartsWith("quorate.journal-", StringComparison.Ordinal);
+    }
 
-    private static bool IsDenied(string path) =>
-        Access(path, Read | Write | (Directory.Exists(path) ? Search : 0)) != 0 && Marshal.GetLastPInvokeError() == Denied;
+    private static bool IsDenied(string path)
+    {
+        var needed = Directory.Exists(path) ? Read | Write | Search : Read | Write;
+        return IsDenied(path, needed);
+    }
+
+    private static bool IsDenied(string path, int mode) => Access(path, mode) != 0 && Marshal.GetLastPInvokeError() == Denied;
+
+    private static bool HasAcl(string folder, string kind) => GetAttribute(folder, $"system.posix_acl_{kind}", 0, 0) > 0;
 
     [LibraryImport("libc", EntryPoint = "access", StringMarshalling = StringMarshalling.Utf8, SetLastError = true)]
     private static partial int Access(string path, int mode);

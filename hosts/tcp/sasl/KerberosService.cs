@@ -15,21 +15,32 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
     private static readonly Lock Gate = new();
     private static byte[] _registered = [];
 
-    private readonly string _keyTab = (keyTab ?? Environment.GetEnvironmentVariable("KRB5_KTNAME") ?? "/etc/krb5.keytab") is var name
-        && name.Split(':', 2) is ["file" or "FILE" or "WRFILE", var path] ? path : name;
+    private readonly string _keyTab = PathOf(keyTab ?? Environment.GetEnvironmentVariable("KRB5_KTNAME") ?? "/etc/krb5.keytab");
 
-    private string? _realm = principal?.Split('@') is [_, var realm] ? realm : null, _defaultRealm;
+    private string? _realm = principal?.Split('@') is [_, var realm] ? realm : null;
+    private string? _defaultRealm;
 
     /// <summary>Returns the identity of a client. As in ZooKeeper, that is its whole principal if no rule gives it a short name.</summary>
     /// <param name="client">The principal of the client, such as bob/admin@EXAMPLE.COM.</param>
     /// <returns>Null for an anonymous ticket, which a realm with PKINIT gives to anybody.</returns>
-    public string? IdentityOf(string? client) =>
-        client is null or "" || client.StartsWith("WELLKNOWN/ANONYMOUS@", StringComparison.Ordinal)
-        || ConfigValue.HasLostBytes(client) ? null
-        : client.Split('@') is [var whole, var home] && whole.Split('/') is { Length: <= 2 } parts
-        && options.Rules.ShortName([home, .. parts], _defaultRealm ?? _realm) is { } user
-            ? user + (options.RemovesHost || parts.Length == 1 ? "" : "/" + parts[1]) + (options.RemovesRealm ? "" : "@" + home)
-            : client;
+    public string? IdentityOf(string? client)
+    {
+        if (string.IsNullOrEmpty(client) || ConfigValue.HasLostBytes(client))
+            return null;
+        if (client.StartsWith("WELLKNOWN/ANONYMOUS@", StringComparison.Ordinal))
+            return null;
+        if (client.Split('@') is not [var name, var realm])
+            return client;
+        var components = name.Split('/');
+        if (components.Length > 2 || options.Rules.ShortName([realm, .. components], _defaultRealm ?? _realm) is not { } identity)
+            return client;
+
+        if (components is [_, var host] && !options.RemovesHost)
+            identity += $"/{host}";
+        if (!options.RemovesRealm)
+            identity += $"@{realm}";
+        return identity;
+    }
 
     /// <summary>Makes the Kerberos library use the present keys of the service. It has one key file for the whole process.</summary>
     /// <param name="isDryRun">Whether the file is only checked.</param>
@@ -39,10 +50,12 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
         try
         {
             var keys = KeysOfService(ConfigValue.ReadBytes(_keyTab));
-            _defaultRealm ??= isDryRun ? null : FindDefaultRealm();
+            if (isDryRun)
+                return;
+            _defaultRealm ??= FindDefaultRealm();
             lock (Gate)
             {
-                if (isDryRun || keys.AsSpan().SequenceEqual(_registered))
+                if (keys.AsSpan().SequenceEqual(_registered))
                     return;
                 if (_registered.Length == 0 && Environment.GetEnvironmentVariable("KRB5RCACHEDIR") is null)
                     _ = SetVariable("KRB5RCACHENAME", "file2:" + InMemory([]), overwrites: 0);
@@ -68,42 +81,62 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
             throw new FormatException($"{_keyTab} is no key file of Kerberos. Check it: klist -k {_keyTab}");
         if (principal is null)
             throw new FormatException($"Krb5LoginModule has no principal. Set principal=\"NAME\" to one of these: klist -k {_keyTab}");
-        List<byte> kept = [5, 2];
-        while (rest.Length > sizeof(int) && BinaryPrimitives.ReadInt32BigEndian(rest) is not 0 and var length)
+
+        List<byte> kept = [];
+        while (rest.Length > sizeof(int))
         {
-            var entry = rest[..(sizeof(int) + (int)Math.Min(Math.Abs((long)length), rest.Length - sizeof(int)))];
+            var length = BinaryPrimitives.ReadInt32BigEndian(rest);
+            if (length == 0)
+                break;
+            var size = (int)Math.Min(Math.Abs((long)length), rest.Length - sizeof(int));
+            var entry = rest[..(sizeof(int) + size)];
             rest = rest[entry.Length..];
-            if (length < 0 || PrincipalOf(entry[sizeof(int)..]) is not [var home, .. var parts]
-                || (principal != "*" && $"{string.Join('/', parts)}@{home}" != $"{principal.Split('@')[0]}@{_realm ?? home}"))
-                continue;   // a deleted entry, or that of another service
-            _realm ??= home;
+            if (length < 0)
+                continue;   // a deleted entry
+
+            var (realm, name) = PrincipalOf(entry[sizeof(int)..]);
+            var isOfService = principal == "*" || $"{name}@{realm}" == $"{principal.Split('@')[0]}@{_realm ?? realm}";
+            if (!isOfService)
+                continue;
+            _realm ??= realm;
             kept.AddRange(entry);
         }
-        return kept.Count > 2 ? [.. kept] : throw new FormatException(
-            $"{_keyTab} has no key for the principal {principal}. Choose one of those that it has: klist -k {_keyTab}");
+        if (kept.Count == 0)
+            throw new FormatException(
+                $"{_keyTab} has no key for the principal {principal}. Choose one of those that it has: klist -k {_keyTab}");
+        return [5, 2, .. kept];
     }
+
+    /// <summary>Returns the path in the name of a key file, which may begin with a type such as FILE:.</summary>
+    private static string PathOf(string name) => name.Split(':', 2) is ["file" or "FILE" or "WRFILE", var path] ? path : name;
 
     /// <summary>Returns the default_realm of krb5.conf, or null. As in ZooKeeper, the rule DEFAULT shortens only its users.</summary>
     private static string? FindDefaultRealm()
     {
         if (Open(out var context) != 0)
             return null;
-        var name = GetDefaultRealm(context, out var text) == 0 ? Marshal.PtrToStringUTF8(text) : null;
-        Marshal.FreeCoTaskMem(name is null ? 0 : text);   // which is free() on Linux
+        string? name = null;
+        if (GetDefaultRealm(context, out var text) == 0)
+        {
+            name = Marshal.PtrToStringUTF8(text);
+            Marshal.FreeCoTaskMem(text);   // which is free() on Linux
+        }
         Close(context);
         return name;
     }
 
-    /// <summary>Reads the realm and the components of a principal.</summary>
-    private static string[] PrincipalOf(ReadOnlySpan<byte> entry)
+    /// <summary>Reads a principal: the number of its components, and then the realm and the components, each after its length.</summary>
+    private static (string Realm, string Name) PrincipalOf(ReadOnlySpan<byte> entry)
     {
         var parts = new string[1 + BinaryPrimitives.ReadUInt16BigEndian(entry)];
-        for (int i = 0, at = sizeof(ushort), length; i < parts.Length; i++, at += sizeof(ushort) + length)
+        var rest = entry[sizeof(ushort)..];
+        for (var i = 0; i < parts.Length; i++)
         {
-            length = BinaryPrimitives.ReadUInt16BigEndian(entry[at..]);
-            parts[i] = Encoding.UTF8.GetString(entry.Slice(at + sizeof(ushort), length));
+            var length = BinaryPrimitives.ReadUInt16BigEndian(rest);
+            parts[i] = Encoding.UTF8.GetString(rest.Slice(sizeof(ushort), length));
+            rest = rest[(sizeof(ushort) + length)..];
         }
-        return parts;
+        return (parts[0], string.Join('/', parts[1..]));
     }
 
     /// <summary>Returns the path of a new file in memory. It stays open: an exchange may be reading it, and keys change rarely.</summary>

@@ -37,7 +37,8 @@ internal abstract class Reloadable(string source, bool isWatched)
     /// <param name="end">Ends the connection, with that reason.</param>
     public async Task Recheck(Func<bool> isOpen, Func<Task<string?>> findFault, Action<string> end)
     {
-        for (var round = _round.Task; ;)
+        var round = _round.Task;
+        while (true)
         {
             await round;
             round = _round.Task;
@@ -72,16 +73,19 @@ internal sealed class Reloadable<T>((string Key, string? Path)[] files, bool isW
     public override bool Reload()
     {
         var digests = Array.ConvertAll(files, DigestOf);
-        if (!digests.SequenceEqual(_inUse))
-            Changed = string.Join(" and ", files.Where((_, i) => digests[i] != _inUse[i]).Select(NameOf));
-        else if (Problem is null)
+        var hasChanged = !digests.SequenceEqual(_inUse);
+        if (!hasChanged && Problem is null)
             return false;
+        if (hasChanged)
+            Changed = string.Join(" and ", files.Where((_, i) => digests[i] != _inUse[i]).Select(NameOf));
         try
         {
             var next = OrRefuse(Changed, read);
-            (_current, var fault) = OrRefuse(
-                Changed, () => FaultOf(next) is { } found ? (_current, found) : Postpone?.Invoke(_current, next) ?? (next, null));
-            Problem = fault is null ? null : throw new StartRefusedException(fault);
+            var (chosen, fault) = OrRefuse(Changed, () => Choose(next));
+            _current = chosen;
+            if (fault is not null)
+                throw new StartRefusedException(fault);
+            Problem = null;
             _inUse = digests;   // only now: a problem can pass without a change, as when a certificate becomes valid
             return true;
         }
@@ -94,6 +98,14 @@ internal sealed class Reloadable<T>((string Key, string? Path)[] files, bool isW
             Problem = e.Message;
             throw;
         }
+    }
+
+    /// <summary>Returns the value to use from now on, and the reason if that is not the next one.</summary>
+    private (T Value, string? Fault) Choose(T next)
+    {
+        if (FaultOf(next) is { } fault)
+            return (_current, fault);
+        return Postpone?.Invoke(_current, next) ?? (next, null);
     }
 
     /// <summary>Libraries throw many types for odd files. None may end the watch over all files, or the process at a SIGHUP.</summary>
@@ -115,6 +127,10 @@ internal sealed class Reloadable<T>((string Key, string? Path)[] files, bool isW
     /// Returns a digest of the content of a file. Its time is not enough: secrets of Kubernetes are links to folders that are
     /// replaced. A file that cannot be read has an empty one; the code that reads the value reports the error.
     /// </summary>
-    private static string DigestOf((string Key, string? Path) file) =>
-        file.Path is { } path ? DiskErrors.ReadOr("", () => Convert.ToHexString(SHA256.HashData(ConfigValue.ReadBytes(path)))) : "";
+    private static string DigestOf((string Key, string? Path) file)
+    {
+        if (file.Path is not { } path)
+            return "";
+        return DiskErrors.ReadOr("", () => Convert.ToHexString(SHA256.HashData(ConfigValue.ReadBytes(path))));
+    }
 }

@@ -47,8 +47,8 @@ internal static class Revocation
         for (var i = 0; i < issued; i++)
             try
             {
-                if (await checks[i] is var (fault, isRevoked) && (isRevoked || isDoubtEnough))
-                    return i == 0 ? fault : $"is from {chain[i].Subject}, which {fault}";
+                if (await checks[i] is { } refusal && (refusal.IsRevoked || isDoubtEnough))
+                    return i == 0 ? refusal.Fault : $"is from {chain[i].Subject}, which {refusal.Fault}";
             }
             catch (Exception e) when (e is CryptographicException or ArgumentException or IOException or InvalidOperationException)
             {
@@ -69,34 +69,64 @@ internal static class Revocation
         if (Answers.Count > AnswersMax)
             Answers.Clear();
         var serial = new BigInteger(certificate.SerialNumberBytes.ToArray());
-        var responders = certificate.Extensions.OfType<X509AuthorityInformationAccessExtension>().SelectMany(it => it.EnumerateOcspUris());
-        var points = PointsOf(certificate).ToArray();
-        var isAuthority = certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(static it => it.CertificateAuthority);
-        CachedLookup<Answer>[] sources =
-        [
-            .. points.Where(static it => it.TagNo == GeneralName.UniformResourceIdentifier).Select(static it => $"{it.Name}").Where(IsHttp)
-                .Select(url => Source(url, $"{isAuthority}", () => DownloadList(url, new(issuer.RawData), points, isAuthority))),
-            .. responders.Where(IsHttp).Select(url => Source(url, $"{serial}", () => AskResponder(url, serial, new(issuer.RawData)))),
-        ];
-        var asked = Array.ConvertAll(sources, it => it.Refresh(ageMax ?? default));
+        var sources = SourcesOf(certificate, serial, issuer, keepsAnswers: ageMax is not null);
+        if (sources.Count == 0)
+            return Doubt("it names no revocation list for all reasons and no OCSP responder with HTTP");
+
         // One source is enough, but a slow one may know more.
-        Task all = Task.WhenAll(asked.Select(it => it.Query.WaitAsync(it.Age < patience ? patience - it.Age : default, cancel)));
+        var asked = sources.ConvertAll(source => source.Refresh(ageMax ?? TimeSpan.Zero));
+        Task all = Task.WhenAll(asked.Select(it => it.Query.WaitAsync(TimeLeft(it.Age), cancel)));
         await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        while (asked.Select(static it => (Task)it.Query).Where(static it => !it.IsCompleted).ToArray() is [_, ..] running
-            && sources.All(static it => it.Last is null) && !cancel.IsCancellationRequested)
-            await ((Task)Task.WhenAny(running)).WaitAsync(cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Answer[] answers = [.. sources.Select(static it => it.Last).OfType<Answer>()];
+        await WaitForFirstAnswer(sources, asked.ConvertAll(static it => (Task)it.Query), cancel);
+
+        Answer[] answers = [.. sources.Select(static source => source.Last).OfType<Answer>()];
         if (answers.Any(answer => answer.Revoked.Contains(KeyOf(serial.ToByteArray()))))
             return ("has been revoked", true);
-        var why = asked.Length == 0 ? "it names no revocation list for all reasons and no OCSP responder with HTTP"
-            : answers is [] || cancel.IsCancellationRequested
-                ? asked[0].Query.Exception?.InnerException?.Message ?? "its authority does not answer"
-            : answers.Any(static it => it.Expires > DateTime.UtcNow) ? null
-            : answers[^1].Expires == default ? "its authority does not know it" : "the last answer of its authority has expired";
-        return why is null ? null : ($"may be revoked: {why}", false);
+        if (answers.Length == 0 || cancel.IsCancellationRequested)
+            return Doubt(asked[0].Query.Exception?.InnerException?.Message ?? "its authority does not answer");
+        if (answers.Any(static answer => answer.Expires > DateTime.UtcNow))
+            return null;
+        if (answers[^1].Expires == default)
+            return Doubt("its authority does not know it");
+        return Doubt("the last answer of its authority has expired");
+
+        TimeSpan TimeLeft(TimeSpan age) => age < patience ? patience - age : TimeSpan.Zero;
+
+        static (string, bool) Doubt(string why) => ($"may be revoked: {why}", false);
+    }
+
+    /// <summary>Returns the lists and then the responders that a certificate names.</summary>
+    private static List<CachedLookup<Answer>> SourcesOf(
+        X509Certificate2 certificate, BigInteger serial, X509Certificate2 issuer, bool keepsAnswers)
+    {
+        var points = PointsOf(certificate).ToArray();
+        var lists = points.Where(static it => it.TagNo == GeneralName.UniformResourceIdentifier).Select(static it => $"{it.Name}");
+        var responders = certificate.Extensions.OfType<X509AuthorityInformationAccessExtension>().SelectMany(it => it.EnumerateOcspUris());
+        var isAuthority = certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(static it => it.CertificateAuthority);
+
+        var sources = new List<CachedLookup<Answer>>();
+        foreach (var url in lists.Where(IsHttp))
+            sources.Add(Source(url, $"{isAuthority}", () => DownloadList(url, new(issuer.RawData), points, isAuthority)));
+        foreach (var url in responders.Where(IsHttp))
+            sources.Add(Source(url, $"{serial}", () => AskResponder(url, serial, new(issuer.RawData))));
+        return sources;
 
         CachedLookup<Answer> Source(string url, string about, Func<Task<Answer>> query) =>
-            ageMax is null ? Lookup(url, query) : Answers.GetOrAdd((url, issuer.Thumbprint + about), _ => Lookup(url, query));
+            keepsAnswers ? Answers.GetOrAdd((url, issuer.Thumbprint + about), _ => Lookup(url, query)) : Lookup(url, query);
+    }
+
+    /// <summary>Waits until a source has an answer, or all queries have ended. It does not throw.</summary>
+    private static async Task WaitForFirstAnswer(List<CachedLookup<Answer>> sources, List<Task> queries, CancellationToken cancel)
+    {
+        while (true)
+        {
+            var running = queries.FindAll(static query => !query.IsCompleted);
+            var hasAnswer = sources.Exists(static source => source.Last is not null);
+            if (running.Count == 0 || hasAnswer || cancel.IsCancellationRequested)
+                return;
+            Task next = Task.WhenAny(running);
+            await next.WaitAsync(cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     /// <summary>Returns a digest of a serial number, so that a long list needs no object for each entry.</summary>
@@ -121,12 +151,15 @@ internal static class Revocation
                 var answer = await Task.Run(query);
                 if (answer.Issued > DateTime.UtcNow + ClockSkew)
                     throw new FormatException("its date is in the future: compare the clocks of this machine and of the authority");
-                return newest = newest?.With(answer) ?? answer;
+                newest = newest?.With(answer) ?? answer;
+                return newest;
             }
             catch (Exception e)
             {
-                var why = e is not HttpRequestException { HttpRequestError: HttpRequestError.ConfigurationLimitExceeded } ? e.Message
-                    : $"it exceeds {Http.MaxResponseContentBufferSize >> 10} KiB. Up to 32 MiB, that limit grows with the server's memory";
+                var why = e.Message;
+                if (e is HttpRequestException { HttpRequestError: HttpRequestError.ConfigurationLimitExceeded })
+                    why = $"it exceeds {Http.MaxResponseContentBufferSize >> 10} KiB. "
+                        + "Up to 32 MiB, that limit grows with the server's memory";
                 throw new IOException($"{url} gives no valid answer ({why.TrimEnd('.')})", e);
             }
         }, TimeSpan.Zero);
@@ -141,14 +174,9 @@ internal static class Revocation
             throw new FormatException(NotSigned);
         if (issuer.GetKeyUsage() is { } usages && !usages[CrlSign])
             throw new FormatException("the certificate of the authority lacks the keyUsage cRLSign");
-        // The authority has also signed its other lists, and they do not name the certificate (RFC 5280, 6.3.3).
-        var scope = IssuingDistributionPoint.GetInstance(list.GetExtensionValue(X509Extensions.IssuingDistributionPoint)?.GetOctets());
-        if (list.GetExtensionValue(X509Extensions.DeltaCrlIndicator) is not null
-            || list.GetCriticalExtensionOids()?.Any(static oid => oid != X509Extensions.IssuingDistributionPoint.Id) == true
-            || scope is { OnlySomeReasons: not null } or { OnlyContainsAttributeCerts: true }
-            || (isAuthority ? scope?.OnlyContainsUserCerts : scope?.OnlyContainsCACerts) == true
-            || (scope?.DistributionPoint?.Name is GeneralNames names && !names.GetNames().Intersect(points).Any()))
+        if (!IsCompleteFor(list, points, isAuthority))
             throw new FormatException("it is not the complete list for this certificate");
+
         HashSet<long> revoked = [];
         while (entries?.HasData == true)
             revoked.Add(KeyOf(entries.ReadSequence().PeekContentBytes().Span));
@@ -156,25 +184,62 @@ internal static class Revocation
         return new(revoked, list.ThisUpdate, list.NextUpdate ?? throw new FormatException("it has no nextUpdate"), number);
     }
 
+    /// <summary>The authority has also signed its other lists, and they do not name the certificate (RFC 5280, 6.3.3).</summary>
+    private static bool IsCompleteFor(X509Crl list, GeneralName[] points, bool isAuthority)
+    {
+        var scope = IssuingDistributionPoint.GetInstance(list.GetExtensionValue(X509Extensions.IssuingDistributionPoint)?.GetOctets());
+        var isDelta = list.GetExtensionValue(X509Extensions.DeltaCrlIndicator) is not null;
+        if (isDelta || list.GetCriticalExtensionOids()?.Any(static oid => oid != X509Extensions.IssuingDistributionPoint.Id) == true)
+            return false;
+        if (scope is null)
+            return true;
+
+        var isForOtherKind = isAuthority ? scope.OnlyContainsUserCerts : scope.OnlyContainsCACerts;
+        if (isForOtherKind || scope.OnlyContainsAttributeCerts || scope.OnlySomeReasons is not null)
+            return false;
+        return scope.DistributionPoint?.Name is not GeneralNames names || names.GetNames().Intersect(points).Any();
+    }
+
     /// <summary>Parses a list without its entries. The library would need many times their size for them.</summary>
     private static (X509Crl List, ReadOnlyMemory<byte> Content, AsnReader? Entries) Split(Memory<byte> bytes)
     {
-        if (bytes.Span is not [0x30, ..])
-            bytes = PemEncoding.TryFindUtf8(bytes.Span, out var pem)
-                && Base64.DecodeFromUtf8InPlace(bytes.Span[pem.Base64Data], out var length) is OperationStatus.Done
-                ? bytes[pem.Base64Data][..length] : throw new FormatException("it is no revocation list");
-        var parts = new AsnReader(bytes, AsnEncodingRules.BER).ReadSequence();
-        var (content, fields) = (parts.PeekEncodedValue(), parts.ReadSequence());
-        var (head, entries) = (new Asn1EncodableVector(), default(AsnReader));
-        while (fields.HasData && head.Count < 8)   // of at most seven fields, the entries are the only sequence after the third
+        var parts = new AsnReader(WithoutPem(bytes), AsnEncodingRules.BER).ReadSequence();
+        var content = parts.PeekEncodedValue();
+        var fields = parts.ReadSequence();
+
+        // Of at most seven fields, the entries are the only sequence after the third.
+        var head = new Asn1EncodableVector();
+        AsnReader? entries = null;
+        while (fields.HasData && head.Count < 8)
             if (head.Count >= 3 && entries is null && fields.PeekTag() == Asn1Tag.Sequence)
                 entries = fields.ReadSequence();
             else
-                head.Add(Next(fields));
-        return (new(CertificateList.GetInstance(new DerSequence(new DerSequence(head), Next(parts), Next(parts)))), content, entries);
+                head.Add(ReadField(fields));
 
-        static Asn1Object Next(AsnReader reader) => reader.ReadEncodedValue() is { Length: <= ParsedBytesMax } field
-            ? Asn1Object.FromByteArray(field.ToArray()) : throw new FormatException("a field is too large");
+        var algorithm = ReadField(parts);
+        var signature = ReadField(parts);
+        var list = CertificateList.GetInstance(new DerSequence(new DerSequence(head), algorithm, signature));
+        return (new(list), content, entries);
+    }
+
+    /// <summary>Returns the binary form of a list. It decodes PEM in place.</summary>
+    private static Memory<byte> WithoutPem(Memory<byte> bytes)
+    {
+        var isBinary = bytes.Span is [0x30, ..];   // the tag of a sequence
+        if (isBinary)
+            return bytes;
+        if (PemEncoding.TryFindUtf8(bytes.Span, out var pem)
+            && Base64.DecodeFromUtf8InPlace(bytes.Span[pem.Base64Data], out var length) is OperationStatus.Done)
+            return bytes[pem.Base64Data][..length];
+        throw new FormatException("it is no revocation list");
+    }
+
+    private static Asn1Object ReadField(AsnReader reader)
+    {
+        var field = reader.ReadEncodedValue();
+        if (field.Length > ParsedBytesMax)
+            throw new FormatException("a field is too large");
+        return Asn1Object.FromByteArray(field.ToArray());
     }
 
     private static async Task<Answer> AskResponder(string url, BigInteger serial, Certificate issuer)
@@ -186,22 +251,44 @@ internal static class Revocation
         using var reply = await Http.PostAsync(new Uri(url), body);
         var bytes = await reply.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync();
         await Task.Yield();
+        return ReadResponse(bytes, serial, issuer);
+    }
+
+    private static Answer ReadResponse(byte[] bytes, BigInteger serial, Certificate issuer)
+    {
         if (bytes.Length > ParsedBytesMax)
             throw new FormatException("it is too large");
-        var response = new OcspResp(bytes).GetResponseObject() as BasicOcspResp ?? throw new FormatException("it refuses the request");
-        var delegates = response.GetCerts().Where(signer => signer.IsValidNow && IsSigned(signer.CertificateStructure, issuer)
-            && signer.GetExtendedKeyUsage()?.Contains(KeyPurposeID.id_kp_OCSPSigning) == true && !signer.SerialNumber.Equals(serial));
-        if (!delegates.Append(issuer).Any(signer => IsSigned(Asn1Object.FromByteArray(response.GetEncoded()), signer)))
+        if (new OcspResp(bytes).GetResponseObject() is not BasicOcspResp response)
+            throw new FormatException("it refuses the request");
+        var signers = response.GetCerts().Where(IsDelegate).Append(issuer);
+        if (!signers.Any(signer => IsSigned(Asn1Object.FromByteArray(response.GetEncoded()), signer)))
             throw new FormatException($"{NotSigned}. A responder needs a current certificate from it, with the usage OCSPSigning");
-        // An answer that was signed in advance may name the issuer by another hash than the request.
-        var own = Array.FindAll(
-            response.Responses, it => it.GetCertID() is var id && serial.Equals(id.SerialNumber) && id.MatchesIssuer(issuer));
-        if (own is [] || own.Append<IX509Extension>(response).Any(static it => it.GetCriticalExtensionOids()?.Count > 0))
+
+        var entries = Array.FindAll(response.Responses, entry => IsAsked(entry.GetCertID()));
+        if (entries.Length == 0 || entries.Append<IX509Extension>(response).Any(static it => it.GetCriticalExtensionOids()?.Count > 0))
             throw new FormatException("it is about other certificates, or has a critical extension");
-        // If the entries contradict each other, the worst counts. "Unknown" has expired from the start.
-        return new(own.Any(static it => it.GetCertStatus() is RevokedStatus) ? [KeyOf(serial.ToByteArray())] : [],
-            own.Max(static it => it.ThisUpdate),
-            own.Min(static it => it.GetCertStatus() is UnknownStatus ? default : it.NextUpdate ?? it.ThisUpdate + DefaultValidity));
+
+        // If the entries contradict each other, the worst counts.
+        var isRevoked = entries.Any(static entry => entry.GetCertStatus() is RevokedStatus);
+        HashSet<long> revoked = isRevoked ? [KeyOf(serial.ToByteArray())] : [];
+        return new(revoked, entries.Max(static entry => entry.ThisUpdate), entries.Min(ExpiryOf));
+
+        // A certificate must not vouch for itself.
+        bool IsDelegate(Certificate signer) =>
+            signer.IsValidNow
+            && IsSigned(signer.CertificateStructure, issuer)
+            && signer.GetExtendedKeyUsage()?.Contains(KeyPurposeID.id_kp_OCSPSigning) == true
+            && !signer.SerialNumber.Equals(serial);
+
+        // An answer that was signed in advance may name the issuer by another hash than the request.
+        bool IsAsked(CertificateID id) => serial.Equals(id.SerialNumber) && id.MatchesIssuer(issuer);
+    }
+
+    private static DateTime ExpiryOf(SingleResp entry)
+    {
+        if (entry.GetCertStatus() is UnknownStatus)
+            return default;   // "unknown" has expired from the start
+        return entry.NextUpdate ?? entry.ThisUpdate + DefaultValidity;
     }
 
     /// <summary>Checks a certificate, a list or a response. Each begins with its content, an algorithm and a signature.</summary>
@@ -209,37 +296,51 @@ internal static class Revocation
     {
         try
         {
-            var (parts, key) = (Asn1Sequence.GetInstance(signed), signer.GetPublicKey());
+            var parts = Asn1Sequence.GetInstance(signed);
             var algorithm = AlgorithmIdentifier.GetInstance(parts[1]);
+            var key = signer.GetPublicKey();
+            if (TrustAnchors.HasBrokenHash(algorithm.Algorithm.Id) || key is RsaKeyParameters { Modulus.BitLength: < 1024 })
+                return false;
+
             // The library would ignore the parameters of PSS, such as the length of the salt.
-            var verifier = !algorithm.Algorithm.Equals(PkcsObjectIdentifiers.IdRsassaPss) ? SignerUtilities.GetSigner(algorithm.Algorithm)
-                : Pss(RsassaPssParameters.GetInstance(algorithm.Parameters));
+            var isPss = algorithm.Algorithm.Equals(PkcsObjectIdentifiers.IdRsassaPss);
+            var verifier = isPss ? PssVerifier(algorithm) : SignerUtilities.GetSigner(algorithm.Algorithm);
+            var signedBytes = content.IsEmpty ? parts[0].GetDerEncoded() : content.Span;
             verifier.Init(forSigning: false, key);
-            verifier.BlockUpdate(content.IsEmpty ? parts[0].GetDerEncoded() : content.Span);
-            return !TrustAnchors.HasBrokenHash(algorithm.Algorithm.Id) && key is not RsaKeyParameters { Modulus.BitLength: < 1024 }
-                && verifier.VerifySignature(DerBitString.GetInstance(parts[2]).GetOctets());
+            verifier.BlockUpdate(signedBytes);
+            return verifier.VerifySignature(DerBitString.GetInstance(parts[2]).GetOctets());
         }
         catch (Exception)
         {
             return false;   // the library throws if the key is of another type, and the next signer may have the right one
         }
+    }
 
-        static PssSigner Pss(RsassaPssParameters given) => new(new RsaEngine(), DigestUtilities.GetDigest(given.HashAlgorithm.Algorithm),
-            DigestUtilities.GetDigest(AlgorithmIdentifier.GetInstance(given.MaskGenAlgorithm.Parameters).Algorithm),
-            given.SaltLength.IntValueExact);
+    private static PssSigner PssVerifier(AlgorithmIdentifier algorithm)
+    {
+        var given = RsassaPssParameters.GetInstance(algorithm.Parameters);
+        var contentDigest = DigestUtilities.GetDigest(given.HashAlgorithm.Algorithm);
+        var maskDigest = DigestUtilities.GetDigest(AlgorithmIdentifier.GetInstance(given.MaskGenAlgorithm.Parameters).Algorithm);
+        return new(new RsaEngine(), contentDigest, maskDigest, given.SaltLength.IntValueExact);
     }
 
     private sealed record Answer(HashSet<long> Revoked, DateTime Issued, DateTime Expires, BigInteger? Number = null)
     {
         /// <summary>Returns the newer of two answers. If their dates and numbers leave that open, the revocations of both count.</summary>
-        public Answer With(Answer next) =>
-            (next.Issued.CompareTo(Issued) + (Number is null || next.Number is null ? 0 : Math.Sign(next.Number.CompareTo(Number)))) switch
-            {
-                > 0 => next.Over(this),
-                < 0 when Issued <= DateTime.UtcNow => Over(next),   // else the authority may have corrected its clock
-                _ => new(RevokedWith(next), next.Issued > Issued ? next.Issued : Issued,
-                    next.Expires > Expires ? next.Expires : Expires, Number?.Max(next.Number ?? Number)),
-            };
+        public Answer With(Answer next)
+        {
+            var byDate = next.Issued.CompareTo(Issued);
+            var byNumber = Number is null || next.Number is null ? 0 : Math.Sign(next.Number.CompareTo(Number));
+            var order = byDate + byNumber;
+            if (order > 0)
+                return next.Over(this);
+            if (order < 0 && Issued <= DateTime.UtcNow)   // with a date in the future, the authority may have corrected its clock
+                return Over(next);
+
+            var issued = next.Issued > Issued ? next.Issued : Issued;
+            var expires = next.Expires > Expires ? next.Expires : Expires;
+            return new(RevokedWith(next), issued, expires, Number?.Max(next.Number ?? Number));
+        }
 
         /// <summary>Only a valid answer lifts a revocation. Otherwise an older "good" of another source would count again.</summary>
         private Answer Over(Answer older) => Expires > DateTime.UtcNow ? this : this with { Revoked = RevokedWith(older) };
