@@ -56,7 +56,7 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
         }
         text.Gauge(
             "quorate_refused_reloads", "Certificates, secrets and lists of users whose changed files are not in use.",
-            server.Files?.Values.Count(static value => value.Problem is not null) ?? 0);
+            server.Files?.Values.Count(static value => value.Refusal is not null) ?? 0);
         if (server.Files?.FirstExpiry is { } expiry)
             text.Gauge(
                 "quorate_certificate_expiry_timestamp_seconds", "When the first certificate of the server expires, in seconds since 1970.",

@@ -82,7 +82,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
                         return Page.Text(StatusCodes.Status403Forbidden, hidden);
                     var status = await operators.Status();
                     if (caller.Refusal("conf") is not null)
-                        status = WithoutSettings(status);
+                        status = PrivacyRules.WithoutSettings(status);
                     return ZnodePages.Status(status, await queries.Ask(_ => server.Leaders.Records));
                 }
                 catch (ServerEndedException)
@@ -102,29 +102,6 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         Page IfServed(Server state, Func<Server, Page> read) => state.ServesReads ? read(state) : Readiness(state);
 
         Page Without(bool ended) => ended ? Ended() : Unavailable("The server is starting.");
-    }
-
-    /// <summary>Removes the texts that can name folders, files or keys. Problems that follow from the state of the members stay.</summary>
-    private static ServerStatus WithoutSettings(ServerStatus status)
-    {
-        const string Advice = "Run quorate status on the machine of a member.";
-        var rest = status with
-        {
-            DataDir = "",
-            DataLogDir = null,
-            Notes = null,
-            Members = [.. status.Members.Select(static member => member with
-            {
-                Unreached = null,
-                LastAttempt = null,
-                Obstacle = member.Obstacle is null ? null : $"A server runs as member {member.Id}, but takes no part. {Advice}",
-                Host = member.Host is not { } host ? null   // only what is named here, so that a new field stays hidden
-                    : new(host.FreeBytes, host.CertificateExpires, null, CannotWrite: host.CannotWrite, CannotCreate: host.CannotCreate),
-            })],
-        };
-        string[] problems = [.. Diagnosis.Problems(rest with { DataDir = "the data of this server" }, joinObstacle: null, awaited: [])];
-        var hidden = status.Problems.Count - problems.Length;
-        return rest with { Problems = hidden > 0 ? [.. problems, $"Further problems: {hidden}. {Advice}"] : problems };
     }
 
     /// <summary>Makes a page that can be large, unless its caller goes first. Health and status wait for one such page at most.</summary>

@@ -153,7 +153,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         var host = new HostReporter(_folder, files, Files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners,
             _connectionLimiter, Audit, Queries);
         _ = host.Run(_kernel.Ended);
-        Operators = new(Queries, _mailbox, _folder, host, options, _listeners, _links, Files);
+        var collector = new StatusCollector(Queries, _mailbox, _folder, host, options, _listeners, _links, Files);
+        Operators = new(Queries, _mailbox, _folder, collector);
         host.Control = _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);
         _listeners.AcceptPeers();
         _links?.Start();
@@ -167,7 +168,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     {
         for (var waits = false; ; waits = true)
         {
-            var wrongId = await HostConnector.OnOwnThread(() => Diagnosis.FindWrongId(options)).WaitAsync(cancellationToken);
+            var wrongId = await HostConnector.OnOwnThread(() => WrongId.Find(options)).WaitAsync(cancellationToken);
             if (wrongId is not var (mistake, mayPass))
                 return;
             if (!mayPass)
@@ -227,7 +228,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         {
             if (runner.LacksLinks)
                 throw new StartRefusedException(
-                    $"{Diagnosis.LacksLines(_folder!.Path)} If these are lost for good: {Diagnosis.LostMajority}.");
+                    $"{Wording.LacksLines(_folder!.Path)} If these are lost for good: {Wording.LostMajority}.");
             await (options.BeforeServing?.Invoke(this, cancellationToken) ?? Task.CompletedTask);
             _listeners!.Bind();
             new TakeoverFiles(_folder!.Path, _folder.LogPath).RefuseOutdated();

@@ -41,9 +41,11 @@ async function members() {
     : member.mode === undefined ? element('span', { className: 'bad' }, 'no answer')
     : member.id === status.leader ? element('span', { className: 'good' }, 'leader')
     : member.mode || 'starting';
+  const describe = ({ code, member, detail, nextStep }) =>
+    `${code}: ${detail || (member === undefined ? '' : `Member ${member}.`)} ${nextStep}`;
   return [
     element('h2', {}, 'Members'),
-    status.problems.map(text => element('p', { className: 'problem' }, text)),
+    status.problems.map(problem => element('p', { className: 'problem' }, describe(problem))),
     table(['id', 'role', 'for clients', 'for members', 'entries behind', 'connections', 'disk'], status.members.map(member => [
       member.id, role(member), member.clientAddress, member.peerAddress, member.lag, member.connections,
       member.diskBytes === undefined ? '' : bytes(member.diskBytes)]), 'This server belongs to no ensemble yet.'),

@@ -6,10 +6,6 @@ namespace Quorate.Cli.Operator;
 internal static class Members
 {
     private const int ChangeSeconds = 15, ReplaceSeconds = 600;
-    private const string IfAlone = "If that shows a single server whose data are not needed, start it with an empty data folder and the "
-        + "server lines of all members.";
-    private const string TooFewVoters =
-        "Nothing was changed: too few of the remaining voters work. First correct what quorate status reports.";
 
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(200), QuietFor = TimeSpan.FromSeconds(2);
 
@@ -57,106 +53,129 @@ internal static class Members
             (member, parsed, output, cancel) =>
             {
                 ServerSpec[] joining = [.. parsed.GetValue(lines)!.Select(Parse)];
-                if (joining.CountBy(static it => it.Member.Id.Value).FirstOrDefault(static it => it.Value > 1) is { Value: > 1 } repeated)
-                    throw new ArgumentException($"Several lines are for server {repeated.Key}. Give each server one line, with its id.");
+                foreach (var (id, count) in joining.CountBy(static server => server.Member.Id.Value))
+                    if (count > 1)
+                        throw new ArgumentException($"Several lines are for server {id}. Give each server one line, with its id.");
                 return Add(member, joining, parsed.GetValue(wait), output, cancel);
             });
     }
 
     private static async Task<int> Add(RunningMember member, ServerSpec[] joining, int seconds, DataOutput output, CancellationToken cancel)
     {
-        var (before, change) = (default(ServerStatus)!, default(Attempt));
-        var code = await Repeat(
-            async () =>
-            {
-                if (!change.IsDone)
-                    change = await TryAdd(member, before = Changeable(await member.Status(cancel)), joining, cancel);
-                return change.IsDone ? await Verify(member, before, joining, cancel) : change;
-            },
-            seconds, output, cancel);
-        if (code == 0 || !change.IsDone)
+        ServerStatus? before = null;   // null until the member list has the lines
+        var code = await Repeat(AddAndVerify, seconds, output, cancel);
+        if (code == 0 || before is null)
             return code;
-        // Only the change shows whether an address works. A wrong one that stayed would cut the member off at its next restart.
-        var former = Diagnosis.LinesToRestore(before, joining);
-        var restored = former is [_, ..] && await TryUndo(member, new() { Joining = [.. former.Select(LineOf)] }, cancel) ? former : [];
-        return await OperatorCommand.Refuse(string.Join(' ', restored
-            .Select(static it => $"The member list has {LineOf(it)} again. To move that member to another machine, first stop it, and "
-                + "start it there with its data folder and its new line.")
-            .Concat(joining.ExceptBy(restored.Select(static it => it.Member.Id), static it => it.Member.Id)
-                .Select(it => $"The member list has {LineOf(it)} now. Check that line before you restart a member."
-                    + (before.Members.Any(old => old.Id == it.Member.Id.Value) ? ""
-                        : $" The command quorate members remove {it.Member.Id} undoes that.")))));
-    }
+        return await OperatorCommand.Refuse(await RestoreLines(member, before, joining, cancel));
 
-    private static EnsembleServer LineOf(ServerSpec it) =>
-        new(it.Member.Id.Value, $"{it.Member.PeerAddress}{(it.IsObserver ? ":observer" : "")};{it.Member.ClientAddress}");
-
-    private static async Task<Attempt> TryAdd(RunningMember member, ServerStatus status, ServerSpec[] joining, CancellationToken cancel)
-    {
-        var roles = joining.ToLookup(static it => it.IsObserver, static it => (int)it.Member.Id.Value);
-        if (Diagnosis.WouldStop(status, leaving: [.. roles[true]], joining: [.. roles[false]]))
-            return new(TooFewVoters);
-        foreach (var (server, isObserver) in joining)
+        async Task<Attempt> AddAndVerify()
         {
-            var listed = status.Members.FirstOrDefault(it => it.Id == server.Id.Value);
-            if (HostName.IsLoopback(HostName.Of(server.PeerAddress)) && status.Members.Count > 1
-                && status.Members.All(static it => it.NotReachedBy is null or [] && !HostName.IsLoopback(HostName.Of(it.PeerAddress))))
-                throw new ArgumentException($"Members on other machines cannot use {server.PeerAddress}. Name the host at which they "
-                    + $"reach the server: {Diagnosis.CommandToAdd(server.Id.Value, isObserver)}");
-            var found = await member.Probe(server.Id.Value, server.PeerAddress, cancel);
-            if (listed is null && found is var (why, remedy, _))
-                return new($"Server {server.Id} cannot be reached at {server.PeerAddress}: {why}. " + (remedy ?? "Check its line, and "
-                    + "start it first. It needs the server lines of all members from its first start on. If it runs, run quorate status "
-                    + $"on its machine. {IfAlone}"));
-            if (await FindUnfitness(member, new(server, isObserver), listed, cancel) is { } unfitness)
-                return new(unfitness);
-            if (found?.Fault == PeerFault.WrongMember && status.Members.All(it => it.PeerAddress != server.PeerAddress))
-                return new($"Server {server.Id} is a member, and a server with another id answers at {server.PeerAddress}. "
-                    + "To add that one, use the id in its myid. To move the member there, stop that one first.");
-            // The links prefer the process at the address of a member, so that server would lock the working member out.
-            if (listed is { IsConnected: true, HasOtherDisk: false, HasOtherEnsemble: false } && found?.Fault == PeerFault.DuplicateId)
-                return new($"Member {server.Id} runs, and another server with its id answers at {server.PeerAddress}. For a new member, "
-                    + "write an unused id into its myid and its server line, and restart it. To replace the member, stop that first.");
+            if (before is null)
+            {
+                var status = Changeable(await member.Status(cancel));
+                if (await TryAdd(member, status, joining, cancel) is { } obstacle)
+                    return Attempt.Blocked(obstacle);
+                before = status;
+            }
+            return await Verify(member, before, joining, cancel);
         }
-        var voters = VotersBut(status, joining.Select(static it => (int)it.Member.Id.Value)) + joining.Count(static it => !it.IsObserver);
-        return await TryChange(member, new() { Joining = [.. joining.Select(LineOf)] }, voters, cancel)
-            ? new("", IsDone: true)
-            : status.Members.FirstOrDefault(it => it is { IsObserver: true, Mode: null }
-                && joining.Any(server => !server.IsObserver && server.Member.Id.Value == it.Id)) is { } absent
-            ? new($"Only an observer that runs can become a voter. {Diagnosis.ProblemOf(absent, status)}")
-            : joining.Any(server => !server.IsObserver && !status.Members.Any(it => it.Id == server.Member.Id.Value && !it.IsObserver))
-            ? new("A new voter is not connected or still copies the data, or too few voters work. It may have another secret, data "
-                + $"of its own, or a firewall between it and the leader. Run quorate status on its machine. {IfAlone}")
-            : new(TooFewVoters);
     }
 
-    /// <summary>Says why a server must not become a member or a voter; null if it has reported no reason.</summary>
-    private static async Task<string?> FindUnfitness(RunningMember member, ServerSpec next, MemberStatus? listed, CancellationToken cancel)
+    /// <summary>Gives members their former lines back after a change that has not worked. Says what the member list has then.</summary>
+    /// <remarks>Only the change shows whether an address works. A wrong one would cut the member off at its next restart.</remarks>
+    private static async Task<string> RestoreLines(
+        RunningMember member, ServerStatus before, ServerSpec[] joining, CancellationToken cancel)
     {
-        var id = next.Member.Id.Value;
-        return listed is { IsObserver: false } ? null : await member.Examine(id, cancel) switch
+        var restored = ChangeRules.LinesToRestore(before, joining).ToList();
+        if (restored.Count > 0 && !await TryUndo(member, new() { Joining = [.. restored.Select(LineOf)] }, cancel))
+            restored.Clear();
+
+        var sentences = restored.ConvertAll(static server =>
+            $"The member list has {LineOf(server)} again. To move that member to another machine, first stop it, and "
+            + "start it there with its data folder and its new line.");
+        foreach (var server in joining.ExceptBy(restored.Select(static it => it.Member.Id), static it => it.Member.Id))
         {
-            { IsStuck: true } when !next.IsObserver =>
-                $"Server {id} cannot become a voter: its disk is full or fails. Run quorate status on its machine.",
-            { OtherAccess: { } key } when listed is null =>
-                $"Server {id} differs from this member in {key}, so it would admit other clients. Give it the same setting, and "
-                + "restart it.",
-            _ => null,
-        };
+            sentences.Add($"The member list has {LineOf(server)} now. Check that line before you restart a member.");
+            if (ChangeRules.Find(before, server.Member) is null)
+                sentences.Add($"The command quorate members remove {server.Member.Id} undoes that.");
+        }
+        return string.Join(' ', sentences);
     }
 
-    /// <summary>Removes new members that are unfit: with TLS, a server can report only once it is added. Null if there is none.</summary>
-    /// <exception cref="ArgumentException">They are removed, and the command has failed.</exception>
-    private static async Task<Attempt?> RemoveUnfit(RunningMember member, ServerStatus before, ServerSpec[] added, CancellationToken cancel)
+    private static EnsembleServer LineOf(ServerSpec server)
     {
-        Dictionary<int, string> unfit = [];
-        foreach (var server in added.ExceptBy(before.Members.Select(static it => it.Id), static it => it.Member.Id.Value))
-            if (await FindUnfitness(member, server, listed: null, cancel) is { } why)
-                unfit[server.Member.Id.Value] = why;
-        var reasons = string.Join(' ', unfit.Values);
-        return unfit.Count == 0 ? null : !await TryUndo(member, new() { Leaving = [.. unfit.Keys] }, cancel) ? new(reasons)
-            : throw new ArgumentException($"{reasons} That showed only after the change, so server {string.Join(", ", unfit.Keys)} was "
-                + $"removed again.{(unfit.Count < added.Length ? " The other lines stay." : "")} Repeat the command after the correction.");
+        var role = server.IsObserver ? ":observer" : "";
+        return new(server.Member.Id.Value, $"{server.Member.PeerAddress}{role};{server.Member.ClientAddress}");
+    }
+
+    /// <summary>Puts lines into the member list. Returns why that is not possible now; null if it is done.</summary>
+    private static async Task<ChangeObstacle?> TryAdd(
+        RunningMember member, ServerStatus status, ServerSpec[] joining, CancellationToken cancel)
+    {
+        int[] observers = [.. joining.Where(static server => server.IsObserver).Select(IdOf)];
+        int[] voters = [.. joining.Where(static server => !server.IsObserver).Select(IdOf)];
+        if (ChangeRules.WouldLoseMajority(status, leaving: observers, joining: voters))
+            return ChangeRules.TooFewVoters;
+        foreach (var server in joining)
+            if (await FindObstacle(member, status, server, cancel) is { } obstacle)
+                return obstacle;
+
+        var votersAfter = VotersBut(status, joining.Select(IdOf)) + voters.Length;
+        var isAdded = await TryChange(member, new() { Joining = [.. joining.Select(LineOf)] }, votersAfter, cancel);
+        return isAdded ? null : ChangeRules.ExplainRefusal(status, joining);
+    }
+
+    private static int IdOf(ServerSpec server) => server.Member.Id.Value;
+
+    /// <summary>Tries the address of a line, and asks the server there. Returns why the line must not be added; null if it may.</summary>
+    private static async Task<ChangeObstacle?> FindObstacle(
+        RunningMember member, ServerStatus status, ServerSpec line, CancellationToken cancel)
+    {
+        var server = line.Member;
+        if (ChangeRules.IsUselessToOthers(status, server.PeerAddress))
+            throw new ArgumentException($"Members on other machines cannot use {server.PeerAddress}. Name the host at which they "
+                + $"reach the server: {Wording.CommandToAdd(server.Id.Value, line.IsObserver)}");
+
+        var listed = ChangeRules.Find(status, server);
+        var failure = await member.Probe(server.Id.Value, server.PeerAddress, cancel);
+        if (listed is null && failure is not null)
+            return ChangeRules.NewServerUnreached(server, failure);
+
+        var isVoter = listed is { IsObserver: false };
+        if (!isVoter)
+        {
+            var candidate = await member.Examine(server.Id.Value, cancel);
+            if (ChangeRules.JudgeCandidate(line, candidate, isMember: listed is not null) is { } unfitness)
+                return unfitness;
+        }
+        return ChangeRules.JudgeNewAddress(status, server, failure?.Fault);
+    }
+
+    /// <summary>Removes new members that are unfit: with TLS, a server can report only once it is added.</summary>
+    /// <returns>Why some are unfit that could not be removed; null if none is unfit.</returns>
+    /// <exception cref="ArgumentException">They are removed, and the command has failed.</exception>
+    private static async Task<ChangeObstacle?> RemoveUnfit(
+        RunningMember member, ServerStatus before, ServerSpec[] added, CancellationToken cancel)
+    {
+        List<int> unfit = [];
+        List<ChangeObstacle> reasons = [];
+        foreach (var server in added.Where(server => ChangeRules.Find(before, server.Member) is null))
+        {
+            var candidate = await member.Examine(IdOf(server), cancel);
+            if (ChangeRules.JudgeCandidate(server, candidate, isMember: false) is not { } reason)
+                continue;
+            unfit.Add(IdOf(server));
+            reasons.Add(reason);
+        }
+        if (unfit.Count == 0)
+            return null;
+
+        var all = new ChangeObstacle(reasons[0].Detail, $"{reasons[0].NextStep} {string.Join(' ', reasons.Skip(1))}");
+        if (!await TryUndo(member, new() { Leaving = [.. unfit] }, cancel))
+            return all;
+        var others = unfit.Count < added.Length ? " The other lines stay." : "";
+        throw new ArgumentException($"{all} That showed only after the change, so server {string.Join(", ", unfit)} was "
+            + $"removed again.{others} Repeat the command after the correction.");
     }
 
     private static async Task<bool> TryUndo(RunningMember member, EnsembleChange change, CancellationToken cancel)
@@ -176,46 +195,45 @@ internal static class Members
     {
         var status = await member.Status(cancel);
         if (await RemoveUnfit(member, before, joining, cancel) is { } unfit)
-            return unfit;
-        foreach (var server in joining.Select(static it => it.Member))
-            if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is var (why, remedy, _))
-                return new($"Member {server.Id} cannot be reached at {server.PeerAddress}: {why}."
-                    + (HostOf(server) is { } host ? ReportOf(host) : $" {remedy ?? "If it is down, start it."}"));
-        foreach (var listed in status.Members.Where(it => Array.Exists(joining, server => server.Member.Id.Value == it.Id)))
-            if (listed is { IsConnected: false } or { HasOtherDisk: true } or { HasOtherEnsemble: true } or { NotConnectedTo: [_, ..] }
-                or { NotReachedBy: [_, ..] } or { SharesBirthWith: not null })
-                return new(Diagnosis.ProblemOf(listed, status) ?? $"Member {listed.Id} is not connected to all others.");
-            else if (listed.Host?.IsStuck() == true)
-                return new($"Server {listed.Id} is a member now, but its disk is full or fails. See: quorate status");
-        // The member itself tells where it listens: a firewall may close its client port to this machine.
-        foreach (var server in joining.Select(static it => it.Member))
-            if (HostOf(server) is var host && host is null && status.Upgrade is { IsMixed: false })
-                return new($"Member {server.Id} has not reported on its disks and ports. Run quorate status on its machine.");
-            else if (host?.ListensAt(server.ClientAddress) == false)
-                return new($"Member {server.Id} does not listen for clients at {server.ClientAddress}.{ReportOf(host)}");
-            else if (host is { Clients: null, SecureClients: { } secure } && secure.Split(':')[^1] != server.ClientAddress.Split(':')[^1])
-                return new($"Member {server.Id} listens for clients only at {secure}, with TLS. Name that port.{ReportOf(host)}");
-        // Where keys set the ports for clients, one in a server line contradicts them, or opens a port without TLS.
-        var hasPortKeys = before.Self is { ClientAddress: "" } or { Host.Clients: null };
-        return new(string.Join('\n', joining.Select(it => Added(it, hasPortKeys, isOnlySecure: HostOf(it.Member) is { Clients: null }))
-            .Concat(status.Problems.Where(SharedSettings.IsDifference))), IsDone: true);
+            return Attempt.Blocked(unfit);
 
-        HostStatus? HostOf(Member server) => status.Members.FirstOrDefault(it => it.Id == server.Id.Value)?.Host;
+        var servers = Array.ConvertAll(joining, static line => line.Member);
+        foreach (var server in servers)
+            if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } failure)
+                return Attempt.Blocked(ChangeRules.AddedMemberUnreached(status, server, failure));
+        foreach (var listed in status.Members.IntersectBy(joining.Select(IdOf), static listed => listed.Id))
+            if (ChangeRules.JudgeAdded(status, listed) is { } obstacle)
+                return Attempt.Blocked(obstacle);
+        foreach (var server in servers)
+            if (ChangeRules.JudgeClientPort(status, server) is { } obstacle)
+                return Attempt.Blocked(obstacle);
 
-        static string ReportOf(HostStatus host) => host.Problems is [_, ..] known ? $" It reports: {string.Join(' ', known)}" : "";
+        var differences = status.Problems
+            .Where(static problem => problem.Is(ProblemKinds.SettingsDiffer) || problem.Is(ProblemKinds.ClientAddressDiffers))
+            .Select(static problem => problem.Text);
+        return Attempt.Done(joining.Select(server => DescribeAdded(server, before, status)).Concat(differences));
     }
 
     /// <summary>Says what is left to do for a new member.</summary>
-    private static string Added(ServerSpec server, bool hasPortKeys, bool isOnlySecure)
+    private static string DescribeAdded(ServerSpec server, ServerStatus before, ServerStatus after)
     {
-        var (line, clients) = ($"{LineOf(server)}", server.Member.ClientAddress);
-        return $"Server {server.Member.Id} is a member. Put {(hasPortKeys || isOnlySecure ? line.Split(';')[0] : line)} into the "
-            + "configuration of all members." + (isOnlySecure ? ""
-                : hasPortKeys ? $" That server needs clientPort={clients.Split(':')[^1]}."
-                : " If that server sets clientPort or clientPortAddress, make them match the line. Run quorate status there before you "
-                    + "restart it.")
-            + (HostName.IsLoopback(HostName.Of(clients)) && !HostName.IsLoopback(HostName.Of(server.Member.PeerAddress))
-                ? $" Clients on other machines cannot use {clients}: for them, add it again with only the port." : "");
+        // Where keys set the ports for clients, one in a server line contradicts them, or opens a port without TLS.
+        var hasPortKeys = before.Self is { ClientAddress: "" } or { Host.Clients: null };
+        var isOnlySecure = ChangeRules.Find(after, server.Member)?.Host is { Clients: null };
+        var line = $"{LineOf(server)}";
+        if (hasPortKeys || isOnlySecure)
+            line = line.Split(';')[0];
+
+        var clients = server.Member.ClientAddress;
+        var text = $"Server {server.Member.Id} is a member. Put {line} into the configuration of all members.";
+        if (!isOnlySecure && hasPortKeys)
+            text += $" That server needs clientPort={ChangeRules.PortOf(clients)}.";
+        if (!isOnlySecure && !hasPortKeys)
+            text += " If that server sets clientPort or clientPortAddress, make them match the line. "
+                + "Run quorate status there before you restart it.";
+        if (ChangeRules.IsLoopback(clients) && !ChangeRules.IsLoopback(server.Member.PeerAddress))
+            text += $" Clients on other machines cannot use {clients}: for them, add it again with only the port.";
+        return text;
     }
 
     private static Command Remove()
@@ -231,13 +249,15 @@ internal static class Members
     private static async Task<Attempt> TryRemove(RunningMember member, int[] leaving, CancellationToken cancel)
     {
         var status = Changeable(await member.Status(cancel));
-        if (Array.FindAll(leaving, id => status.Members.All(listed => listed.Id != id)) is [var unknown, ..])
-            throw new ArgumentException($"Server {unknown} is not a member.");
-        var done = leaving.Select(static id =>
-            $"Server {id} is no longer a member. Stop it, and remove its line from the configuration of all members.");
-        return !Diagnosis.WouldStop(status, leaving, joining: [])
-            && await TryChange(member, new() { Leaving = leaving }, VotersBut(status, leaving), cancel)
-            ? new(string.Join('\n', done), true) : new(TooFewVoters);
+        foreach (var id in leaving)
+            if (status.Members.All(listed => listed.Id != id))
+                throw new ArgumentException($"Server {id} is not a member.");
+        if (ChangeRules.WouldLoseMajority(status, leaving, joining: []))
+            return Attempt.Blocked(ChangeRules.TooFewVoters);
+        if (!await TryChange(member, new() { Leaving = leaving }, VotersBut(status, leaving), cancel))
+            return Attempt.Blocked(ChangeRules.TooFewVoters);
+        return Attempt.Done(leaving.Select(static id =>
+            $"Server {id} is no longer a member. Stop it, and remove its line from the configuration of all members."));
     }
 
     private static int VotersBut(ServerStatus status, IEnumerable<int> ids) =>
@@ -264,66 +284,92 @@ internal static class Members
         return async () =>
         {
             var status = Changeable(await member.Status(cancel), id);
-            var replaced = status.Members.FirstOrDefault(listed => listed.Id == id) ?? throw new ArgumentException(
-                $"Server {id} is not a member. To add it as a voter: {Diagnosis.CommandToAdd(id, isObserver: false)}");
-            if (replaced.HasOtherEnsemble || (!isAccepted && replaced is { Mode: not null, HasOtherDisk: false }))
-                throw new ArgumentException(
-                    $"Member {id} runs with {(replaced.HasOtherEnsemble ? "the data of another ensemble" : "its own, accepted data")}. "
-                    + "To replace its disk, stop it, and start it with an empty data folder and the server lines of all members.");
+            var replaced = Replaceable(status, id, isAccepted);
             if (replaced.Obstacle is { } obstacle)
-                return new(obstacle);
+                return Attempt.Blocked(ChangeObstacle.Of(obstacle));
             if (!isAccepted && replaced is { IsConnected: true, HasOtherDisk: false })
-                return new($"Waiting, because no server with a new disk has connected. {Diagnosis.ProblemOf(replaced, status)}");
-            // A line without addresses accepts the server that runs with this id.
-            if (replaced.HasOtherDisk && !await TryChange(member, new() { Joining = [new(id, "")] }, VotersBut(status, []), cancel))
-                return new("Too few of the other voters work. See: quorate status");
-            isAccepted |= replaced.HasOtherDisk;
-            return !isAccepted || !replaced.IsConnected
-                ? new($"Waiting for the new server {id}. If the disk of the member is lost, start it with an empty data folder, and with "
-                    + $"the server lines of all members. If it runs, check that its myid is {id}, and read its log.")
-                : replaced is { Mode.Length: > 0, HasOtherDisk: false, IsBehind: false }
-                ? Diagnosis.ProblemOf(replaced, status) is { } rest ? new($"The new server is accepted. {rest}")
-                    : new($"Member {id} takes part again.", true)
-                : new($"Waiting for server {id} to copy the data. It must have begun with an empty data folder, not a restored one. "
-                    + "If that lasts, run quorate status on its machine.");
+                return Attempt.Waiting($"Waiting, because no server with a new disk has connected. {MemberRules.Judge(replaced, status)}");
+            if (replaced.HasOtherDisk)
+            {
+                // A line without addresses accepts the server that runs with this id.
+                if (!await TryChange(member, new() { Joining = [new(id, "")] }, VotersBut(status, []), cancel))
+                    return Attempt.Blocked(new("Too few of the other voters work.", "See: quorate status"));
+                isAccepted = true;
+            }
+            return ProgressOf(replaced, status, isAccepted);
         };
+    }
+
+    /// <summary>Returns a member whose disk may be replaced.</summary>
+    private static MemberStatus Replaceable(ServerStatus status, int id, bool isAccepted)
+    {
+        const string Remedy = "To replace its disk, stop it, and start it with an empty data folder and the server lines of all members.";
+        if (status.Members.FirstOrDefault(listed => listed.Id == id) is not { } replaced)
+            throw new ArgumentException(
+                $"Server {id} is not a member. To add it as a voter: {Wording.CommandToAdd(id, isObserver: false)}");
+        if (replaced.HasOtherEnsemble)
+            throw new ArgumentException($"Member {id} runs with the data of another ensemble. {Remedy}");
+        if (!isAccepted && replaced is { Mode: not null, HasOtherDisk: false })
+            throw new ArgumentException($"Member {id} runs with its own, accepted data. {Remedy}");
+        return replaced;
+    }
+
+    private static Attempt ProgressOf(MemberStatus replaced, ServerStatus status, bool isAccepted)
+    {
+        var id = replaced.Id;
+        if (!isAccepted || !replaced.IsConnected)
+            return Attempt.Waiting($"Waiting for the new server {id}. If the disk of the member is lost, start it with an empty data "
+                + $"folder, and with the server lines of all members. If it runs, check that its myid is {id}, and read its log.");
+        if (replaced is not { Mode.Length: > 0, HasOtherDisk: false, IsBehind: false })
+            return Attempt.Waiting($"Waiting for server {id} to copy the data. It must have begun with an empty data folder, "
+                + "not a restored one. If that lasts, run quorate status on its machine.");
+        if (MemberRules.Judge(replaced, status) is { } problem)
+            return Attempt.Blocked(new("The new server is accepted.", problem.Text));
+        return Attempt.Done([$"Member {id} takes part again."]);
     }
 
     /// <summary>Makes attempts until one is done or the time is over, and prints each new result. Returns the exit code.</summary>
     private static async Task<int> Repeat(Func<Task<Attempt>> attempt, int seconds, DataOutput output, CancellationToken cancel)
     {
         var waited = Stopwatch.StartNew();
-        for (var last = ""; ; await Task.Delay(LookEvery, cancel))
+        var printed = "";
+        while (true)
         {
-            var (text, isDone) = await attempt();
-            if (!isDone && waited.Elapsed.TotalSeconds >= seconds)
-                return await OperatorCommand.Refuse($"Not done after {seconds} s (--wait). You can repeat or correct the command. {text}");
-            // Most changes are done within seconds, and advice would only alarm.
-            if (!isDone && !text.StartsWith("Waiting", StringComparison.Ordinal))
-                text = "Waiting: " + (waited.Elapsed.TotalSeconds < ChangeSeconds ? $"{text.Split(". ")[0].TrimEnd('.')}." : text);
-            if (text != last && (isDone || waited.Elapsed >= QuietFor))
-                Array.ForEach((last = text).Split('\n'), output.Line);
-            if (isDone)
+            var result = await attempt();
+            if (result.IsDone)
+            {
+                Array.ForEach(result.Text.Split('\n'), output.Line);
                 return 0;
+            }
+            if (waited.Elapsed.TotalSeconds >= seconds)
+                return await OperatorCommand.Refuse(
+                    $"Not done after {seconds} s (--wait). You can repeat or correct the command. {result.Text}");
+
+            var progress = DescribeProgress(result, waited.Elapsed);
+            if (progress != printed && waited.Elapsed >= QuietFor)
+            {
+                output.Line(progress);
+                printed = progress;
+            }
+            await Task.Delay(LookEvery, cancel);
         }
     }
 
-    /// <summary>Returns the state of a server through which the members can be changed.</summary>
-    private static ServerStatus Changeable(ServerStatus status, int? replaced = null) => status switch
+    private static string DescribeProgress(Attempt attempt, TimeSpan waited)
     {
-        { Self.PeerAddress: "" } => throw new ArgumentException(Diagnosis.RunsAlone),
-        _ when status.Id == replaced => throw new ArgumentException(
-            $"This is server {replaced} itself. Run the command on the machine of a member that has the data."),
-        { Members: [] } => throw new ArgumentException(
-            "This server belongs to no ensemble yet. If another server has data, use its machine, and run quorate status there. "
-            + $"{Diagnosis.HowToBegin} If no server has data, you can begin without one: delete its line on all others, and restart them."),
-        { Self: null or { HasOtherDisk: true } } => throw new ArgumentException(
-            "This server is not a member of an ensemble. Run the command on the machine of another member."),
-        { Missing: { } missing } => throw new ArgumentException(
-            $"{missing} Only a majority can change the members. Bring enough members back with their data folders. "
-            + $"If these are lost for good: {Diagnosis.LostMajority}."),
-        _ => status,
-    };
+        if (attempt.Obstacle is not { } obstacle)
+            return attempt.Text;
+        // Most changes are done within seconds, and advice would only alarm.
+        return waited.TotalSeconds < ChangeSeconds ? $"Waiting: {obstacle.Detail}" : $"Waiting: {obstacle}";
+    }
+
+    /// <summary>Returns the state of a server through which the members can be changed.</summary>
+    private static ServerStatus Changeable(ServerStatus status, int? replaced = null)
+    {
+        if (ChangeRules.FindRefusal(status, replaced) is { } refusal)
+            throw new ArgumentException(refusal);
+        return status;
+    }
 
     /// <summary>Changes the members. Returns false if too few voters of the new ensemble work, or another change is under way.</summary>
     private static async Task<bool> TryChange(RunningMember member, EnsembleChange change, int voters, CancellationToken cancel)
@@ -340,12 +386,7 @@ internal static class Members
         }
         catch (ZooException e) when (e.Code == ErrorCode.BadArguments)
         {
-            const string Ports = "a port of a host can have only one use: see quorate members list. If a member has a wrong line there, "
-                + "first add it again with the right one. The leader's log may say more.";
-            throw new ArgumentException("The members were not changed, because " + (voters == 0 ? "no voter would remain. Add one first."
-                : voters > 1 ? Ports
-                : "the ensemble would have one voter. Add another voter first, or set standaloneEnabled=false on all members and restart "
-                    + "them one at a time." + (change.Joining is { Count: > 0 } ? $" If they have that setting, {Ports}" : "")), e);
+            throw new ArgumentException($"The members were not changed, because {ExplainBadChange(change, voters)}", e);
         }
         catch (ConnectionLossException)
         {
@@ -353,20 +394,51 @@ internal static class Members
         }
     }
 
+    /// <summary>Says why the leader may have found a change invalid, which would leave a number of voters.</summary>
+    private static string ExplainBadChange(EnsembleChange change, int voters)
+    {
+        const string Ports = "a port of a host can have only one use: see quorate members list. If a member has a wrong line there, "
+            + "first add it again with the right one. The leader's log may say more.";
+        const string OneVoter = "the ensemble would have one voter. Add another voter first, or set standaloneEnabled=false on all "
+            + "members and restart them one at a time.";
+        return voters switch
+        {
+            0 => "no voter would remain. Add one first.",
+            > 1 => Ports,
+            _ when change.Joining is { Count: > 0 } => $"{OneVoter} If they have that setting, {Ports}",
+            _ => OneVoter,
+        };
+    }
+
     private static ServerSpec Parse(string line)
     {
         if (ServerSpec.Parse(line, out var server) != ErrorCode.Ok)
-            throw new ArgumentException(ServerSpec.Parse($"{line};1", out _) == ErrorCode.Ok
-                ? $"{line} has no client port. If the server has only a secureClientPort, name that. "
-                    + $"Add it, in quotes because of the semicolon: quorate members add \"{line};CLIENTPORT\""
-                : $"{line} is not a server line. Expected: quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"");
-        return !HostName.IsUnspecified(HostName.Of(server.Member.PeerAddress)) ? server : throw new ArgumentException(
-            $"{line} has an address for listening. Name the host at which the others reach the server: "
-            + Diagnosis.CommandToAdd(server.Member.Id.Value, server.IsObserver));
+            throw new ArgumentException(ExplainBadLine(line));
+        if (HostName.IsUnspecified(HostName.Of(server.Member.PeerAddress)))
+            throw new ArgumentException($"{line} has an address for listening. Name the host at which the others reach the server: "
+                + Wording.CommandToAdd(IdOf(server), server.IsObserver));
+        return server;
+    }
+
+    private static string ExplainBadLine(string line)
+    {
+        var lacksOnlyClientPort = ServerSpec.Parse($"{line};1", out _) == ErrorCode.Ok;
+        if (lacksOnlyClientPort)
+            return $"{line} has no client port. If the server has only a secureClientPort, name that. "
+                + $"Add it, in quotes because of the semicolon: quorate members add \"{line};CLIENTPORT\"";
+        return $"{line} is not a server line. Expected: quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"";
     }
 
     /// <summary>The result of an attempt to change the members.</summary>
     /// <param name="Text">What was done, or what the command waits for.</param>
     /// <param name="IsDone">Whether the command has succeeded.</param>
-    private readonly record struct Attempt(string Text, bool IsDone = false);
+    /// <param name="Obstacle">What is in the way; null if the command is done, or waits for a normal step.</param>
+    private sealed record Attempt(string Text, bool IsDone, ChangeObstacle? Obstacle)
+    {
+        public static Attempt Done(IEnumerable<string> lines) => new(string.Join('\n', lines), IsDone: true, Obstacle: null);
+
+        public static Attempt Waiting(string text) => new(text, IsDone: false, Obstacle: null);
+
+        public static Attempt Blocked(ChangeObstacle obstacle) => new(obstacle.ToString(), IsDone: false, obstacle);
+    }
 }

@@ -29,9 +29,13 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
 
     /// <summary>Returns why the server cannot reach another one with an id at a peer address; null if it can.</summary>
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
-    public async Task<ProbeFailure?> Probe(int id, string address, CancellationToken cancel) =>
-        JsonSerializer.Deserialize(await Call($"probe {id} {address}", cancel), ControlJson.Default.ProbeFailure) switch
-        { { Why: Diagnosis.RunsAlone } => throw new ArgumentException(Diagnosis.RunsAlone), var failure => failure };
+    public async Task<ProbeFailure?> Probe(int id, string address, CancellationToken cancel)
+    {
+        var failure = JsonSerializer.Deserialize(await Call($"probe {id} {address}", cancel), ControlJson.Default.ProbeFailure);
+        if (failure is { RunsAlone: true })
+            throw new ArgumentException(failure.Why);
+        return failure;
+    }
 
     /// <summary>Returns what speaks against a server as a new member, if it is connected with this one.</summary>
     public async Task<CandidateStatus> Examine(int id, CancellationToken cancel) =>

@@ -12,15 +12,15 @@ internal static class Status
         Exit code 0: every member has answered, and is well. 1: something is wrong; the output says what to do. 2: no server answered.
         """,
         [ValueOption.Of<string[]>("--changing", "KEY",
-            "A key that you change in a rolling restart, or a word that a problem names. Its problems do not count. Repeat it for more.")],
+            "A key that you change in a rolling restart, or zoo.cfg, or certificates. Its problems do not count. Repeat it for more.")],
         static async (member, parsed, output, cancel) =>
         {
-            var keys = Array.ConvertAll(parsed.GetValue<string[]>("--changing") ?? [], ZooConfig.KeyOf);
+            var keys = Array.ConvertAll(parsed.GetValue<string[]>("--changing") ?? [], ChangingKey);
             var status = await member.Status(cancel);
-            var idle = Array.FindAll(keys, key => !status.Problems.Any(problem => SharedSettings.IsAbout(problem, [key])));
-            string[] exempt = [.. status.Problems.Where(problem => SharedSettings.IsAbout(problem, keys))];
+            var idle = keys.Except(status.Problems.SelectMany(static problem => problem.ExpectedWhileChanging)).ToList();
+            var exempt = status.Problems.Where(problem => !RestartRules.HoldsUpRestart(problem, keys)).ToList();
             status = status with { Problems = [.. status.Problems.Except(exempt)] };
-            if (idle.Length > 0 && status.Problems.Any(static problem => problem.Contains("--changing", StringComparison.Ordinal)))
+            if (idle.Count > 0 && status.Problems.Any(static problem => problem.ExpectedWhileChanging.Count > 0))
                 await Console.Error.WriteLineAsync($"Note: --changing exempts nothing for: {string.Join(", ", idle)}.");
             if (output.IsJson)
                 output.Line(JsonSerializer.Serialize(status, ControlJson.Default.ServerStatus));
@@ -41,9 +41,21 @@ internal static class Status
             }),
         ]);
 
-    private static string Size(long? bytes) => bytes is { } known ? Diagnosis.Bytes(known) : Unknown;
+    /// <summary>Returns the key that a word after --changing stands for.</summary>
+    private static string ChangingKey(string word)
+    {
+        if (word is HostRules.ConfigFile or HostRules.Certificates)
+            return word;
+        var key = ZooConfig.KeyOf(word);
+        var isKnown = ConfigKeys.Find(key) is not null || ZooConfig.KeyLike(key) == key || IgnoredKeys.Reason(key) is not null;
+        if (!isKnown)
+            throw new ArgumentException($"--changing {word}: that is no key. Name a key of the configuration, zoo.cfg or certificates.");
+        return key;
+    }
 
-    private static void Print(DataOutput output, ServerStatus status, string[] exempt)
+    private static string Size(long? bytes) => bytes is { } known ? Wording.Bytes(known) : Unknown;
+
+    private static void Print(DataOutput output, ServerStatus status, List<Problem> exempt)
     {
         output.Line(status.Members.Count == 0 ? $"Server {status.Id}, without an ensemble."
             : status.Self?.Mode == "standalone" ? "A single server."
@@ -72,13 +84,13 @@ internal static class Status
         if (status.Upgrade is { IsCommitted: false } upgrade)
             output.Line($"upgrade   {Upgrade.Summary(upgrade)} See: quorate upgrade status");
         foreach (var note in status.Notes ?? [])
-            output.Line($"note      {note}");
+            output.Line($"note      {note.Code}: {note.Text}");
         foreach (var problem in exempt)
-            output.Line($"exempt    {problem}");
+            output.Line($"exempt    {problem.Code}: {problem.Text}");
         if (status.Problems.Count == 0)
             output.Line("problems  none");
         foreach (var problem in status.Problems)
-            output.Line($"problem   {problem}");
+            output.Line($"problem   {problem.Code}: {problem.Text}");
     }
 
     /// <summary>Where the member says that it listens. The member list can lack that address, or have another one.</summary>

@@ -8,11 +8,8 @@ internal sealed class HostReporter(
     DataFolder folder, DiskFiles disk, FileReloader files, RebindableListener[] ports, PeerLinks? links, Mailbox<QueuedInput> mailbox,
     ServerOptions options, ServerListeners listeners, ConnectionLimiter clients, AuditCursor audit, KernelQueries queries)
 {
-    public const string IdLost = "is missing, unreadable or changed, so a restart would fail.";
-
     private const long MiB = 1 << 20;
     private const int RoundsPerWrite = 3, RoundsPerLookup = 10;
-    private const string TooLong = "Its report is too long to be sent. Run quorate status on its machine.";
 
     public static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -25,8 +22,9 @@ internal sealed class HostReporter(
     /// <summary>The socket for the commands of operators; null if the server has none.</summary>
     public ControlSocket? Control { get; set; }
 
-    public string? Note => options.AuditsRequests && audit.Dropped > 0 ? $"The log has dropped {audit.Dropped} lines since the start of "
-        + "this server, so the audit log may have gaps. Search it for: Dropped" : null;
+    public Problem? Note => options.AuditsRequests && audit.Dropped > 0 ? HostRules.AuditDropped(audit.Dropped) : null;
+
+    private bool HasRemoteMembers => links?.HasRemote == true;
 
     /// <summary>Parses the report of another member; null if there is none, or it is malformed.</summary>
     public static HostStatus? Parse(ReadOnlySpan<byte> report)
@@ -45,9 +43,11 @@ internal sealed class HostReporter(
     public static byte[] Serialize(HostStatus status)
     {
         var report = JsonSerializer.SerializeToUtf8Bytes(status, ControlJson.Default.HostStatus);
-        return report.Length <= EnsembleReporter.HostReportBytesMax ? report
-            : status.Attempts is not null ? Serialize(status with { Attempts = null })
-            : Serialize(new(status.FreeBytes, status.CertificateExpires, [TooLong], CannotCreate: status.IsStuck()));
+        if (report.Length <= EnsembleReporter.HostReportBytesMax)
+            return report;
+        if (status.Attempts is not null)
+            return Serialize(status with { Attempts = null });
+        return Serialize(new(status.FreeBytes, status.CertificateExpires, [HostRules.ReportTooLong()], CannotCreate: status.IsStuck()));
     }
 
     /// <summary>Adds how this server reaches the other members at present.</summary>
@@ -62,31 +62,15 @@ internal sealed class HostReporter(
     /// <summary>Examines the disks, the certificates and the ports. It may block.</summary>
     public HostStatus Examine()
     {
-        if ((FolderAccess.FindUnreachable(folder.Path) ?? FolderAccess.FindUnreachable(folder.LogPath)) is { } unreachable)
-            return new(_free, files.FirstExpiry, [unreachable], CannotCreate: true);
-        if (folder.FindLost() is { } lost)
-            return new(_free, files.FirstExpiry, [$"{lost} Until then the server stops when it needs a new file. If the data are lost, "
-                + "restart this server before any other, and do what its log and quorate status say. A copy of the folder, as from "
-                + "a move to another file system, lacks the newer writes: treat it as a lost disk."], CannotCreate: true);
+        if (FindInaccessibleFolder() is { } inaccessible)
+            return new(_free, files.FirstExpiry, [inaccessible], CannotCreate: true);
         try
         {
-            var applied = listeners.AppliedClients;   // first, so that the rest of the report is not older
-            _free = FreeBytes(folder);
-            if (FileDescriptors.AreUsedUp(options.Limits.ReservedDescriptors))
-                clients.NoteShortage();
-            var setAside = Diagnosis.SetAsideProblems(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath));
-            var (obstacle, refused) = (FindObstacle(), links?.Tls?.Problem ?? links?.Tls?.RevocationProblem);
-            var unusable = ports.Select(port => port.Problem ?? port.FindLostAddress()
-                    ?? (links?.HasRemote == true ? port.FindLoopbackName() : null)).Prepend(obstacle ?? FolderProblem())
-                .Concat([refused is null ? null : refused + links!.Tls!.Certificates.Reminder, clients.Problem, audit.Problem]);
-            return new(_free, files.FirstExpiry, [.. unusable.OfType<string>(), .. setAside, .. files.Warnings()],
-                options.Settings.Priority, SharedSettings.Of(options, files.Values, links?.HasRemote == true ? listeners.Clients : []),
-                listeners.BoundClients, _cannotWrite, listeners.BoundSecureClients,
-                obstacle is not null || _free < options.Settings.SegmentBytes, Limits: LimitsOf(options), AppliedClients: applied);
+            return ExamineAll();
         }
         catch (Exception e)   // otherwise the reports would end, and other members would see the last one for ever
         {
-            return new(_free, files.FirstExpiry, [$"The data folder cannot be examined: {e.Message} Check its device and permissions."]);
+            return new(_free, files.FirstExpiry, [DiskRules.NotExamined(e.Message)]);
         }
     }
 
@@ -101,25 +85,66 @@ internal sealed class HostReporter(
             await Task.Delay(Interval);
             if (round % RoundsPerLookup == 0)
                 _ = CheckNames();
+
             // An idle ensemble writes nothing else, and would not notice a disk that hangs.
             var writes = round % RoundsPerWrite == 0 || _cannotWrite;
-            var work = HostConnector.OnOwnThread(() =>
-            {
-                _cannotWrite = writes && !folder.TryWrite();
-                // A folder that was emptied or replaced is no longer this server's.
-                if (File.Exists(Path.Combine(folder.Path, DataFolder.LockName)) && folder.FindLost() is null)
-                    Control?.Restore();
-                return ExamineMember();
-            });
+            var work = HostConnector.OnOwnThread(() => TestAndExamine(writes));
             if (await Task.WhenAny(work, Task.Delay(DiskTimeout)) != work)
             {
                 _cannotWrite = true;
-                Describe(status = status is null ? null : status with { CannotWrite = true });
+                if (status is not null)
+                    status = status with { CannotWrite = true };
+                Describe(status);
             }
-            status = await work is { } examined ? await WithStrangers(examined) : null;
+            var examined = await work;
+            status = examined is null ? null : await WithStrangers(examined);
         }
+    }
 
-        HostStatus? ExamineMember() => links is null ? null : Examine();
+    private HostStatus? TestAndExamine(bool writes)
+    {
+        _cannotWrite = writes && !folder.TryWrite();
+
+        // A folder that was emptied or replaced is no longer this server's.
+        var ownsFolder = File.Exists(Path.Combine(folder.Path, DataFolder.LockName)) && folder.FindLost() is null;
+        if (ownsFolder)
+            Control?.Restore();
+        return ExamineMember();
+    }
+
+    /// <summary>Returns the report for other members; null for a single server.</summary>
+    private HostStatus? ExamineMember() => links is null ? null : Examine();
+
+    private HostStatus ExamineAll()
+    {
+        var applied = listeners.AppliedClients;   // first, so that the rest of the report is not older
+        _free = FreeBytes(folder);
+        if (FileDescriptors.AreUsedUp(options.Limits.ReservedDescriptors))
+            clients.NoteShortage();
+
+        var obstacle = FindObstacle();
+        Problem?[] problems =
+        [
+            obstacle ?? FindDamage(),
+            .. ports.Select(ProblemOf),
+            FindRefusedCertificate(),
+            HostRules.Judge(clients.Shortage),
+            audit.IsStalled ? HostRules.AuditStalled() : null,
+            DiskRules.JudgeSetAside(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath)),
+            .. files.Warnings().Select(HostRules.Judge),
+        ];
+        var forClients = HasRemoteMembers ? listeners.Clients : [];
+        return new(_free, files.FirstExpiry, [.. problems.OfType<Problem>()])
+        {
+            Priority = options.Settings.Priority,
+            Settings = SharedSettings.Of(options, files.Values, forClients),
+            Clients = listeners.BoundClients,
+            SecureClients = listeners.BoundSecureClients,
+            AppliedClients = applied,
+            CannotWrite = _cannotWrite,
+            CannotCreate = obstacle is not null || _free < options.Settings.SegmentBytes,
+            Limits = LimitsOf(options),
+        };
     }
 
     /// <summary>Rounds to whole MiB, so that the report seldom changes.</summary>
@@ -149,13 +174,57 @@ internal sealed class HostReporter(
         lock (_gate)
         {
             var report = Serialize(WithContacts(status));
-            if (!report.AsSpan().SequenceEqual(_described))
-                mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.DescribeHost, new ReadOnlySpan<byte>(_described = report)));
+            if (report.AsSpan().SequenceEqual(_described))
+                return;
+            _described = report;
+            mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.DescribeHost, new ReadOnlySpan<byte>(report)));
         }
     }
 
+    private Problem? ProblemOf(RebindableListener port)
+    {
+        if (port.Problem is { } refusal)
+            return HostRules.PortUnavailable(refusal);
+        var fault = port.FindLostAddress();
+        if (fault is null && HasRemoteMembers)
+            fault = port.FindLoopbackName();
+        return fault is null ? null : HostRules.Judge(fault);
+    }
+
+    private Problem? FindRefusedCertificate()
+    {
+        if (links?.Tls is not { } tls || (tls.FindRefusal() ?? tls.FindRevocation()) is not { } warning)
+            return null;
+        return HostRules.Judge(warning with { Remedy = warning.Remedy + tls.Certificates.Reminder });
+    }
+
+    private Problem? FindInaccessibleFolder()
+    {
+        if ((FolderAccess.FindUnreachable(folder.Path) ?? FolderAccess.FindUnreachable(folder.LogPath)) is { } unreachable)
+            return DiskRules.FolderUnusable(unreachable);
+        return folder.FindLost() is { } loss ? DiskRules.FolderLost(loss) : null;
+    }
+
     /// <summary>Finds what a server with open files does not notice until it needs a new file.</summary>
-    private string? FindObstacle()
+    private Problem? FindObstacle()
+    {
+        if (FindRefusalOfFolders() is { } refusal)
+            return DiskRules.FolderUnusable(refusal);
+        if (disk.Failure is { } failure)
+            return DiskRules.WriteFailed($"{failure}");
+
+        var largestFile = options.Settings.SegmentBytes + 2 * options.Limits.DataBytes;
+        if (DiskRules.JudgeFileSizeLimit(FileDescriptors.FileBytesMax, largestFile, Environment.ProcessId) is { } limit)
+            return limit;
+        if (DiskRules.JudgeNextSegment(_free, options.Settings.SegmentBytes) is { } lackOfSpace)
+            return lackOfSpace;
+
+        var obstacle = FolderAccess.FindObstacle(folder.Path) ?? FolderAccess.FindObstacle(folder.LogPath);
+        return obstacle is null ? null : DiskRules.FolderUnusable(obstacle);
+    }
+
+    /// <summary>Says why a start would refuse the folders; null if it would not.</summary>
+    private string? FindRefusalOfFolders()
     {
         try
         {
@@ -163,46 +232,31 @@ internal sealed class HostReporter(
             FolderAccess.Check(folder.LogPath, "dataLogDir");
             foreach (var used in new[] { folder.Path, folder.LogPath }.Distinct())
                 DataFolder.RefuseLinks(used);
+            return null;
         }
         catch (StartRefusedException e)
         {
             return e.Message;
         }
-        if (disk.Failure is { } failure)
-            return $"A write has failed ({failure}), so the server stops at its next one. Remove the cause. Restart it before any other.";
-        if (FileDescriptors.FileBytesMax is { } max && max < options.Settings.SegmentBytes + 2 * options.Limits.DataBytes)
-            return $"This process may write files of at most {Diagnosis.Bytes(max)}, and stops at a larger segment or snapshot. Remove "
-                + $"that limit where the server is started (ulimit -f, LimitFSIZE), and run: prlimit --pid {Environment.ProcessId} "
-                + "--fsize=unlimited";
-        if (_free is >= Diagnosis.FreeBytesMin and var free && free < options.Settings.SegmentBytes)   // less is a problem anyway
-            return $"The next segment of the journal needs {Diagnosis.Bytes(options.Settings.SegmentBytes)}, and {Diagnosis.Bytes(free)} "
-                + "are free. The server stops at it. Make room, or lower preAllocSize, which is in kilobytes, and restart the server.";
-        return FolderAccess.FindObstacle(folder.Path) ?? FolderAccess.FindObstacle(folder.LogPath);
     }
 
-    /// <summary>Finds what it does not notice until it starts again.</summary>
-    private string? FolderProblem()
+    /// <summary>Finds what a server does not notice until it starts again.</summary>
+    private Problem? FindDamage()
     {
-        var damage = disk.FindReplaced() is { } copy ? $"{copy} was replaced by a copy, which gets no writes"
-            : disk.FindTruncated() is { } cut ? $"{cut} was truncated by another program" : null;
-        if (damage is not null)
-            return $"{damage}, so a restart can lose acknowledged writes. First make a backup "
-                + "(quorate snapshot). Then restore it if this is a single server. For a member of an ensemble: "
-                + "hosts/docs/operating/recovery.md, Replace a lost disk.";
+        if (disk.FindReplaced() is { } replaced)
+            return DiskRules.FileReplaced(replaced);
+        if (disk.FindTruncated() is { } truncated)
+            return DiskRules.FileTruncated(truncated);
+
         string[] needed = [Path.Combine(folder.Path, DataFolder.LockName), Path.Combine(folder.LogPath, JournalLocation.IdFile)];
-        if ((disk.FindLost() ?? needed.FirstOrDefault(static it => !File.Exists(it))) is { } path)
-            return $"{path} was deleted or moved while the server uses it. If it was moved within its file system, move it back. "
-                + "Otherwise make a backup (quorate snapshot), restart this server before any other, and do what its log and "
-                + "quorate status say.";
-        if (JournalLocation.FindChanged(folder.Path, folder.LogPath) is { } changed)
-            return changed;
+        if ((disk.FindLost() ?? Array.Find(needed, static path => !File.Exists(path))) is { } missing)
+            return DiskRules.FileMissing(missing);
+        if (JournalLocation.FindChanged(folder.Path, folder.LogPath) is { } mismatch)
+            return DiskRules.JournalMismatch(mismatch);
         if (Control?.Path is { } socket && !File.Exists(socket))
-            return $"{socket} was deleted, so status, members and snapshot cannot reach this server. Restart it before any other.";
-        var (id, file) = (options.Settings.Id, DataFolder.Quoted(Path.Combine(folder.Path, "myid")));
-        // The command removes the file first, because it may belong to root.
-        return options.Peers?.KeepsId?.Invoke() != false ? null
-            : $"{file} {IdLost} Without that file, the host name must stay the same. "
-                + "If this server takes no part, and you have corrected a wrong id, restart it. "
-                + $"Otherwise run as the user of the server: rm -df {file} && echo {id} > {file}";
+            return DiskRules.SocketMissing(socket);
+        if (options.Peers?.KeepsId?.Invoke() == false)
+            return DiskRules.MyidChanged(options.Settings.Id, DataFolder.Quoted(Path.Combine(folder.Path, "myid")));
+        return null;
     }
 }

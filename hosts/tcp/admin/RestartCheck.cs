@@ -9,16 +9,21 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
     /// <summary>Reads the certificates and secrets, as a server does at its start.</summary>
     public static void ReadSecurityFiles(ServerOptions options)
     {
-        _ = options.Tls is null ? null : new TlsAcceptor(options.Tls, options.Settings.HandshakeTimeout, 1, NullLogger.Instance);
-        _ = options.Sasl is null ? null : SaslAccounts.Read(options.Sasl);
-        _ = options.DigestFile is null ? null : DigestFile.Read(options.DigestFile, options.Settings.DigestAlgorithm);
-        _ = options.Peers?.SecretFile is null ? null : PeerSecrets.Read(options.Peers.SecretFile);
-        _ = options.Peers?.Tls is null ? null : new PeerTls(options.Peers.Tls, options.Peers.VerifyHostNames);
+        if (options.Tls is not null)
+            _ = new TlsAcceptor(options.Tls, options.Settings.HandshakeTimeout, 1, NullLogger.Instance);
+        if (options.Sasl is not null)
+            _ = SaslAccounts.Read(options.Sasl);
+        if (options.DigestFile is not null)
+            _ = DigestFile.Read(options.DigestFile, options.Settings.DigestAlgorithm);
+        if (options.Peers?.SecretFile is not null)
+            _ = PeerSecrets.Read(options.Peers.SecretFile);
+        if (options.Peers?.Tls is not null)
+            _ = new PeerTls(options.Peers.Tls, options.Peers.VerifyHostNames);
     }
 
     /// <summary>Reads the configuration again, and returns why a restart would refuse it, or null. It may block.</summary>
     /// <remarks>The check gets the new options, and throws a <see cref="StartRefusedException"/> if they do not fit the data.</remarks>
-    public static string? FindRefusal(ServerOptions options, Action<ServerOptions> check)
+    public static Problem? FindRefusal(ServerOptions options, Action<ServerOptions> check)
     {
         try
         {
@@ -31,11 +36,13 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
             check(next);
             return null;
         }
-        catch (Exception e) when (e is StartRefusedException or IOException or UnauthorizedAccessException)
+        catch (StartRefusedException e)
         {
-            return e is StartRefusedException
-                ? $"A restart of this server would fail, or leave it unreachable. Correct this first: {e.Message}"
-                : $"The configuration could not be checked, so a restart may fail: {e.Message} Check its files and the working folder.";
+            return RestartRules.WouldFail(e.Message);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return RestartRules.ConfigurationUnreadable(e.Message);
         }
     }
 
@@ -64,126 +71,187 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
     /// <summary>Checks that the configuration fits the machine, the member list and the links, if any. It may block.</summary>
     /// <returns>The problem that its peer port would leave an address that members use, which may be planned; otherwise null.</returns>
     /// <exception cref="StartRefusedException">The server would not start, or the other members would refuse it.</exception>
-    public string? Verify(PeerLinks? links, params IEnumerable<MemberStatus> others)
+    public Problem? Verify(PeerLinks? links, params IEnumerable<MemberStatus> others)
     {
-        if (next.Peers is null && next.DataDir == now.DataDir
-            && list?.Members.Any(it => !it.IsObserver && it.Id != now.Settings.Id) == true)
-            throw new StartRefusedException(Diagnosis.LacksLines(now.DataDir));
-        if (next.Settings.Id != now.Settings.Id && list?.Members.Any(it => it.Id == now.Settings.Id) == true)
-            throw new StartRefusedException($"Its data are those of member {now.Settings.Id}, and it would have the id {next.Settings.Id}. "
-                + "Keep the id in its server line and its myid; ids may have gaps. Without a server line, the id is 1.");
+        VerifyMembership();
         VerifyFolders();
         var changed = VerifyAddresses(hasRemoteMembers: links?.HasRemote == true);
         if (links is null || now.Peers is not { } before || next.Peers is not { } after)
             return null;
-        VerifyCredentials(links, before, after, others);
-        // No probe shows this: a line with 0.0.0.0 has no address, and a server that listens on all addresses answers at each.
-        var (held, port) = (MemberListPorts.Peers(now, list).Port, Array.Find(changed, MemberListPorts.Peers(next, list).IsSameAs));
-        return port is not null
-            && links.ReachedAt.FirstOrDefault(it => port.Port != held || (port.Host is not null && !port.Found.Contains(it))) is { } used
-            ? $"After a restart, this server would no longer listen at {new IPEndPoint(used, held)}, where other members reach it, but at "
-                + $"{port}. Undo the change. If it is to move there: quorate status --changing server.{now.Settings.Id}" : null;
+
+        // The same change on all members is no way out: they may refuse each other for the same reason.
+        if (FindRefusedCredential(links, before, after, others) is { } fault)
+            throw new StartRefusedException($"With the changed configuration, the other members would refuse it: {fault}. "
+                + "Undo the change, or remove that cause. hosts/docs/operating/security.md has the steps for a change of all members.");
+        VerifyOwnHost(after);
+        VerifyTlsWithMembers(links, before, after);
+        return FindMovedPeerPort(links, changed);
     }
 
     /// <summary>Returns the server lines with new addresses that a restart would use. After a reconfig, it uses none.</summary>
-    public IEnumerable<EnsembleMember> LinesToProbe(Func<ServerId, bool> isLinked) =>
-        from line in list is { IsReconfigured: false } ? next.Settings.Ensemble : []
-        where line.PeerAddress is not ""
-        let isChanged = !HasAddress(now.Settings.Ensemble, line)
-        where line.Id != now.Settings.Id ? isChanged && isLinked(line.Id)
-            // A server that listens on all addresses does not notice a wrong host. As a leader, it would put it into the list.
-            : !HasAddress(list!.Members, line) && (isChanged || next.Peers?.Listen.Host is null)
-        select line;
-
-    /// <summary>Describes a server line that has changed since the start, and at whose address the running member is not.</summary>
-    public string Misleading(EnsembleMember line, string why) =>
-        $"The changed line server.{line.Id} does not lead to that member, so a restart may cut this server off ({line.PeerAddress}: "
-        + $"{why}). Correct the line. If that member is to move there, restart it first" + (line.Id == now.Settings.Id
-            ? $": quorate status --changing server.{line.Id}" : ". With TLS, it needs a certificate for both of its hosts.");
-
-    /// <summary>Describes each way in which clients would lose a port. One must not hide another, since --changing can exempt it.</summary>
-    public IEnumerable<string> LostClientPorts(bool hasRemoteMembers) =>
-        Losses(MemberListPorts.Clients(now, list), MemberListPorts.Clients(next, list), "clientPort", hasRemoteMembers)
-            .Concat(Losses(now.SecureClients, next.SecureClients, "secureClientPort", hasRemoteMembers));
-
-    private static IEnumerable<string> Losses(ListenAddress? now, ListenAddress? next, string key, bool hasRemoteMembers)
+    public IEnumerable<EnsembleMember> LinesToProbe(Func<ServerId, bool> isLinked)
     {
-        if (now is not null && now.Port != next?.Port)
-            yield return $"After a restart, clients could no longer use port {now.Port} of this member. Undo the change. If the clients "
-                + $"are prepared for it: quorate status --changing {next?.Line ?? key}";
-        if (now is not null && hasRemoteMembers && !HostName.IsLoopback(now.Host ?? "") && HostName.IsLoopback(next?.Host ?? ""))
-            yield return "After a restart, a port for clients would listen only on loopback, and clients on other machines could not "
-                + $"connect. Undo the change of its host. If you make it on all members: quorate status --changing {key}Address";
+        if (list is not { IsReconfigured: false })
+            return [];
+        return next.Settings.Ensemble.Where(line => line.PeerAddress is not "" && NeedsProbe(line));
+
+        bool NeedsProbe(EnsembleMember line)
+        {
+            var isChanged = !HasAddress(now.Settings.Ensemble, line);
+            if (line.Id != now.Settings.Id)
+                return isChanged && isLinked(line.Id);
+
+            // A server that listens on all addresses does not notice a wrong host. As a leader, it would put it into the list.
+            var listensOnAll = next.Peers?.Listen.Host is null;
+            return !HasAddress(list.Members, line) && (isChanged || listensOnAll);
+        }
     }
 
+    /// <summary>Finds each way in which clients would lose a port.</summary>
+    public IEnumerable<Problem> LostClientPorts(bool hasRemoteMembers) =>
+    [
+        .. RestartRules.JudgeClientPort(
+            MemberListPorts.Clients(now, list), MemberListPorts.Clients(next, list), "clientPort", hasRemoteMembers),
+        .. RestartRules.JudgeClientPort(now.SecureClients, next.SecureClients, "secureClientPort", hasRemoteMembers),
+    ];
+
     /// <summary>Returns the settings that decide which certificates are read, and whether they can be used. Compare by Equals.</summary>
-    private static object? SourceOf(TlsOptions? it) => it is null ? null : (it.KeyStore, it.KeyStorePassword, it.KeyStorePasswordFile,
-        it.TrustStore, it.TrustStorePassword, it.TrustStorePasswordFile, it.CheckRevocation, it.Protocols,
-        OperatingSystem.IsWindows() ? "" : string.Join(',', it.CipherSuites?.AllowedCipherSuites ?? []));
+    private static object? SourceOf(TlsOptions? tls)
+    {
+        if (tls is null)
+            return null;
+        var suites = OperatingSystem.IsWindows() ? "" : string.Join(',', tls.CipherSuites?.AllowedCipherSuites ?? []);
+        return (tls.KeyStore, tls.KeyStorePassword, tls.KeyStorePasswordFile, tls.TrustStore, tls.TrustStorePassword,
+            tls.TrustStorePasswordFile, tls.CheckRevocation, tls.Protocols, suites);
+    }
 
     private static bool HasAddress(IEnumerable<EnsembleMember> members, EnsembleMember line) =>
         members.Any(it => it.Id == line.Id && it.PeerAddress == line.PeerAddress);
 
+    private static void VerifySameFolder(string used, string named)
+    {
+        if (named == used)
+            return;
+        if (FileStatus.Of(named) is not { } folder || folder.Identity != FileStatus.Of(used)?.Identity)
+            throw new StartRefusedException($"It writes to {used}, and would look for those files in {named}. A copy there would "
+                + "lack the last writes. Undo the change. To move files, stop the server before you copy them and change the key.");
+    }
+
+    private static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
+
+    /// <summary>Tries changed settings of TLS with the connected members.</summary>
+    private static void VerifyTlsWithMembers(PeerLinks links, PeerOptions before, PeerOptions after)
+    {
+        if (after.Tls is null || after.DialsPlain)
+            return;
+
+        // Files that are not watched may have changed under their names.
+        var mayDiffer = before.Tls?.WatchesFiles == false || !Demands(before).Equals(Demands(after));
+        if (!mayDiffer)
+            return;
+        if (links.ProbeAllWith(new(after.Tls, after.VerifyHostNames)).GetAwaiter().GetResult() is [var failure, ..])
+            throw new StartRefusedException($"With the changed configuration, it would not connect to the member at {failure.Address}: "
+                + $"{failure.Why}. Undo the change. If the fault is with that member, correct it first.");
+
+        static (object?, bool, bool) Demands(PeerOptions peers) => (SourceOf(peers.Tls), peers.VerifyHostNames, peers.DialsPlain);
+    }
+
+    private void VerifyMembership()
+    {
+        var id = now.Settings.Id;
+        var hasOtherVoters = list?.Members.Any(member => !member.IsObserver && member.Id != id) == true;
+        if (hasOtherVoters && next.Peers is null && next.DataDir == now.DataDir)
+            throw new StartRefusedException(Wording.LacksLines(now.DataDir));
+
+        var isMember = list?.Members.Any(member => member.Id == id) == true;
+        if (isMember && next.Settings.Id != id)
+            throw new StartRefusedException($"Its data are those of member {id}, and it would have the id {next.Settings.Id}. "
+                + "Keep the id in its server line and its myid; ids may have gaps. Without a server line, the id is 1.");
+    }
+
     private void VerifyFolders()
     {
-        foreach (var (used, named) in Folders(now).Zip(Folders(next)))
-            if (named != used && (FileStatus.Of(named) is not { } folder || folder.Identity != FileStatus.Of(used)?.Identity))
-                throw new StartRefusedException($"It writes to {used}, and would look for those files in {named}. A copy there would "
-                    + "lack the last writes. Undo the change. To move files, stop the server before you copy them and change the key.");
-        if (next.Settings.SegmentBytes is var segment && segment > now.Settings.SegmentBytes
-            && FolderAccess.FreeBytes(Folders(now)[1]) is { } free && free < 2 * segment)
-            throw new StartRefusedException($"The journal needs room for two segments of {Diagnosis.Bytes(segment)}, and "
-                + $"{Diagnosis.Bytes(free)} are free. Lower preAllocSize, which is in kilobytes.");
+        var journal = now.DataLogDir ?? now.DataDir;
+        VerifySameFolder(now.DataDir, next.DataDir);
+        VerifySameFolder(journal, next.DataLogDir ?? next.DataDir);
 
-        static string[] Folders(ServerOptions options) => [options.DataDir, options.DataLogDir ?? options.DataDir];
+        var segment = next.Settings.SegmentBytes;
+        if (segment > now.Settings.SegmentBytes && FolderAccess.FreeBytes(journal) is { } free && free < 2 * segment)
+            throw new StartRefusedException($"The journal needs room for two segments of {Wording.Bytes(segment)}, and "
+                + $"{Wording.Bytes(free)} are free. Lower preAllocSize, which is in kilobytes.");
     }
 
     /// <summary>Returns the addresses that would change, with what their hosts lead to.</summary>
     private ListenAddress[] VerifyAddresses(bool hasRemoteMembers)
     {
-        var (held, wanted) = (MemberListPorts.All(now, list), MemberListPorts.All(next, list));
+        var held = MemberListPorts.All(now, list);
+        var wanted = MemberListPorts.All(next, list);
         ListenAddress.RefuseShared(wanted);
+
         // Each name once, and all at the same time: behind a dead name server, a lookup takes half of the time that this check has.
-        var lookups = Task.WhenAll(wanted.Where(it => !held.Any(open => it.IsSameAs(open) && it.Restriction == open.Restriction))
-            .Select(static it => HostConnector.OnOwnThread(() => it with { Found = it.LookUp() })));
+        var lookups = Task.WhenAll(wanted.Where(address => !IsHeld(address)).Select(LookUp));
         var isAsStarted = next.Settings.Id == now.Settings.Id && next.Settings.Ensemble.All(it => HasAddress(now.Settings.Ensemble, it));
-        if (!isAsStarted && Diagnosis.FindWrongId(next) is var (mistake, _))
-            throw new StartRefusedException(mistake);
-        foreach (var address in lookups.GetAwaiter().GetResult())
-            if (hasRemoteMembers && !HostName.IsLoopback(address.Host ?? "") && IPAddress.IsLoopback(address.Found![0]))
+        if (!isAsStarted && WrongId.Find(next) is { } wrongId)
+            throw new StartRefusedException(wrongId.Text);
+
+        var changed = lookups.GetAwaiter().GetResult();
+        foreach (var address in changed)
+        {
+            if (hasRemoteMembers && NameLeadsToLoopback(address))
                 throw new StartRefusedException($"Other machines could not connect to {address}, because that name leads to a loopback "
                     + "address on this one. Undo the change, or correct /etc/hosts.");
-            else
-                address.TryInPlaceOf(Array.FindAll(held, it => it.Port == address.Port));
-        return lookups.Result;
+            address.TryInPlaceOf(Array.FindAll(held, open => open.Port == address.Port));
+        }
+        return changed;
+
+        bool IsHeld(ListenAddress address) => held.Any(open => address.IsSameAs(open) && address.Restriction == open.Restriction);
+
+        static Task<ListenAddress> LookUp(ListenAddress address) =>
+            HostConnector.OnOwnThread(() => address with { Found = address.LookUp() });
+
+        static bool NameLeadsToLoopback(ListenAddress address) =>
+            !HostName.IsLoopback(address.Host ?? "") && IPAddress.IsLoopback(address.Found![0]);
     }
 
-    private void VerifyCredentials(PeerLinks links, PeerOptions before, PeerOptions after, IEnumerable<MemberStatus> others)
+    /// <summary>Says why the other members would refuse the next secret or certificate, as the end of a sentence; or null.</summary>
+    private string? FindRefusedCredential(PeerLinks links, PeerOptions before, PeerOptions after, IEnumerable<MemberStatus> others)
     {
-        var had = links.Files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(before.Secret);
-        var has = after.SecretFile is null ? new PeerSecrets(after.Secret) : PeerSecrets.Read(after.SecretFile).Current;
-        var fault = !Accepts(had, has) || !Accepts(has, had)
-                ? had.HasSecret == has.HasSecret ? "it has another secret" : "only one side has a secret"
-            : others.Any(it => it.Host?.Settings is { } its && SharedSettings.Connects(now, its) && !SharedSettings.Connects(next, its))
-                ? "only one side uses TLS, because a step with portUnification is skipped"
-            : after.Tls is not null && links.Tls?.FaultOf(after.Tls) is { } text ? $"the certificate in {after.Tls.KeyStore} {text}" : null;
-        // The same change on all members is no way out: they may refuse each other for the same reason.
-        if (fault is not null)
-            throw new StartRefusedException($"With the changed configuration, the other members would refuse it: {fault}. "
-                + "Undo the change, or remove that cause. hosts/docs/operating/security.md has the steps for a change of all members.");
-        // Until the first reconfig, a restart takes the host from the server line.
-        if (after.Tls is { } tls && list is { IsReconfigured: false }
-            && PeerAddress.TryParse(next.Settings.Ensemble.FirstOrDefault(it => it.Id == next.Settings.Id)?.PeerAddress ?? "", out var own)
-            && new PeerTls(tls, after.VerifyHostNames) { OwnHost = own.Host }.Problem is { } problem)
-            throw new StartRefusedException(problem);
-        // Files that are not watched may have changed under their names.
-        if (after is { Tls: not null, DialsPlain: false } && (!Demands(before).Equals(Demands(after)) || before.Tls?.WatchesFiles == false)
-            && links.ProbeAllWith(new(after.Tls, after.VerifyHostNames)).GetAwaiter().GetResult() is [var failure, ..])
-            throw new StartRefusedException($"With the changed configuration, it would not connect to the member at {failure.Address}: "
-                + $"{failure.Why}. Undo the change. If the fault is with that member, correct it first.");
+        var present = links.Files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(before.Secret);
+        var coming = after.SecretFile is null ? new PeerSecrets(after.Secret) : PeerSecrets.Read(after.SecretFile).Current;
+        if (!Accepts(present, coming) || !Accepts(coming, present))
+            return present.HasSecret == coming.HasSecret ? "it has another secret" : "only one side has a secret";
+        if (others.Any(WouldLoseLink))
+            return "only one side uses TLS, because a step with portUnification is skipped";
+        if (after.Tls is not null && links.Tls?.FaultOf(after.Tls) is { } fault)
+            return $"the certificate in {after.Tls.KeyStore} {fault}";
+        return null;
 
-        static (object?, bool, bool) Demands(PeerOptions it) => (SourceOf(it.Tls), it.VerifyHostNames, it.DialsPlain);
+        bool WouldLoseLink(MemberStatus other) =>
+            other.Host?.Settings is { } settings && SharedSettings.Connects(now, settings) && !SharedSettings.Connects(next, settings);
+    }
 
-        static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
+    /// <summary>Checks the certificate against the server line, from which a restart takes the host until the first reconfig.</summary>
+    private void VerifyOwnHost(PeerOptions after)
+    {
+        if (after.Tls is null || list is not { IsReconfigured: false })
+            return;
+        var line = next.Settings.Ensemble.FirstOrDefault(server => server.Id == next.Settings.Id);
+        if (!PeerAddress.TryParse(line?.PeerAddress ?? "", out var own))
+            return;
+        var tls = new PeerTls(after.Tls, after.VerifyHostNames) { OwnHost = own.Host };
+        if (tls.FindRefusal() is { } refusal)
+            throw new StartRefusedException(refusal.ToString());
+    }
+
+    /// <remarks>No probe shows this: a line with 0.0.0.0 has no address, and a server on all addresses answers at each.</remarks>
+    private Problem? FindMovedPeerPort(PeerLinks links, ListenAddress[] changed)
+    {
+        if (Array.Find(changed, MemberListPorts.Peers(next, list).IsSameAs) is not { } coming)
+            return null;
+        var port = MemberListPorts.Peers(now, list).Port;
+        var left = links.ReachedAt.FirstOrDefault(address => !StaysOpen(address));
+        return left is null ? null : RestartRules.MovesPeerPort(now.Settings.Id, new(left, port), coming);
+
+        bool StaysOpen(IPAddress address) => coming.Port == port && (coming.Host is null || coming.Found.Contains(address));
     }
 }

@@ -1,5 +1,13 @@
 namespace Quorate.Hosts.Tcp;
 
+/// <summary>What a server lacks to accept another client.</summary>
+internal enum ConnectionShortage
+{
+    None,
+    Connections,
+    Descriptors,
+}
+
 /// <summary>Counts connections, in all and per address, and refuses those above a limit (maxCnxns, maxClientCnxns).</summary>
 internal sealed class ConnectionLimiter(int perAddressMax, int max)
 {
@@ -14,10 +22,16 @@ internal sealed class ConnectionLimiter(int perAddressMax, int max)
 
     public int Max => max;
 
-    /// <summary>Says that the total is reached, or that descriptors were missing just now, and what to do; otherwise null.</summary>
-    public string? Problem => Count < max && Environment.TickCount64 >= Volatile.Read(ref _shortUntil) ? null
-        : $"The server refuses new clients: {(Count < max ? "its limit of open files (ulimit -n, LimitNOFILE)" : "maxCnxns")} is reached. "
-            + "Raise that limit, or move clients to other members. Between the restarts for that: quorate status --changing maxCnxns";
+    /// <summary>Whether the total is reached, or descriptors were missing just now.</summary>
+    public ConnectionShortage Shortage
+    {
+        get
+        {
+            if (Count >= max)
+                return ConnectionShortage.Connections;
+            return Environment.TickCount64 < Volatile.Read(ref _shortUntil) ? ConnectionShortage.Descriptors : ConnectionShortage.None;
+        }
+    }
 
     /// <summary>Notes that a connection was refused, or would be, for lack of descriptors.</summary>
     public void NoteShortage() => Volatile.Write(ref _shortUntil, Environment.TickCount64 + ShortageMs);

@@ -31,16 +31,27 @@ internal sealed class PeerTls
     public string? OwnHost { get; set; }
 
     /// <summary>Says why other members would refuse this one's certificate, and what to do; null if they would not.</summary>
-    public string? Problem => Certificates.Current.FaultAsMember(_verifyHosts ? OwnHost : null) is { } fault
-        ? $"{Certificates.Source}: the certificate {fault}, so members refuse it. Replace the file that has the fault; "
-            + "the server reads it again. A new path needs a restart. If the host in the server line is wrong instead, correct that."
-        : null;
+    public FileWarning? FindRefusal()
+    {
+        if (Certificates.Current.FaultAsMember(_verifyHosts ? OwnHost : null) is not { } fault)
+            return null;
+        return new(
+            FileFault.Unfit, $"{Certificates.Source}: the certificate {fault}, so members refuse it.",
+            "Replace the file that has the fault; the server reads it again. A new path needs a restart. "
+            + "If the host in the server line is wrong instead, correct that.");
+    }
 
     /// <summary>Says why a check for revocation would fail after a restart, which forgets all answers. Never waits for one.</summary>
-    public string? RevocationProblem => _options.CheckRevocation
-        && _revocation.Get(RevocationInterval, default) is { IsCompletedSuccessfully: true, Result: not "" and var fault }
-        ? $"{Certificates.Source}: the certificate {fault}. A member that restarts may stay cut off. Replace a revoked certificate; "
-            + "otherwise repair the service of its authority. A new path needs a restart." : null;
+    public FileWarning? FindRevocation()
+    {
+        if (!_options.CheckRevocation)
+            return null;
+        if (_revocation.Get(RevocationInterval, default) is not { IsCompletedSuccessfully: true, Result: { Length: > 0 } fault })
+            return null;
+        return new(
+            FileFault.Unfit, $"{Certificates.Source}: the certificate {fault}. A member that restarts may stay cut off.",
+            "Replace a revoked certificate; otherwise repair the service of its authority. A new path needs a restart.");
+    }
 
     /// <summary>Says why other members would refuse this one after a restart with other files; null if they would not.</summary>
     public string? FaultOf(TlsOptions next) => Certificates.Current.FaultOfSuccessor(

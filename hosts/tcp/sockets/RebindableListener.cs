@@ -68,11 +68,12 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     }
 
     /// <summary>Says so if the host is a name with a loopback address, as that of the machine is on Debian; otherwise null.</summary>
-    public string? FindLoopbackName() => Address is { } address && IPAddress.IsLoopback(address)
-        && !HostName.IsLoopback(_address?.Host ?? "")
-        ? $"Other machines cannot connect to {_address}, because that name was {address} on this one at the last lookup. If that lasts, "
-            + $"correct /etc/hosts, or {(_address?.Key is "peer port" ? "set quorumListenOnAllIPs=true" : "make 0.0.0.0 its host")} "
-            + "in the configuration of this server and restart it." : null;
+    public PortFault? FindLoopbackName()
+    {
+        if (Address is not { } address || !IPAddress.IsLoopback(address) || HostName.IsLoopback(_address?.Host ?? ""))
+            return null;
+        return new(PortFaultKind.NameIsLoopback, _address, address);
+    }
 
     /// <summary>Looks the host up again. The port follows it to another address of this machine, but not to loopback.</summary>
     public Task CheckName() => _lookUp = !_lookUp.IsCompleted || _address is not { Host: { } host } named || IPAddress.TryParse(host, out _)
@@ -97,12 +98,13 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         });
 
     /// <summary>Says so if the machine or the name has lost the address, which the socket does not notice; otherwise null.</summary>
-    public string? FindLostAddress() => Address is { } address && LocalNames.IsForeign(address)
-        ? $"No connection reaches {_address}: this machine no longer has the address {address}. Restore it. If the host is a name, "
-            + "let it lead to a present address. Otherwise configure another host, and restart the server."
-        : _misnamed?.IsSameAs(_address) != true ? null
-        : $"The name in {_address} no longer leads to {Address}, or leads to loopback first. A restart with that name would lose the port. "
-            + "Correct DNS or /etc/hosts. Or configure another host for the port, and restart the server: this problem stays until then.";
+    public PortFault? FindLostAddress()
+    {
+        var address = Address;
+        if (address is not null && LocalNames.IsForeign(address))
+            return new(PortFaultKind.AddressLost, _address, address);
+        return _misnamed?.IsSameAs(_address) == true ? new(PortFaultKind.NameMoved, _address, address) : null;
+    }
 
     /// <summary>Begins to accept connections.</summary>
     public void Run()

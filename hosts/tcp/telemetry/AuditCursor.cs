@@ -36,11 +36,15 @@ internal sealed class AuditCursor : IDisposable
     /// <summary>The number of lines that the log has reported as dropped since the start.</summary>
     public long Dropped { get; set; }
 
-    /// <summary>Says what to do if the log has taken no line for some seconds; otherwise null.</summary>
-    public string? Problem => _file is not null && Volatile.Read(ref _triedAt) is > 0 and var at && Environment.TickCount64 - at > StallMax
-        ? "The audit log cannot be written, so lines wait or are dropped. Check the device or the program that gets the standard error "
-            + "of the server. A restart before that loses the lines that wait."
-        : null;
+    /// <summary>Whether the log has taken no line for some seconds.</summary>
+    public bool IsStalled
+    {
+        get
+        {
+            var triedAt = Volatile.Read(ref _triedAt);
+            return _file is not null && triedAt > 0 && Environment.TickCount64 - triedAt > StallMax;
+        }
+    }
 
     /// <summary>Records that the log tries to write, or that a write has succeeded.</summary>
     public void Tries(bool hasSucceeded) =>

@@ -12,7 +12,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
     /// <summary>Says why the files for members must not replace those in use, and what to do; null if they may.</summary>
     /// <param name="options">The options of the connections.</param>
     /// <param name="hosts">The hosts of which the certificate must name one; null if they are unknown.</param>
-    public string? RefusalForMembers(TlsOptions options, string[]? hosts)
+    public FileRefusal? RefusalForMembers(TlsOptions options, string[]? hosts)
     {
         var fault = FaultForMembers(hosts ?? HostsToKeep(options));
         if (fault is null && options.CheckRevocation)
@@ -21,20 +21,21 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
             return null;
 
         // Only the operator knows whether the former certificate was the wrong one.
-        return $"{Refusal(fault)} If they are right, and this member is cut off with the former ones, restart it.";
+        return new($"{Refusal(fault)} If they are right, and this member is cut off with the former ones, restart it.");
     }
 
     /// <summary>Says why the files for clients must not replace those in use, and what to do; null if they may.</summary>
-    public string? RefusalForClients(TlsOptions options)
+    public FileRefusal? RefusalForClients(TlsOptions options)
     {
         if (FaultForClients(HostsToKeep(options)) is not { } fault)
             return null;
         if (IsWrongForAnyClient(options))
-            return Refusal(fault);
+            return new(Refusal(fault));
 
         // Only the operator knows whether clients expect the new certificate.
-        return $"{Refusal(fault)} If you change hosts or the authority, and clients are prepared for that, restart one "
+        var why = $"{Refusal(fault)} If you change hosts or the authority, and clients are prepared for that, restart one "
             + $"member after the other. Try a client after each restart, and run before it: quorate status --changing {KeyStoreKey}";
+        return new(why, MayBePlanned: true);
     }
 
     /// <summary>Describes why members with the former files and options would refuse one that starts with the next.</summary>
@@ -81,8 +82,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
     private bool TrustsOnlyItselfNow()
     {
         var trustsOnlyItself = next.Policy.CustomTrustStore is [var only] && only.Equals(next.Leaf);
-        var wasPinned = former.Authority.StartsWith(Pinned, StringComparison.Ordinal);
-        return trustsOnlyItself && !wasPinned && former.LastTrusted is { } peer && next.Distrusts(peer);
+        return trustsOnlyItself && !former.IsPinned && former.LastTrusted is { } peer && next.Distrusts(peer);
     }
 
     private string? FaultForClients(string[] hosts)

@@ -6,7 +6,7 @@ namespace Quorate.Hosts.Tcp;
 /// </summary>
 internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log, Predicate<Reloadable>? isSuperseded = null) : IDisposable
 {
-    private const string Superseded = " The configuration has changed for these files, and only a restart applies that. Restart such "
+    private const string Superseded = "The configuration has changed for these files, and only a restart applies that. Restart such "
         + "members one at a time, each when this reports no problem on its machine: quorate status --changing zoo.cfg";
     private const string Expiring = " To check all else until then: quorate status --changing certificates";
 
@@ -33,12 +33,7 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         values.OfType<Reloadable<TlsCertificates>>().Select(static value => (DateTimeOffset?)value.Current.Expires).Min();
 
     /// <summary>Says which certificates have expired or will soon, which changed files are not in use, and what to do.</summary>
-    public IEnumerable<string> Warnings() => values.Select(WarningOf).OfType<string>().Concat(
-        from value in values
-        let problem = value.Problem
-        where problem is not null
-        select $"{value.Changed}: the files have changed, and the server still uses their former content."
-            + (value.IsSuperseded ? Superseded : $"{value.Reminder} {Reason(value, problem)}"));
+    public IEnumerable<FileWarning> Warnings() => values.Select(WarningOf).Concat(values.Select(RefusalOf)).OfType<FileWarning>();
 
     public void Dispose()
     {
@@ -56,7 +51,7 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
                 continue;
             nextWarning = DateTimeOffset.UtcNow + WarningInterval;
             foreach (var warning in Warnings())
-                HostLog.FileWarning(log, warning);
+                HostLog.FileWarning(log, warning.ToString());
         }
     }
 
@@ -78,7 +73,7 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         foreach (var (value, read) in reads.Where(static it => !it.Value.IsCompleted))
         {
             _late[value] = read;
-            HostLog.FileWarning(log, WarningOf(value) ?? $"{value.Source}: a read of the files was slow.");
+            HostLog.FileWarning(log, WarningOf(value)?.ToString() ?? $"{value.Source}: a read of the files was slow.");
         }
     }
 
@@ -93,30 +88,49 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
                     return false;
             HostLog.FilesRead(log, value.Changed);
             if (WarningOf(value) is { } warning)
-                HostLog.FileWarning(log, warning);
+                HostLog.FileWarning(log, warning.ToString());
             return true;
         }
         catch (StartRefusedException e)
         {
-            HostLog.FilesNotRead(log, value.Changed, Reason(value, e.Message));
+            HostLog.FilesNotRead(log, value.Changed, e.Message);
             return false;
         }
         finally
         {
-            value.IsSuperseded = (value.Problem ?? CertificateWarning(value)) is not null && isSuperseded?.Invoke(value) == true;
+            var hasFault = value.Refusal is not null || CertificateWarning(value) is not null;
+            value.IsSuperseded = hasFault && isSuperseded?.Invoke(value) == true;
         }
     }
 
-    /// <summary>Removes the name of the file from a message that follows that name.</summary>
-    private static string Reason(Reloadable value, string problem) =>
-        problem.Replace($"{value.Changed}: ", "Reason: ", StringComparison.Ordinal);
+    private static FileWarning? RefusalOf(Reloadable value)
+    {
+        if (value.Refusal is not { } refusal)
+            return null;
+        var what = $"{value.Changed}: the files have changed, and the server still uses their former content.";
+        if (value.IsSuperseded)
+            return new(FileFault.Superseded, what, Superseded);
+        return new(refusal.MayBePlanned ? FileFault.AwaitsRestart : FileFault.NotInUse, what, $"{value.Reminder} {refusal.Why}".Trim());
+    }
 
-    private static string? CertificateWarning(Reloadable value) =>
-        value is not Reloadable<TlsCertificates> { Current: var used } || used.FindWarning(DateTimeOffset.UtcNow) is not { } text ? null
-        : text + (value.IsSuperseded ? Superseded : value.Reminder + (used.StillWork(DateTimeOffset.UtcNow) ? Expiring : ""));
+    private static FileWarning? CertificateWarning(Reloadable value)
+    {
+        var now = DateTimeOffset.UtcNow;
+        if (value is not Reloadable<TlsCertificates> { Current: { } used } || used.FindWarning(now) is not { } text)
+            return null;
+        if (value.IsSuperseded)
+            return new(FileFault.Superseded, text, Superseded);
+        if (used.StillWork(now))
+            return new(FileFault.ExpiresSoon, text, (value.Reminder + Expiring).Trim());
+        return new(used.HasFault(now) ? FileFault.Unfit : FileFault.ExpiresNow, text, value.Reminder.Trim());
+    }
 
-    private string? WarningOf(Reloadable value) =>
-        Hangs(value) ? $"{value.Source}: a read of the files hangs or is slow, and changes count only when it ends. If that lasts, check "
-            + "their file system before a restart. A key store with many iterations is slow, too."
-        : CertificateWarning(value);
+    private FileWarning? WarningOf(Reloadable value)
+    {
+        if (!Hangs(value))
+            return CertificateWarning(value);
+        return new(
+            FileFault.ReadHangs, $"{value.Source}: a read of the files hangs or is slow, and changes count only when it ends.",
+            "If that lasts, check their file system before a restart. A key store with many iterations is slow, too.");
+    }
 }

@@ -6,7 +6,7 @@ internal abstract class Reloadable(string source, bool isWatched)
     private TaskCompletionSource _round = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Why the content of the files is not in use; null if it is.</summary>
-    public string? Problem { get; protected set; }
+    public FileRefusal? Refusal { get; protected set; }
 
     /// <summary>Whether the value has a problem or a warning, and the configuration has other files or settings for it by now.</summary>
     public bool IsSuperseded { get; set; }
@@ -55,7 +55,8 @@ internal abstract class Reloadable(string source, bool isWatched)
 /// <param name="isWatched">Whether changes are noticed without a request of an operator.</param>
 /// <param name="read">Reads the value.</param>
 /// <param name="check">Returns why a value must not replace the one in use, which comes first; null if it may.</param>
-internal sealed class Reloadable<T>((string Key, string? Path)[] files, bool isWatched, Func<T> read, Func<T, T, string?>? check = null)
+internal sealed class Reloadable<T>(
+    (string Key, string? Path)[] files, bool isWatched, Func<T> read, Func<T, T, FileRefusal?>? check = null)
     : Reloadable(NameOf(files[0]), isWatched)
     where T : class
 {
@@ -68,44 +69,46 @@ internal sealed class Reloadable<T>((string Key, string? Path)[] files, bool isW
     public Func<T, T, (T Interim, string? Why)?>? Postpone { get; set; }
 
     /// <summary>Returns why a value must not replace the one in use; null if it may.</summary>
-    public string? FaultOf(T next) => check?.Invoke(_current, next);
+    public FileRefusal? FaultOf(T next) => check?.Invoke(_current, next);
 
     public override bool Reload()
     {
         var digests = Array.ConvertAll(files, DigestOf);
         var hasChanged = !digests.SequenceEqual(_inUse);
-        if (!hasChanged && Problem is null)
+        if (!hasChanged && Refusal is null)
             return false;
         if (hasChanged)
             Changed = string.Join(" and ", files.Where((_, i) => digests[i] != _inUse[i]).Select(NameOf));
-        try
+
+        var former = Refusal;
+        var refusal = TryReplace();
+        Refusal = refusal;
+        if (refusal is null)
         {
-            var next = OrRefuse(Changed, read);
-            var (chosen, fault) = OrRefuse(Changed, () => Choose(next));
-            _current = chosen;
-            if (fault is not null)
-                throw new StartRefusedException(fault);
-            Problem = null;
             _inUse = digests;   // only now: a problem can pass without a change, as when a certificate becomes valid
             return true;
         }
-        catch (StartRefusedException e) when (e.Message == Problem)
+        if (refusal != former)
+            throw new StartRefusedException(refusal.Why);
+        return false;
+    }
+
+    /// <summary>Reads the files, and uses their content. Returns why it does not, or only in part; otherwise null.</summary>
+    private FileRefusal? TryReplace()
+    {
+        try
         {
-            return false;
+            var next = OrRefuse(Changed, read);
+            if (OrRefuse(Changed, () => FaultOf(next)) is { } refusal)
+                return refusal;
+            var (chosen, whyPostponed) = OrRefuse(Changed, () => Postpone?.Invoke(_current, next)) ?? (next, null);
+            _current = chosen;
+            return whyPostponed is null ? null : new(whyPostponed);
         }
         catch (StartRefusedException e)
         {
-            Problem = e.Message;
-            throw;
+            return new(e.Message);
         }
-    }
-
-    /// <summary>Returns the value to use from now on, and the reason if that is not the next one.</summary>
-    private (T Value, string? Fault) Choose(T next)
-    {
-        if (FaultOf(next) is { } fault)
-            return (_current, fault);
-        return Postpone?.Invoke(_current, next) ?? (next, null);
     }
 
     /// <summary>Libraries throw many types for odd files. None may end the watch over all files, or the process at a SIGHUP.</summary>

@@ -5,9 +5,6 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The certificate of a server for a kind of connection, and the authorities whose certificates it accepts.</summary>
 internal sealed class TlsCertificates
 {
-    /// <summary>Begins the <see cref="Authority"/> of a certificate that is in the trust store itself.</summary>
-    public const string Pinned = "the certificate ";
-
     public const string KeyStoreKey = "ssl.keyStore.location";
 
     public const string ServerUsage = "1.3.6.1.5.5.7.3.1", ClientUsage = "1.3.6.1.5.5.7.3.2";
@@ -47,7 +44,11 @@ internal sealed class TlsCertificates
             _firstToExpire = lastAuthority;
             _trustEndsFirst = true;
         }
-        Authority = NameOfAuthority(chain);
+
+        // The highest one, so that several authorities below a trusted root count as one.
+        var anchor = chain.ChainElements.LastOrDefault(element => Policy.CustomTrustStore.Contains(element.Certificate))?.Certificate;
+        IsPinned = Leaf.Equals(anchor);
+        Authority = anchor is null ? "" : NameOfAuthority(anchor);
         RefuseFailingHandshake(options, prefix);
     }
 
@@ -68,6 +69,9 @@ internal sealed class TlsCertificates
 
     /// <summary>The name and the key of the certificate in the trust store on which the server's own depends; empty if none.</summary>
     public string Authority { get; }
+
+    /// <summary>Whether the server's certificate is in the trust store itself, and depends on no authority there.</summary>
+    public bool IsPinned { get; }
 
     /// <summary>The configuration key of the trusted authorities.</summary>
     public string TrustKey { get; }
@@ -103,7 +107,7 @@ internal sealed class TlsCertificates
         ];
         return new(files, options.WatchesFiles, () => new(options, prefix), FindRefusal);
 
-        string? FindRefusal(TlsCertificates former, TlsCertificates next)
+        FileRefusal? FindRefusal(TlsCertificates former, TlsCertificates next)
         {
             next.InheritLastTrusted(former);
             var change = new CertificateChange(former, next);
@@ -161,15 +165,11 @@ internal sealed class TlsCertificates
             next.Subject == former.Subject && next.NotBefore <= former.NotAfter && next.GetPublicKey().SequenceEqual(former.GetPublicKey());
     }
 
-    private string NameOfAuthority(X509Chain chain)
+    private string NameOfAuthority(X509Certificate2 anchor)
     {
-        // The highest one, so that several authorities below a trusted root count as one.
-        var anchor = chain.ChainElements.LastOrDefault(element => Policy.CustomTrustStore.Contains(element.Certificate))?.Certificate;
-        if (anchor is null)
-            return "";
         var key = Convert.ToHexString(SHA256.HashData(anchor.GetPublicKey()), 0, 4);
         var name = $"{anchor.Subject} (key {key})";
-        return anchor.Equals(Leaf) ? Pinned + name : name;
+        return IsPinned ? $"the certificate {name}" : name;
     }
 
     private void RefuseFailingHandshake(TlsOptions options, string prefix)
@@ -359,7 +359,10 @@ internal sealed class TlsCertificates
     }
 
     /// <summary>Whether the certificates would outlast a restart, so that a warning of their expiry need not hold one up.</summary>
-    public bool StillWork(DateTimeOffset now) => FindFault(now) is null && Expires > now.AddHours(1);
+    public bool StillWork(DateTimeOffset now) => !HasFault(now) && Expires > now.AddHours(1);
+
+    /// <summary>Whether the certificates lock somebody out for another reason than their expiry.</summary>
+    public bool HasFault(DateTimeOffset now) => FindFault(now) is not null;
 
     private string? FindFault(DateTimeOffset now)
     {

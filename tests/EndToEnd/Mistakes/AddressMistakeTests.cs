@@ -257,6 +257,6 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         await _operator[2].Start();
         await _operator.Until(async () => await _operator[1].Status() is var status
             && status.Members is [_, _, { NotReachedBy: [1, 2] }]
-            && status.Problems.Count(static problem => problem.Contains(NotReached, StringComparison.Ordinal)) == 1);
+            && status.Problems.Count(static problem => problem is { Code: "address-unreached", Member: 3 }) == 1);
     }
 }

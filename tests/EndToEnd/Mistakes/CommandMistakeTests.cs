@@ -72,7 +72,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 4, "add");
         Assert.Equal(written, File.GetLastWriteTimeUtc(_operator[1].Config));
         var (_, output, _) = await QuorateProcess.Run(TestContext.Current.CancellationToken, "status", _operator[1].Config);
-        Assert.Matches(@"\nnote +The server lines differ .* server\.4 is missing in", output);
+        Assert.Matches(@"\nnote +server-lines-differ: .* server\.4 is missing in", output);
         Assert.Empty((await _operator[4].Status()).Notes!);
     }
 

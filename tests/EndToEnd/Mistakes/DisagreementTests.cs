@@ -171,9 +171,10 @@ public sealed class DisagreementTests : IAsyncDisposable
         await Passes("--changing", "quorate.closed");
         await _operator.Until(async () => (await QuorateProcess.Run(
             TestContext.Current.CancellationToken, "status", "--dir", _operator[1].Config, "--changing", "QUORATE_CLOSED")).Output
-            .Contains("exempt    The members differ in quorate.closed", StringComparison.Ordinal));
-        Assert.Equal(1, await Gate("--changing", "closed", "--changing", ""));
-        Assert.Contains("exempts nothing for: closed.", await _operator.Refused(at: 2, "status", "--changing", "closed"));
+            .Contains("exempt    settings-differ: ", StringComparison.Ordinal));
+        Assert.Equal(1, await Gate("--changing", "quorate.closed", "--changing", ""));
+        Assert.Contains("that is no key", await _operator.Refused(at: 2, "status", "--changing", "closed"));
+        Assert.Contains("exempts nothing for: skipACL.", await _operator.Refused(at: 2, "status", "--changing", "skipACL"));
 
         (_operator[3].Settings["quorate.closed"], _operator[3].Settings["skipACL"]) = ("true", "yes");
         await _operator[3].Start();
@@ -230,7 +231,7 @@ public sealed class DisagreementTests : IAsyncDisposable
             Change(machine, former, next);   // the order does not matter
         await DiffersIn(@"the authority of their certificates .*: CN=former .* at member 1, 2; CN=next .* at member 3\.");
         await _operator.Until(async () =>
-            (await _operator[1].Status()).Problems.Any(static it => SharedSettings.IsAbout(it, ["ssl.quorum.keyStore.location"])));
+            (await _operator[1].Status()).Problems.Any(static it => !RestartRules.HoldsUpRestart(it, "ssl.quorum.keyStore.location")));
         foreach (var machine in Three.Take(2))
         {
             machine.Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
@@ -244,7 +245,7 @@ public sealed class DisagreementTests : IAsyncDisposable
 
         Task DiffersIn(params string[] patterns) => _operator.Until(async () =>
             await _operator[1].Status() is { FailuresSurvived: 1 } status
-            && status.Problems.Where(static it => it.Contains("differ", StringComparison.Ordinal)).ToArray() is var found
+            && status.Problems.Where(static it => it.Is(ProblemKinds.SettingsDiffer)).Select(static it => it.Text).ToArray() is var found
             && found.Length == patterns.Length && found.Zip(patterns, Regex.IsMatch).All(static isMatch => isMatch));
 
         static void Change(Machine machine, params Certificates[] trusted)
@@ -290,7 +291,7 @@ public sealed class DisagreementTests : IAsyncDisposable
             "trust", keys['A'] + keys['B'] + string.Join('\n', new[] { root, c, d }.Select(it => it.Authority.ExportCertificatePem())));
         var members = letters.Select(letter => new PeerTls(
             new() { KeyStore = _operator[1].Files.Write("key", keys[letter]), TrustStore = trust }, verifyHosts: true).Certificates);
-        Assert.Equal(differ, SharedSettings.Differences(members.Select((files, id) => Member(id + 1, "", files))).Any());
+        Assert.Equal(differ, SettingRules.Differences(members.Select((files, id) => Member(id + 1, "", files))).Any());
     }
 
     /// <summary>Member 1 changes its configuration. Its own certificate fits that, and the one of member 3 does not.</summary>
@@ -367,8 +368,8 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.SetUp();
         _operator[3].Files.Write("trust", $"{issuer.Authority.ExportCertificatePem()}\n{other.Authority.ExportCertificatePem()}");
         _operator[3].Files.Write("key", Certificates.Pem(other.Issue("CN=member")));
-        Assert.Contains((await _operator[3].Status()).Problems, static it => it.Contains("refuses the new certificate")
-            && !SharedSettings.IsAbout(it, [PeerTls.TrustStoreKey, "ssl.quorum.keyStore.location"]));
+        Assert.Contains((await _operator[3].Status()).Problems, static it => it.Is(ProblemKinds.FileNotInUse)
+            && RestartRules.HoldsUpRestart(it, PeerTls.TrustStoreKey, "ssl.quorum.keyStore.location"));
     }
 
     [Fact]
@@ -441,7 +442,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         }
         await _operator.SetUp();
         _operator[3].Files.Write("shared", "the-secret-of-one-member");
-        Assert.Contains((await _operator[3].Status()).Problems, static it => !SharedSettings.IsAbout(it, ["quorate.peerSecretFile"]));
+        Assert.Contains((await _operator[3].Status()).Problems, static it => RestartRules.HoldsUpRestart(it, "quorate.peerSecretFile"));
     }
 
     /// <summary>Members still connect without TLS, so only the next step would show these faults.</summary>
@@ -468,7 +469,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         machine.Settings["ssl.clientAuth"] = "none";
         await machine.Start();
         machine.Files.Write("key", "no certificate");
-        Assert.Contains((await machine.Status()).Problems, static it => it.Contains("former content", StringComparison.Ordinal));
+        Assert.Contains((await machine.Status()).Problems, static it => it.Is(ProblemKinds.FileNotInUse));
     }
 
     [Theory]
@@ -480,10 +481,9 @@ public sealed class DisagreementTests : IAsyncDisposable
     public void A_protective_key_counts_and_others_do_not(string line)
     {
         MemberStatus[] members = [Member(1, ""), Member(2, "snapCount=5000\nquorate.priority=3\nreadonlymode.enabled=true")];
-        Assert.Empty(SharedSettings.Differences(members));
-        var problem = Assert.Single(SharedSettings.Differences([.. members, Member(3, line)]));
-        Assert.Contains(line.Split('=')[0], problem, StringComparison.Ordinal);
-        Assert.True(SharedSettings.IsAbout(problem, [ZooConfig.KeyOf(problem.Split("--changing ")[1])]), problem);
+        Assert.Empty(SettingRules.Differences(members));
+        var problem = Assert.Single(SettingRules.Differences([.. members, Member(3, line)]));
+        Assert.Contains(line.Split('=')[0], problem.ExpectedWhileChanging);
     }
 
     private MemberStatus Member(int id, string lines, params Reloadable[] files)

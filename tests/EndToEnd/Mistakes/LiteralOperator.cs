@@ -176,8 +176,12 @@ internal sealed class LiteralOperator : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await Task.WhenAll(_machines.Select(static machine => machine.DisposeAsync().AsTask()));
 
-    private static async Task<IReadOnlyList<string>> Problems(Machine machine) =>
-        machine.Refusal is { } refusal ? [refusal] : machine.IsRunning ? (await machine.Status()).Problems : [];
+    private static async Task<IReadOnlyList<string>> Problems(Machine machine)
+    {
+        if (machine.Refusal is { } refusal)
+            return [refusal];
+        return machine.IsRunning ? [.. (await machine.Status()).Problems.Select(static problem => problem.Text)] : [];
+    }
 
     private async Task<bool> TryFollow(Machine at, IReadOnlyList<string> messages)
     {

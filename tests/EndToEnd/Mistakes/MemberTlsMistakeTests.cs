@@ -105,7 +105,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
             foreach (var machine in Three)
             {
                 SetStep(machine, step);
-                await _operator.Until(async () => (await machine.Status()).Problems.All(it => SharedSettings.IsAbout(it, [key])));
+                await _operator.Until(async () => (await machine.Status()).Problems.All(it => !RestartRules.HoldsUpRestart(it, key)));
                 await machine.Start();
             }
             await _operator.Recovers(at: 1);
@@ -140,8 +140,9 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         var path = _operator[3].Files.Write(file, Certificates.Pem(issuer.Issue("CN=member", "elsewhere")));
         await File.AppendAllLinesAsync(
             _operator[3].Config, [$"ssl.quorum.keyStore.location={path}"], TestContext.Current.CancellationToken);
-        await _operator.Until(async () => (await _operator[3].Status()).Problems.Any(it => it.Contains(words)
-            && it.Contains("does not name the host of the member's") && !SharedSettings.IsAbout(it, ["ssl.quorum.hostnameVerification"])));
+        await _operator.Until(async () => (await _operator[3].Status()).Problems.Any(it => it.Text.Contains(words)
+            && it.Text.Contains("does not name the host of the member's")
+            && RestartRules.HoldsUpRestart(it, "ssl.quorum.hostnameVerification")));
     }
 
     [Fact]

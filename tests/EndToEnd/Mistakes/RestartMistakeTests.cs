@@ -46,7 +46,8 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     {
         _operator[3].Settings[Machine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[3].Start();
-        await _operator.Until(async () => (await _operator[at].Status()).Problems is [var first, ..] && first.Contains("same secret"));
+        await _operator.Until(async () =>
+            (await _operator[at].Status()).Problems is [var first, ..] && first.Text.Contains("same secret"));
         await _operator.Recovers(at, "same secret");
     }
 

@@ -38,7 +38,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
         await _operator.Recovers(at: 1);
 
         Task IsLinked(int id) => _operator.Until(async () =>
-            !(await _operator[1].Status()).Problems.Any(problem => problem.StartsWith($"Member {id} ", StringComparison.Ordinal)));
+            !(await _operator[1].Status()).Problems.Any(problem => problem.Text.StartsWith($"Member {id} ", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
         foreach (var id in new[] { 3, 2 })
         {
             await _operator.Until(async () => await _operator[1].Status() is { FailuresSurvived: 1, Problems: [var only] }
-                && only.StartsWith($"Member {id} began on a copy", StringComparison.Ordinal));
+                && only is { Code: "copied-folder" } && only.Member == id);
             await _operator[id].Empty();
             await _operator[id].Start();
             Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "replace", $"{id}", "--wait", "120")).Code);

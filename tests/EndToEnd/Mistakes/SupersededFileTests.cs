@@ -85,8 +85,8 @@ public sealed class SupersededFileTests : IAsyncLifetime
         File.AppendAllLines(machine.Config, [$"{key}={machine.Settings[key] = value}"]);
 
     private Task GateReports(Machine machine, string words) => _operator.Until(async () => (await machine.Status()).Problems.Any(it =>
-        it.Contains(words, StringComparison.Ordinal) && !it.StartsWith("Member", StringComparison.Ordinal)
-        && !SharedSettings.IsAbout(it, ["zoo.cfg"])));
+        it.Text.Contains(words, StringComparison.Ordinal) && !it.Text.StartsWith("Member", StringComparison.Ordinal)
+        && RestartRules.HoldsUpRestart(it, "zoo.cfg")));
 
     private async Task RestartAtGate(params IEnumerable<Machine> machines)
     {

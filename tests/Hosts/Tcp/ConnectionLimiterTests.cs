@@ -58,8 +58,8 @@ public class ConnectionLimiterTests
     public void A_lack_of_descriptors_is_a_problem()
     {
         var limiter = new ConnectionLimiter(0, 1);
-        Assert.Null(limiter.Problem);
+        Assert.Equal(ConnectionShortage.None, limiter.Shortage);
         limiter.NoteShortage();
-        Assert.Contains("ulimit -n", limiter.Problem, StringComparison.Ordinal);
+        Assert.Equal(ConnectionShortage.Descriptors, limiter.Shortage);
     }
 }

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Quorate.Hosts.Tcp;
@@ -22,66 +21,7 @@ public sealed class DiagnosisTests : IDisposable
         await using var member = await RunningServer.Start(_folder.Path, cancel, _ => FirstOfThree("127.0.0.1"));
         Assert.Contains((await member.Server.Operators!.Status()).Problems, ServesAlone);
 
-        static bool ServesAlone(string problem) => problem.StartsWith("This server serves alone", StringComparison.Ordinal);
-    }
-
-    [Fact(Timeout = 120_000)]
-    public async Task A_dead_name_server_is_no_reason_to_start_a_member_or_to_replace_its_disk()
-    {
-        await using var server = await RunningServer.Start(_folder.Path, TestContext.Current.CancellationToken);
-        var member = new MemberStatus
-        {
-            Id = 2,
-            PeerAddress = "host2:2888:3888",
-            ClientAddress = "",
-            Unreached = "host2:2888: no name server answers for host2",
-        };
-        Assert.EndsWith(
-            "Check the name servers of this machine, or put the name into /etc/hosts.",
-            Diagnosis.ProblemOf(member, await server.Server.Operators!.Status()), StringComparison.Ordinal);
-    }
-
-    [Fact(Timeout = 120_000)]
-    public async Task A_leader_that_has_just_lost_its_majority_advises_no_change_of_the_members()
-    {
-        await using var server = await RunningServer.Start(_folder.Path, TestContext.Current.CancellationToken);
-        var status = await server.Server.Operators!.Status();
-        status = status with { Members = [.. status.Members, new() { Id = 2, PeerAddress = "host2:2888:3888", ClientAddress = "" }] };
-        Assert.Contains("members replace", string.Concat(Diagnosis.Problems(status, null, [])), StringComparison.Ordinal);
-        var advice = string.Concat(Diagnosis.Problems(status with { FailuresSurvived = null }, null, []));
-        Assert.StartsWith("No leader with a majority", advice, StringComparison.Ordinal);
-        Assert.DoesNotMatch("replace|remove", advice);
-    }
-
-    [Fact(Timeout = 120_000)]
-    public async Task The_advice_for_an_unknown_name_begins_with_DNS()
-    {
-        await using var server = await RunningServer.Start(_folder.Path, TestContext.Current.CancellationToken);
-        var why = new SocketException((int)SocketError.HostNotFound).Message;
-        var member = new MemberStatus { Id = 2, PeerAddress = "host2:2888:3888", ClientAddress = "", Unreached = $"host2:2888: {why}" };
-        Assert.Contains(
-            $"{why}). Correct DNS", Diagnosis.ProblemOf(member, await server.Server.Operators!.Status()), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void A_member_that_keeps_up_with_the_leader_is_not_to_be_started()
-    {
-        MemberStatus absent = new() { Id = 3, PeerAddress = "", ClientAddress = "" };
-        var leader = absent with { Id = 2, IsConnected = true, Mode = "leader" };
-        var status = new ServerStatus { Id = 1, Leader = 2, DataDir = "", Members = [leader, absent] };
-        Assert.StartsWith("Member 3 follows the leader, but is not", Diagnosis.ProblemOf(absent, status), StringComparison.Ordinal);
-        Assert.Contains("Start it", Diagnosis.ProblemOf(absent with { IsBehind = true }, status), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void A_member_whose_line_is_being_changed_need_not_be_at_its_former_address()
-    {
-        MemberStatus moved = new() { Id = 2, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
-        var problem = Diagnosis.ProblemOf(moved with { NotReachedBy = [1] }, new() { Id = 1, DataDir = "", Members = [moved] })!;
-        Assert.True(SharedSettings.IsAbout(problem, ["server.2"]));
-        Assert.False(SharedSettings.IsAbout(problem, ["server.1", "server.22"]));
-        problem = Diagnosis.ProblemOf(moved with { NotReachedBy = [1], IsBehind = true }, new() { Id = 1, DataDir = "", Members = [] })!;
-        Assert.False(SharedSettings.IsAbout(problem, ["server.2"]));
+        static bool ServesAlone(Problem problem) => problem.Is(ProblemKinds.ServesAlone);
     }
 
     [Theory]
@@ -98,7 +38,7 @@ public sealed class DiagnosisTests : IDisposable
 
         IEnumerable<string> KeysFor(ListenAddress both) =>
             new RestartCheck(new() { Clients = open, SecureClients = open }, new() { Clients = both, SecureClients = both }, null)
-                .LostClientPorts(hasRemoteMembers: true).Select(static problem => problem.Split("--changing ")[1]);
+                .LostClientPorts(hasRemoteMembers: true).SelectMany(static problem => problem.ExpectedWhileChanging);
     }
 
     [Theory]
@@ -130,44 +70,10 @@ public sealed class DiagnosisTests : IDisposable
             ClientAddress = $"203.0.113.{i + 1}:2181",
             Host = new(null, null, [], Settings: SharedSettings.Of(new(), [], [IPEndPoint.Parse(open)]), Clients: open),
         }).ToArray();
-        Assert.Contains("only loopback at member 2", Assert.Single(SharedSettings.Differences(members)), StringComparison.Ordinal);
-        var problems = Diagnosis.SetupProblems(new() { Id = 1, DataDir = "", Members = members }, new(), new([], false), null, []);
-        Assert.Contains("on 127.0.0.1:2181, but the member list has 203.0.113.2:2181", Assert.Single(problems), StringComparison.Ordinal);
+        Assert.Equal(["clientPortAddress"], Assert.Single(SettingRules.Differences(members)).ExpectedWhileChanging);
+        var problems = EnsembleRules.JudgeSetup(new() { Id = 1, DataDir = "", Members = members }, new(), new([], false), null, []);
+        Assert.True(Assert.Single(problems) is { Code: "client-address-differs", Member: 2 });
     }
-
-    [Fact]
-    public void The_advice_to_make_room_names_the_folder_of_the_journal_too() => Assert.Contains(
-        Diagnosis.Problems(
-            new() { Id = 1, DataDir = "/data", DataLogDir = "/journal", Members = [], FreeBytes = 0 }, joinObstacle: null, awaited: []),
-        static problem => problem.Contains("are free for /data or /journal.", StringComparison.Ordinal));
-
-    [Fact]
-    public void Members_that_seem_well_are_not_enough_without_the_answer_of_a_leader()
-    {
-        MemberStatus follower = new() { Id = 1, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
-        ServerStatus status = new() { Id = 1, Leader = 2, DataDir = "", Members = [follower, follower with { Id = 2 }] };
-        var problem = Assert.Single(Diagnosis.Problems(status, joinObstacle: null, awaited: []));
-        Assert.StartsWith("No leader with a majority has answered.", problem, StringComparison.Ordinal);
-        status = status with { Members = [follower, follower with { Id = 2, Mode = "leader" }], FailuresSurvived = 0 };
-        Assert.Empty(Diagnosis.Problems(status, joinObstacle: null, awaited: []));
-    }
-
-    [Fact]
-    public void The_full_disk_of_another_member_is_a_problem()
-    {
-        var other = new MemberStatus { Id = 2, PeerAddress = "a:1:2", ClientAddress = "", Host = new(FreeBytes: 1 << 20, null, null) };
-        Assert.Contains(
-            Diagnosis.Problems(new() { Id = 1, DataDir = "/data", Members = [other] }, joinObstacle: null, awaited: []),
-            static problem => problem.StartsWith("Only 1 MiB are free for the data or the journal of member 2.", StringComparison.Ordinal));
-    }
-
-    [Fact]
-    public void A_silent_member_is_restarted_only_if_the_network_is_not_the_cause() => Assert.EndsWith(
-        "If it answers there, check the network and its MTU; else restart it.",
-        Diagnosis.ProblemOf(
-            new() { Id = 2, PeerAddress = "host2:2888:3888", ClientAddress = "", IsConnected = true },
-            new() { Id = 1, DataDir = _folder.Path, Members = [] }),
-        StringComparison.Ordinal);
 
     [Fact]
     public void A_name_that_does_not_resolve_is_not_blamed_on_the_server_line_alone()
@@ -179,69 +85,12 @@ public sealed class DiagnosisTests : IDisposable
     }
 
     [Fact]
-    public void The_advice_to_add_or_move_an_observer_keeps_its_role()
-    {
-        var observer = new MemberStatus { Id = 4, PeerAddress = "a:1:2", ClientAddress = "", IsObserver = true, IsConnected = true };
-        var status = new ServerStatus { Id = 4, DataDir = "/data", Members = [observer with { Id = 1 }], IsConfiguredAsObserver = true };
-        var failed = new ContactAttempt(1, 4, new("a", 1), new(new("a", 1), "it does not answer", null));
-        string?[] advice =
-        [
-            Diagnosis.Problems(status, joinObstacle: null, awaited: []).First(), Diagnosis.Misplaced(observer, "b:1"),
-            Diagnosis.ProblemOf(observer with { Mode = "observer", NotReachedBy = [1], LastAttempt = failed }, status),
-        ];
-        Assert.All(advice, static it => Assert.EndsWith("=HOST:PEERPORT:ELECTIONPORT:observer;CLIENTPORT\"", it, StringComparison.Ordinal));
-    }
-
-    [Theory]
-    [InlineData("10.0.0.2", SocketError.Success, "Its server line differs between the members: member 3 has 10.0.0.2:2888.")]
-    [InlineData("host2", SocketError.HostNotFound, "Correct DNS or /etc/hosts on the machine of member 3.")]
-    [InlineData("host2", SocketError.TryAgain, "Correct DNS or /etc/hosts on the machine of member 3.")]
-    [InlineData("HOST2.", SocketError.ConnectionRefused, "The last attempt of member 3 failed: Connection refused. Check the firewall")]
-    [InlineData("host2", SocketError.Success, "If that lasts, run quorate status on the machine of member 3.")]
-    public void The_advice_for_an_unreached_member_follows_from_the_attempt_of_another(string host, SocketError error, string advice)
-    {
-        var tried = new PeerAddress(host, 2888);
-        var failure = error == SocketError.Success ? null : LinkFailure.Of(tried, new SocketException((int)error), wasEndedByPeer: false);
-        var report = HostReporter.Serialize(new(null, null, [], Attempts: [new(3, 1, new("host1", 1), null), new(3, 2, tried, failure)]));
-        MemberStatus member = new() { Id = 2, PeerAddress = "host2:2888:3888", ClientAddress = "", IsConnected = true, Mode = "leader" };
-        ServerStatus status = new() { Id = 1, DataDir = "", Members = [member with { Id = 3, Host = HostReporter.Parse(report) }] };
-        member = member with { NotReachedBy = [3] };
-        var problem = Diagnosis.ProblemOf(member with { LastAttempt = Diagnosis.LastAttempt(member, status) }, status);
-        Assert.Contains(advice, problem, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public void A_report_that_is_too_long_for_the_kernel_still_has_a_problem()
     {
-        var report = HostReporter.Serialize(new(1, null, [new('x', 20_000)], CannotWrite: true, Attempts: []));
+        var problem = HostRules.PortUnavailable(new('x', 20_000));
+        var report = HostReporter.Serialize(new(1, null, [problem], CannotWrite: true, Attempts: []));
         Assert.InRange(report.Length, 1, 16 << 10);
         Assert.True(HostReporter.Parse(report) is { Problems: [_] } parsed && parsed.IsStuck());
-    }
-
-    [Theory]
-    [InlineData(4, true), InlineData(3, false)]
-    public void A_member_without_a_report_is_a_problem_unless_its_release_is_older(uint format, bool isProblem)
-    {
-        MemberStatus member = new() { Id = 2, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
-        ServerStatus status = new() { Id = 1, DataDir = "", Members = [member], Upgrade = new(3, 4, [], [new(2, 3, format)]) };
-        Assert.Equal(isProblem, Diagnosis.ProblemOf(member, status) is not null);
-    }
-
-    /// <summary>Member 1 leads. Members 2 and 3 are not connected to each other.</summary>
-    [Theory]
-    [InlineData(3, 1, 0, true), InlineData(3, 2, 0, false), InlineData(3, 1, 4, false), InlineData(4, 1, 0, false)]
-    public void A_leader_may_leave_only_if_the_others_can_elect_a_successor(int voters, int leaving, int joining, bool stops)
-    {
-        var members = Enumerable.Range(1, voters).Select(static id => new MemberStatus
-        {
-            Id = id,
-            PeerAddress = "",
-            ClientAddress = "",
-            NotConnectedTo = id is 2 or 3 ? [5 - id] : [],
-            Host = new(null, null, null),
-        });
-        var status = new ServerStatus { Id = 1, Leader = 1, DataDir = _folder.Path, Members = [.. members] };
-        Assert.Equal(stops, Diagnosis.WouldStop(status, [leaving], joining == 0 ? [] : [joining]));
     }
 
     [Fact]
@@ -270,7 +119,7 @@ public sealed class DiagnosisTests : IDisposable
     public void A_host_name_with_a_loopback_address_is_a_problem(string host, string address, bool isProblem)
     {
         var waiting = new ServerStatus { Id = 1, DataDir = _folder.Path, Members = [] };
-        Assert.Equal(isProblem, Diagnosis.SetupProblems(waiting, FirstOfThree(host), list: null, IPEndPoint.Parse(address), []).Any());
+        Assert.Equal(isProblem, EnsembleRules.JudgeSetup(waiting, FirstOfThree(host), list: null, IPEndPoint.Parse(address), []).Any());
     }
 
     [Theory]
@@ -297,7 +146,7 @@ public sealed class DiagnosisTests : IDisposable
             Host = new(0, null, null, Clients: bound),
         };
         var status = new ServerStatus { Id = 1, DataDir = _folder.Path, Members = [second] };
-        Assert.Equal(isProblem, Diagnosis.SetupProblems(status, options, new([], isChanged), listening: null, []).Any());
+        Assert.Equal(isProblem, EnsembleRules.JudgeSetup(status, options, new([], isChanged), listening: null, []).Any());
     }
 
     private ServerOptions FirstOfThree(string host)

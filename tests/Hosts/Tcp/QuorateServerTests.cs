@@ -133,7 +133,7 @@ public sealed class QuorateServerTests : IDisposable
         var status = await server.Server.Operators!.Status().WaitAsync(cancel);
         answer.SetException(new IOException());
         Assert.Equal(1, checks);   // each would hold a thread
-        Assert.Contains(status.Problems, static it => it.Contains("check the name servers", StringComparison.Ordinal));
+        Assert.Contains(status.Problems, static it => it.Is(ProblemKinds.RestartUnchecked));
     }
 
     [Fact]

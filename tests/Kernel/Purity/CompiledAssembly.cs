@@ -52,6 +52,15 @@ internal sealed class CompiledAssembly : IDisposable
         return [.. pairs.Order()];
     }
 
+    /// <summary>The members of other assemblies that some outermost types use, as Namespace.Type::Member.</summary>
+    public IReadOnlyList<string> MembersUsedBy(IReadOnlySet<TypeName> types)
+    {
+        var walk = new TypeWalk(_file, _metadata);
+        foreach (var handle in _metadata.TypeDefinitions.Where(handle => types.Contains(Outermost(handle))))
+            walk.AddType(handle);
+        return Sorted(walk.Members.Select(NameOf).OfType<string>());
+    }
+
     /// <summary>The source folder of each outermost type. Types that the compiler adds have none.</summary>
     public Dictionary<TypeName, string> Folders()
     {

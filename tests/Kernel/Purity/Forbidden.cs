@@ -50,6 +50,13 @@ internal static class Forbidden
         .. assembly.ReferencedMembers.Where(Members.Contains),
     ];
 
+    /// <summary>Returns the forbidden types and members that some types of an assembly use themselves.</summary>
+    public static IReadOnlyList<string> UsedBy(CompiledAssembly assembly, IReadOnlySet<TypeName> types) =>
+    [
+        .. assembly.TypeReferences().Where(pair => types.Contains(pair.From)).Select(static pair => $"{pair.To}").Where(IsForbiddenType),
+        .. assembly.MembersUsedBy(types).Where(Members.Contains),
+    ];
+
     private static bool IsForbiddenType(string type) =>
         Array.Exists(Types, name => type == name || type.StartsWith(name + "+", StringComparison.Ordinal))
         || Array.Exists(Namespaces, name => type.StartsWith(name, StringComparison.Ordinal));

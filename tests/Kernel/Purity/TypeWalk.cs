@@ -10,9 +10,13 @@ namespace Quorate.Tests.Purity;
 internal sealed class TypeWalk(PEReader file, MetadataReader metadata) : ISignatureTypeProvider<bool, bool>
 {
     private readonly HashSet<EntityHandle> _found = [];
+    private readonly HashSet<MemberReferenceHandle> _members = [];
 
     /// <summary>Types of this assembly and of others.</summary>
     public IReadOnlySet<EntityHandle> Found => _found;
+
+    /// <summary>Members of other assemblies, and of generic types.</summary>
+    public IReadOnlySet<MemberReferenceHandle> Members => _members;
 
     public void AddType(TypeDefinitionHandle handle)
     {
@@ -62,6 +66,7 @@ internal sealed class TypeWalk(PEReader file, MetadataReader metadata) : ISignat
                 _found.Add(metadata.GetFieldDefinition((FieldDefinitionHandle)handle).GetDeclaringType());
                 break;
             case HandleKind.MemberReference:
+                _members.Add((MemberReferenceHandle)handle);
                 Add(metadata.GetMemberReference((MemberReferenceHandle)handle).Parent);
                 break;
             case HandleKind.MethodSpecification:

@@ -134,14 +134,14 @@ public sealed class PeerTlsTests : IDisposable
         if (wrong is "trust store" or "both files")
             Write(files.TrustStore!, others.Authority.ExportCertificatePem());
         one.Files.Reload();
-        Assert.Contains(one.Files.Warnings(), warning => warning.Contains(fault, StringComparison.Ordinal));
+        Assert.Contains(one.Files.Warnings(), warning => warning.ToString().Contains(fault, StringComparison.Ordinal));
         Start(one, two);
         await one.Until(InputKind.PeerConnected, two, 1, Cancel);
 
         Write(files.KeyStore, key);
         Write(files.TrustStore!, trust);
         one.Files.Reload();
-        Assert.DoesNotContain(one.Files.Warnings(), warning => warning.Contains("former content", StringComparison.Ordinal));
+        Assert.DoesNotContain(one.Files.Warnings(), static warning => warning.Fault is FileFault.NotInUse);
     }
 
     [Fact]

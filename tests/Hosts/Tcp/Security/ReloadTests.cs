@@ -34,7 +34,7 @@ public sealed class ReloadTests : IDisposable
         await using var server = await RunningServer.Start(
             _folder["data"], Cancel, options => options with { SecureClients = new("127.0.0.1", 0, "secureClientPort"), Tls = tls }, _log);
         Assert.Equal("CN=first", await SubjectAt(server.SecurePort));
-        Assert.Matches("expires on .* kill -HUP PID", Assert.Single(server.Server.Files!.Warnings()));
+        Assert.Matches("expires on .* kill -HUP PID", Assert.Single(server.Server.Files!.Warnings()).ToString());
 
         await File.WriteAllTextAsync(file, Certificates.Pem(second), Cancel);
         server.Server.ReloadFiles();
@@ -55,10 +55,10 @@ public sealed class ReloadTests : IDisposable
         using var files = new FileReloader([TlsCertificates.Read(new() { KeyStore = keys, TrustStore = trusted }, "ssl.")], _log);
         File.WriteAllText(trusted, "");
         files.Reload();
-        Assert.StartsWith($"ssl.trustStore.location={trusted}: the files", files.Warnings().Last(), StringComparison.Ordinal);
+        Assert.StartsWith($"ssl.trustStore.location={trusted}: the files", files.Warnings().Last().What, StringComparison.Ordinal);
         File.AppendAllText(keys, "\n");
         files.Reload();
-        Assert.StartsWith($"ssl.keyStore.location={keys} and ssl.trustStore", files.Warnings().Last(), StringComparison.Ordinal);
+        Assert.StartsWith($"ssl.keyStore.location={keys} and ssl.trustStore", files.Warnings().Last().What, StringComparison.Ordinal);
     }
 
     [Slow]
@@ -95,7 +95,7 @@ public sealed class ReloadTests : IDisposable
         Assert.Equal(_authority.Authority.NotAfter, server.Server.Files!.FirstExpiry);
         Assert.Contains(
             (await server.Server.Operators!.Status()).Problems,
-            static problem => problem.Contains("its authority CN=Test Authority expires on ", StringComparison.Ordinal));
+            static problem => problem.Text.Contains("its authority CN=Test Authority expires on ", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -105,7 +105,7 @@ public sealed class ReloadTests : IDisposable
         using var own = _authority.Issue("CN=own");
         var certificates = TlsCertificates.Read(new() { KeyStore = _folder.Write("key", Certificates.Pem(own)) }, "ssl.");
         using var files = new FileReloader([certificates], _log);
-        Assert.Contains(files.Warnings(), static it => it.Contains("so clients refuse it", StringComparison.Ordinal));
+        Assert.Contains(files.Warnings(), static it => it.Fault is FileFault.Unfit);
     }
 
     [Fact]
@@ -171,7 +171,7 @@ public sealed class ReloadTests : IDisposable
         port.Server.Server.ReloadFiles();
         Assert.Contains(
             (await port.Server.Server.Operators!.Status()).Problems,
-            problem => problem.Contains("CN=next does not name localhost", StringComparison.Ordinal));
+            problem => problem.Text.Contains("CN=next does not name localhost", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -186,8 +186,8 @@ public sealed class ReloadTests : IDisposable
         port.Folder.Write(
             "server.pem", Certificates.Pem(changed is "authority" ? stranger.Issue("CN=next") : port.Authority.Issue("CN=next", "other")));
         port.Server.Server.ReloadFiles();
-        var problem = Assert.Single((await port.Server.Server.Operators!.Status()).Problems, static it => it.Contains("CN=next"));
-        Assert.Equal(isExempt, SharedSettings.IsAbout(problem, ["ssl.keyStore.location"]));
+        var problem = Assert.Single((await port.Server.Server.Operators!.Status()).Problems, static it => it.Text.Contains("CN=next"));
+        Assert.Equal(isExempt, !RestartRules.HoldsUpRestart(problem, "ssl.keyStore.location"));
     }
 
     [Theory]
@@ -204,9 +204,9 @@ public sealed class ReloadTests : IDisposable
         };
         var inUse = TlsCertificates.Read(options with { OwnHosts = static () => ["own"], MemberHosts = ["own", "other"] }, "ssl.");
         _folder.Write("key", Certificates.Pem(issuer.Issue("CN=next", host)) + (hasChain ? chain : ""));
-        var problem = inUse.FaultOf(TlsCertificates.Read(options, "ssl.").Current)!;
-        Assert.Equal(isExempt, SharedSettings.IsAbout(problem, ["ssl.keyStore.location"]));
-        Assert.NotEqual(hasChain, problem.Contains("without the intermediate certificate CN=issuer", StringComparison.Ordinal));
+        var problem = RestartRules.ChangesCertificate(inUse.FaultOf(TlsCertificates.Read(options, "ssl.").Current)!);
+        Assert.Equal(isExempt, !RestartRules.HoldsUpRestart(problem, "ssl.keyStore.location"));
+        Assert.NotEqual(hasChain, problem.Text.Contains("without the intermediate certificate CN=issuer", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -239,7 +239,7 @@ public sealed class ReloadTests : IDisposable
         authority.Extensions.Add(new(extension, [0x03, 0x02, 0x01, bits], critical: false));
         _folder.Write("key", Certificates.Pem(authority.Issue("CN=next")));
         files.Reload();
-        Assert.Equal(isUsed, certificates.Problem is null);
+        Assert.Equal(isUsed, certificates.Refusal is null);
     }
 
     /// <summary>Each text has the hosts of a certificate, or the subject of one that lists none.</summary>
@@ -258,8 +258,8 @@ public sealed class ReloadTests : IDisposable
         using var files = new FileReloader([certificates], _log);
         _folder.Write("key", PemOf(next));
         files.Reload();
-        Assert.Equal(isUsed, certificates.Problem is null);
-        Assert.Equal(!isUsed, files.Warnings().Any(static it => Regex.IsMatch(it, "former content.* kill -HUP PID")));
+        Assert.Equal(isUsed, certificates.Refusal is null);
+        Assert.Equal(!isUsed, files.Warnings().Any(static it => Regex.IsMatch($"{it}", "former content.* kill -HUP PID")));
 
         string PemOf(string hosts) => hosts.StartsWith("CN=", StringComparison.Ordinal)
             ? Certificates.SelfSignedPem(days: 365, hosts)
@@ -278,10 +278,10 @@ public sealed class ReloadTests : IDisposable
         Assert.Equal(isWrong, IsReported());
         _folder.Write("key", Certificates.Pem(_authority.Issue("CN=server", "own")));
         files.Reload();
-        Assert.Equal(isWrong || hosts is "other own", certificates.Problem is null);
+        Assert.Equal(isWrong || hosts is "other own", certificates.Refusal is null);
         Assert.False(IsReported());
 
-        bool IsReported() => files.Warnings().Any(static it => it.Contains("names only other members", StringComparison.Ordinal));
+        bool IsReported() => files.Warnings().Any(static it => it.What.Contains("names only other members", StringComparison.Ordinal));
     }
 
     /// <summary>The trust store has the authority of the clients. The server's certificate is from another one, below a root.</summary>
@@ -314,9 +314,9 @@ public sealed class ReloadTests : IDisposable
         });
         files.Reload();
         if (fault is null)
-            Assert.Null(certificates.Problem);
+            Assert.Null(certificates.Refusal);
         else
-            Assert.Contains(fault, certificates.Problem, StringComparison.Ordinal);
+            Assert.Contains(fault, certificates.Refusal?.Why, StringComparison.Ordinal);
 
         static string Leaf(Certificates authority) => Certificates.Pem(authority.Issue("CN=server"));
 
@@ -344,7 +344,7 @@ public sealed class ReloadTests : IDisposable
         var (key, trust) = (_folder.Write("key", Certificates.SelfSignedPem(days: 365)), Certificates.SelfSignedPem(days: 3, "CN=clients"));
         var certificates = TlsCertificates.Read(new() { KeyStore = key, TrustStore = _folder.Write("trust", trust) }, "ssl.");
         using var files = new FileReloader([certificates], _log);
-        Assert.Matches("^ssl.trustStore.location=.*, CN=clients, expires on ", Assert.Single(files.Warnings()));
+        Assert.Matches("^ssl.trustStore.location=.*, CN=clients, expires on ", Assert.Single(files.Warnings()).ToString());
         _folder.Write("trust", trust + Certificates.SelfSignedPem(days: 365, "CN=next"));
         files.Reload();
         Assert.Empty(files.Warnings());
@@ -377,8 +377,8 @@ public sealed class ReloadTests : IDisposable
         port.Server.Server.ReloadFiles();
         Assert.Contains(
             (await port.Server.Server.Operators!.Status()).Problems,
-            problem => problem.Contains("no TLS handshake succeeds with CN=localhost", StringComparison.Ordinal)
-                && problem.Contains(advice, StringComparison.Ordinal));
+            problem => problem.Text.Contains("no TLS handshake succeeds with CN=localhost", StringComparison.Ordinal)
+                && problem.Text.Contains(advice, StringComparison.Ordinal));
         Assert.True(await port.Serves(TlsPort.As(port.Authority.Issue("CN=client"))));
     }
 
@@ -399,7 +399,7 @@ public sealed class ReloadTests : IDisposable
         Assert.True(code == 0, output);
         _folder.Write("users", "");
         files.Reload();
-        Assert.Contains(words, Assert.Single(files.Warnings()), StringComparison.Ordinal);
+        Assert.Contains(words, Assert.Single(files.Warnings()).ToString(), StringComparison.Ordinal);
         Assert.Empty(users.Current);
     }
 
@@ -419,7 +419,7 @@ public sealed class ReloadTests : IDisposable
         await Script.Run(new("sh", ["-c", $"for file in {_folder.Path}/*; do rm $file; {make} $file; done"]), cancel);
         using var files = new FileReloader(values, _log);
         await Task.Run(() => files.Reload(), cancel).WaitAsync(cancel);
-        Assert.Equal(values.Length, files.Warnings().Count(static it => it.Contains("is a pipe or a device", StringComparison.Ordinal)));
+        Assert.Equal(values.Length, files.Warnings().Count(static it => it.Remedy.Contains("is a pipe or a device")));
     }
 
     [Fact]
@@ -462,7 +462,7 @@ public sealed class ReloadTests : IDisposable
             _folder.Write("second", text);
             await Task.Run(() => files.Reload(), Cancel);
             Assert.Equal((text, 2), (sound.Current, reads));
-            Assert.StartsWith($"stuck={first}: a read of the files hangs", Assert.Single(files.Warnings()), StringComparison.Ordinal);
+            Assert.StartsWith($"stuck={first}: a read of the files hangs", Assert.Single(files.Warnings()).What, StringComparison.Ordinal);
         }
         answers.Set();
         while (files.Warnings().Any())

@@ -279,11 +279,11 @@ public sealed class RevocationTests : IAsyncDisposable
         {
             _port.Folder.Write("member.pem", Certificates.Pem(certificate));
             files.Reload();
-            Assert.Contains(reason, member.Certificates.Problem, StringComparison.Ordinal);
+            Assert.Contains(reason, member.Certificates.Refusal?.Why, StringComparison.Ordinal);
         }
         _port.Folder.Write("member.pem", Certificates.Pem(Listed("CN=good")));
         files.Reload();
-        Assert.Null(member.Certificates.Problem);
+        Assert.Null(member.Certificates.Refusal);
     }
 
     [Fact(Timeout = 640_000)]

@@ -113,7 +113,7 @@ public sealed class TrustTests : IAsyncDisposable
         {
             _port.Server.Server.ReloadFiles();
             var status = await _port.Server.Server.Operators!.Status();
-            return status.Problems.Any(static problem => problem.Contains("refuses the last client", StringComparison.Ordinal));
+            return status.Problems.Any(static problem => problem.Text.Contains("refuses the last client", StringComparison.Ordinal));
         }
     }
 

@@ -1,0 +1,16 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The requests of a server's clients in a short time.</summary>
+/// <remarks>It lists the clients and the znodes with the most requests. For znodes, requests in transactions do not count.</remarks>
+internal sealed record TrafficSample(
+    double Seconds, RequestTimes Reads, RequestTimes Writes, int Sessions, int Connections, IReadOnlyList<RequestCount> Clients,
+    IReadOnlyList<RequestCount> Paths);
+
+/// <summary>The number of requests of a kind, with their latencies in milliseconds.</summary>
+/// <param name="Count">The number of requests in the sample.</param>
+/// <param name="Average">The average latency in the sample.</param>
+/// <param name="P99">The latency that 99 of 100 requests since the start of the server did not exceed.</param>
+internal sealed record RequestTimes(long Count, double Average, double P99);
+
+/// <summary>The number of requests of a client, or for a znode.</summary>
+internal sealed record RequestCount(string Name, long Count);

@@ -1,0 +1,35 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>A server that would listen on all addresses of another member's machine.</summary>
+/// <remarks>With a copy of a member's data folder, it would take that member's place, and make the original an older copy.</remarks>
+/// <param name="Text">What is wrong, and what to do.</param>
+/// <param name="MayPass">Whether the host of its own line is a name, which may soon lead to this machine.</param>
+internal sealed record WrongId(string Text, bool MayPass)
+{
+    /// <summary>Looks up the hosts of the server lines; null if they fit the id. It can wait for a name server.</summary>
+    public static WrongId? Find(ServerOptions options)
+    {
+        if (options.Peers?.Listen is not { Host: null } listen)
+            return null;
+
+        // All at the same time: behind a dead name server, each lookup takes seconds.
+        List<(ServerId Id, string Host, Task<bool> IsHere)> lines = [];
+        foreach (var line in options.Settings.Ensemble)
+            if (PeerAddress.TryParse(line.PeerAddress, out var address) && address.Port == listen.Port)
+                lines.Add((line.Id, address.Host, HostConnector.OnOwnThread(() => ListenAddress.IsLocal(address.Host))));
+
+        var id = options.Settings.Id;
+        if (lines.Count <= 1 || lines.Find(line => line.Id == id) is not { Host: { } own, IsHere.Result: false })
+            return null;
+        if (lines.Find(static line => line.IsHere.Result) is not { Host: not null } other)
+            return null;
+
+        var isName = !IPAddress.IsValid(own);
+        var wait = isName ? "If DNS is not up to date, wait or correct it: the server tries again. " : "";
+        return new(
+            $"This server has the id {id}, but this machine is {other.Host} of server.{other.Id}, and not {own} of server.{id}. "
+            + $"{wait}{PeerFaults.SwappedIds} If it is to be member {other.Id}, write {other.Id} into the file myid in {options.DataDir}, "
+            + "and restart it. Otherwise correct those lines.",
+            MayPass: isName);
+    }
+}

@@ -1,0 +1,190 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>Why a change of the members is not complete yet.</summary>
+internal sealed record ChangeObstacle(string Detail, string NextStep = "")
+{
+    public static ChangeObstacle Of(Problem problem) => new(problem.Detail, problem.NextStep);
+
+    public override string ToString() => $"{Detail} {NextStep}".Trim();
+}
+
+/// <summary>The rules for adding, removing and replacing members.</summary>
+internal static class ChangeRules
+{
+    private const string IfAlone = "If that shows a single server whose data are not needed, start it with an empty data folder and the "
+        + "server lines of all members.";
+
+    public static readonly ChangeObstacle TooFewVoters =
+        new("Nothing was changed: too few of the remaining voters work.", "First correct what quorate status reports.");
+
+    /// <summary>Says why the members cannot be changed through a server; null if they can.</summary>
+    public static string? FindRefusal(ServerStatus status, int? replaced) => status switch
+    {
+        { Self.PeerAddress: "" } => Wording.RunsAlone,
+        _ when status.Id == replaced => $"This is server {replaced} itself. Run the command on the machine of a member that has the data.",
+        { Members: [] } =>
+            "This server belongs to no ensemble yet. If another server has data, use its machine, and run quorate status there. "
+            + $"{Wording.HowToBegin} If no server has data, you can begin without one: delete its line on all others, and restart them.",
+        { Self: null or { HasOtherDisk: true } } =>
+            "This server is not a member of an ensemble. Run the command on the machine of another member.",
+        { Missing: { } missing } =>
+            $"{missing} Only a majority can change the members. Bring enough members back with their data folders. "
+            + $"If these are lost for good: {Wording.LostMajority}.",
+        _ => null,
+    };
+
+    /// <summary>Whether the ensemble would have no working majority without some voters, for a reason that the leader misses.</summary>
+    /// <param name="status">The state of the ensemble.</param>
+    /// <param name="leaving">The members that are removed, or become observers.</param>
+    /// <param name="joining">The servers that become or stay voters. The leader checks new ones.</param>
+    public static bool WouldLoseMajority(ServerStatus status, int[] leaving, int[] joining)
+    {
+        var voters = status.Members.Where(static member => !member.IsObserver).ToList();
+        var staying = voters.FindAll(voter => !leaving.Contains(voter.Id));
+        if (staying.Count == 0 || staying.Count == voters.Count)
+            return false;
+
+        // The leader judges all other changes itself. It cannot see a stuck disk, or a missing link between two followers.
+        var needsElection = status.Leader is { } leader && leaving.Contains(leader);
+        var hasStuckDisk = staying.Exists(static voter => voter.Host?.IsStuck() == true);
+        if (!needsElection && !hasStuckDisk)
+            return false;
+
+        var working = staying.FindAll(static voter => voter.Host?.IsStuck() == false);
+        var votes = needsElection ? working.Select(VotesFor).DefaultIfEmpty(0).Max() : working.Count;
+        var newVoters = joining.Except(staying.Select(static voter => voter.Id)).Count();
+        return votes + newVoters < Quorum.Majority(staying.Count + newVoters);
+
+        int VotesFor(MemberStatus candidate) => working.Count(voter => candidate.NotConnectedTo?.Contains(voter.Id) != true);
+    }
+
+    /// <summary>Whether an address is loopback, although the members reach each other on a network.</summary>
+    public static bool IsUselessToOthers(ServerStatus status, string peerAddress) =>
+        IsLoopback(peerAddress)
+        && status.Members.Count > 1
+        && status.Members.All(static member => member.NotReachedBy is null or [] && !IsLoopback(member.PeerAddress));
+
+    public static bool IsLoopback(string address) => HostName.IsLoopback(HostName.Of(address));
+
+    /// <summary>Describes a server that is no member yet, and cannot be reached.</summary>
+    public static ChangeObstacle NewServerUnreached(Member server, ProbeFailure failure) => new(
+        $"Server {server.Id} cannot be reached at {server.PeerAddress}: {failure.Why}.",
+        failure.Remedy ?? "Check its line, and start it first. It needs the server lines of all members from its first start on. "
+            + $"If it runs, run quorate status on its machine. {IfAlone}");
+
+    /// <summary>Says why a server must not become a member or a voter; null if it has reported no reason.</summary>
+    public static ChangeObstacle? JudgeCandidate(ServerSpec server, CandidateStatus candidate, bool isMember)
+    {
+        var id = server.Member.Id;
+        if (candidate.IsStuck && !server.IsObserver)
+            return new($"Server {id} cannot become a voter: its disk is full or fails.", "Run quorate status on its machine.");
+        if (candidate.OtherAccess is { } setting && !isMember)
+            return new(
+                $"Server {id} differs from this member in {setting}, so it would admit other clients.",
+                "Give it the same setting, and restart it.");
+        return null;
+    }
+
+    /// <summary>Says why a member must not get an address at which another server answers; null if it may.</summary>
+    public static ChangeObstacle? JudgeNewAddress(ServerStatus status, Member server, PeerFault? fault)
+    {
+        if (fault is PeerFault.WrongMember && status.Members.All(member => member.PeerAddress != server.PeerAddress))
+            return new(
+                $"Server {server.Id} is a member, and a server with another id answers at {server.PeerAddress}.",
+                "To add that one, use the id in its myid. To move the member there, stop that one first.");
+
+        // The links prefer the process at the address of a member, so that server would lock the working member out.
+        var takesPart = Find(status, server) is { IsConnected: true, HasOtherDisk: false, HasOtherEnsemble: false };
+        if (fault is PeerFault.DuplicateId && takesPart)
+            return new(
+                $"Member {server.Id} runs, and another server with its id answers at {server.PeerAddress}.",
+                "For a new member, write an unused id into its myid and its server line, and restart it. "
+                + "To replace the member, stop that first.");
+        return null;
+    }
+
+    /// <summary>Explains why the leader has refused to add servers.</summary>
+    public static ChangeObstacle ExplainRefusal(ServerStatus status, IEnumerable<ServerSpec> joining)
+    {
+        var voters = joining.Where(static server => !server.IsObserver).Select(static server => (int)server.Member.Id.Value).ToList();
+        var absent = status.Members.FirstOrDefault(member => member is { IsObserver: true, Mode: null } && voters.Contains(member.Id));
+        if (absent is not null)
+            return new("Only an observer that runs can become a voter.", $"{MemberRules.Judge(absent, status)}");
+
+        var hasNewVoter = voters.Exists(id => !status.Members.Any(member => member.Id == id && !member.IsObserver));
+        if (!hasNewVoter)
+            return TooFewVoters;
+        return new(
+            "A new voter is not connected or still copies the data, or too few voters work.",
+            "It may have another secret, data of its own, or a firewall between it and the leader. "
+            + $"Run quorate status on its machine. {IfAlone}");
+    }
+
+    /// <summary>Describes a member that cannot be reached at the address that a change has given it.</summary>
+    public static ChangeObstacle AddedMemberUnreached(ServerStatus status, Member server, ProbeFailure failure)
+    {
+        var detail = $"Member {server.Id} cannot be reached at {server.PeerAddress}: {failure.Why}.";
+        if (Find(status, server)?.Host is { } host)
+            return new(detail, ReportOf(host));
+        return new(detail, failure.Remedy ?? "If it is down, start it.");
+    }
+
+    /// <summary>Says why a member that was added does not take part in full; null if it does.</summary>
+    public static ChangeObstacle? JudgeAdded(ServerStatus status, MemberStatus member)
+    {
+        var hasOtherData = member.HasOtherDisk || member.HasOtherEnsemble || member.SharesBirthWith is not null;
+        var lacksLinks = member is { IsConnected: false } or { NotConnectedTo: [_, ..] } or { NotReachedBy: [_, ..] };
+        if (hasOtherData || lacksLinks)
+            return MemberRules.Judge(member, status) is { } problem
+                ? ChangeObstacle.Of(problem)
+                : new($"Member {member.Id} is not connected to all others.");
+        if (member.Host?.IsStuck() == true)
+            return new($"Server {member.Id} is a member now, but its disk is full or fails.", "See: quorate status");
+        return null;
+    }
+
+    /// <summary>Says why a member that was added does not listen for clients where its line says; null if it does.</summary>
+    /// <remarks>The member itself tells where it listens: a firewall may close its client port to this machine.</remarks>
+    public static ChangeObstacle? JudgeClientPort(ServerStatus status, Member server)
+    {
+        var host = Find(status, server)?.Host;
+        if (host is null && status.Upgrade is { IsMixed: false })
+            return new($"Member {server.Id} has not reported on its disks and ports.", "Run quorate status on its machine.");
+        if (host?.ListensAt(server.ClientAddress) == false)
+            return new($"Member {server.Id} does not listen for clients at {server.ClientAddress}.", ReportOf(host));
+        if (host is { Clients: null, SecureClients: { } secure } && PortOf(secure) != PortOf(server.ClientAddress))
+            return new($"Member {server.Id} listens for clients only at {secure}, with TLS.", $"Name that port. {ReportOf(host)}");
+        return null;
+    }
+
+    /// <summary>Returns the lines of the members whose addresses worked before a change that gives them others.</summary>
+    public static IEnumerable<ServerSpec> LinesToRestore(ServerStatus before, IEnumerable<ServerSpec> joining)
+    {
+        foreach (var next in joining.Select(static server => server.Member))
+        {
+            if (Find(before, next) is not { HasOtherDisk: false, HasOtherEnsemble: false, NotReachedBy: [], Host: { } host } member)
+                continue;
+            if (host.Clients is not null && !MemberListPorts.IsBoundAt(host.Clients, member.ClientAddress))
+                continue;
+
+            // Until the first reconfig, a line need not have a client port.
+            var clients = member.ClientAddress;
+            if (clients is "")
+                clients = host.Clients?.Replace("*", "0.0.0.0", StringComparison.Ordinal) ?? next.ClientAddress;
+            var former = next with { PeerAddress = member.PeerAddress, ClientAddress = clients };
+            if (former != next && clients is not "")
+                yield return new(former, member.IsObserver);
+        }
+    }
+
+    /// <summary>Returns the member with the id of a server; null if there is none.</summary>
+    public static MemberStatus? Find(ServerStatus status, Member server) =>
+        status.Members.FirstOrDefault(member => member.Id == server.Id.Value);
+
+    public static string PortOf(string address) => address.Split(':')[^1];
+
+    private static string ReportOf(HostStatus host) =>
+        host.Problems is [_, ..] problems ? $"It reports: {string.Join(' ', problems)}" : "";
+}

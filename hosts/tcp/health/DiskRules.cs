@@ -1,0 +1,94 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The rules for the disks and the folders of a server.</summary>
+internal static class DiskRules
+{
+    public const long FreeBytesMin = 256 << 20;
+
+    /// <summary>Judges the free space of a member, which needs room for another copy of its data.</summary>
+    public static Problem? JudgeSpace(int member, long? free, long? used, string place)
+    {
+        if (free is not { } bytes || bytes >= Math.Max(FreeBytesMin, used ?? 0))
+            return null;
+        return ProblemKinds.DiskSpaceLow.At(
+            member, $"Only {Wording.Bytes(bytes)} are free for {place}. A server that cannot write stops.", "Make room.");
+    }
+
+    /// <summary>Judges whether the next segment of the journal fits. <see cref="JudgeSpace"/> reports less than the minimum.</summary>
+    public static Problem? JudgeNextSegment(long? free, long segmentBytes)
+    {
+        if (free is not { } bytes || bytes < FreeBytesMin || bytes >= segmentBytes)
+            return null;
+        return ProblemKinds.DiskSpaceLow.With(
+            $"The next segment of the journal needs {Wording.Bytes(segmentBytes)}, and {Wording.Bytes(bytes)} are free. "
+            + "The server stops at it.",
+            "Make room, or lower preAllocSize, which is in kilobytes, and restart the server.");
+    }
+
+    /// <summary>Judges the limit of a process on the size of files, which is null if there is none.</summary>
+    public static Problem? JudgeFileSizeLimit(long? limit, long largestFile, int processId)
+    {
+        if (limit is not { } bytes || bytes >= largestFile)
+            return null;
+        return ProblemKinds.FileSizeLimit.With(
+            $"This process may write files of at most {Wording.Bytes(bytes)}, and stops at a larger segment or snapshot.",
+            "Remove that limit where the server is started (ulimit -f, LimitFSIZE), and run: "
+            + $"prlimit --pid {processId} --fsize=unlimited");
+    }
+
+    /// <summary>Judges the folders with files that a repair has set aside.</summary>
+    public static Problem? JudgeSetAside(IReadOnlyList<string> folders)
+    {
+        if (folders.Count == 0)
+            return null;
+        var which = folders.Count == 1 ? "that folder" : "both folders";
+        return ProblemKinds.FilesSetAside.With(
+            $"A repair has set damaged files aside in {string.Join(" and ", folders)}. They prevent the next repair.",
+            $"When the ensemble serves your data, delete {which}. "
+            + "If no member has the data: hosts/docs/operating/recovery.md, Files set aside.");
+    }
+
+    public static Problem CannotWrite(int member, string subject) => ProblemKinds.DiskFails.At(
+        member, $"{subject} cannot write to its disk: a test write has failed, or hangs.", "Check the device and the system log.");
+
+    public static Problem FolderHangs() =>
+        ProblemKinds.FolderHangs.With("The file system of dataDir or dataLogDir does not answer.", "Repair it before a restart.");
+
+    public static Problem FolderUnusable(string refusal) => ProblemKinds.FolderUnusable.With(refusal);
+
+    public static Problem JournalMismatch(string mismatch) => ProblemKinds.JournalMismatch.With(mismatch);
+
+    public static Problem NotExamined(string error) =>
+        ProblemKinds.FolderUnusable.With($"The data folder cannot be examined: {error}", "Check its device and permissions.");
+
+    public static Problem FolderLost(string loss) => ProblemKinds.FolderLost.With(
+        $"{loss} Until then the server stops when it needs a new file.",
+        "If the data are lost, restart this server before any other, and do what its log and quorate status say. "
+        + "A copy of the folder, as from a move to another file system, lacks the newer writes: treat it as a lost disk.");
+
+    public static Problem WriteFailed(string failure) => ProblemKinds.WriteFailed.With(
+        $"A write has failed ({failure}), so the server stops at its next one.", "Remove the cause. Restart it before any other.");
+
+    public static Problem FileReplaced(string path) => FileDamaged($"{path} was replaced by a copy, which gets no writes");
+
+    public static Problem FileTruncated(string path) => FileDamaged($"{path} was truncated by another program");
+
+    public static Problem FileMissing(string path) => ProblemKinds.FileMissing.With(
+        $"{path} was deleted or moved while the server uses it.",
+        "If it was moved within its file system, move it back. Otherwise make a backup (quorate snapshot), "
+        + "restart this server before any other, and do what its log and quorate status say.");
+
+    public static Problem SocketMissing(string path) => ProblemKinds.FileMissing.With(
+        $"{path} was deleted, so status, members and snapshot cannot reach this server.", "Restart it before any other.");
+
+    /// <remarks>The command removes the file first, because it may belong to root.</remarks>
+    public static Problem MyidChanged(ServerId id, string quotedPath) => ProblemKinds.MyidChanged.With(
+        $"{quotedPath} is missing, unreadable or changed, so a restart would fail. Without that file, the host name must stay the same.",
+        "If this server takes no part, and you have corrected a wrong id, restart it. "
+        + $"Otherwise run as the user of the server: rm -df {quotedPath} && echo {id} > {quotedPath}");
+
+    private static Problem FileDamaged(string damage) => ProblemKinds.FileDamaged.With(
+        $"{damage}, so a restart can lose acknowledged writes.",
+        "First make a backup (quorate snapshot). Then restore it if this is a single server. "
+        + "For a member of an ensemble: hosts/docs/operating/recovery.md, Replace a lost disk.");
+}

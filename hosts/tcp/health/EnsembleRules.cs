@@ -1,0 +1,210 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The rules for an ensemble as a whole, and for the place of this server in it.</summary>
+internal static class EnsembleRules
+{
+    private const string EmptyThem =
+        "Then move everything but myid out of their data folders, and start them with the server lines of all members.";
+
+    /// <summary>Judges the state of all members. There is no problem only if every member has answered that it works.</summary>
+    /// <param name="status">The state of the server.</param>
+    /// <param name="joinObstacle">What keeps a server without an ensemble from those it is connected with.</param>
+    /// <param name="awaited">The servers in the configuration of such a server with which it is not connected.</param>
+    public static List<Problem> Judge(ServerStatus status, string? joinObstacle, IReadOnlyList<MemberStatus> awaited)
+    {
+        var members = status.Members.Concat(awaited).ToList();
+
+        // The cause comes first: a wrong secret or certificate also looks like a lost majority.
+        List<Problem?> problems = [.. members.Select(static member => member.Obstacle)];
+        problems.Add(joinObstacle is null ? OwnProblem(status) : ProblemKinds.CannotJoin.At(status.Id, joinObstacle));
+        problems.AddRange(members.Where(static member => member.Obstacle is null).Select(member => MemberRules.Judge(member, status)));
+        if (status.FailuresSurvived is null && problems.TrueForAll(static problem => problem is null))
+            problems.Add(NoLeader());
+
+        foreach (var member in status.Members)
+        {
+            if (member.Id == status.Id || member.Host is not { } host)
+                continue;
+            var place = $"the data or the journal of member {member.Id}";
+            problems.Add(DiskRules.JudgeSpace(member.Id, host.FreeBytes, member.DiskBytes, place));
+            problems.AddRange(MemberRules.ReportedBy(member.Id, host));
+        }
+        var folders = status.DataLogDir is null ? status.DataDir : $"{status.DataDir} or {status.DataLogDir}";
+        problems.Add(DiskRules.JudgeSpace(status.Id, status.FreeBytes, status.Self?.DiskBytes, folders));
+        return [.. problems.OfType<Problem>()];
+    }
+
+    /// <summary>Finds the mistakes that keep a server apart from the members in its server lines.</summary>
+    /// <param name="status">The state of the server.</param>
+    /// <param name="options">Its configuration.</param>
+    /// <param name="list">Its member list; null if it has none yet.</param>
+    /// <param name="listening">The endpoint on which it listens for members; null if there is none, or they share its machine.</param>
+    /// <param name="foreign">See <see cref="EnsembleReport.OfOtherEnsemble"/>.</param>
+    public static IEnumerable<Problem> JudgeSetup(
+        ServerStatus status, ServerOptions options, MemberList? list, IPEndPoint? listening, IReadOnlyList<ServerId> foreign)
+    {
+        Problem?[] problems =
+        [
+            TwoEnsembles(status, foreign) ?? ServesAlone(status, options, list),
+            ListensOnLoopback(status, options, list, listening),
+            .. status.Members.Select(member => SettingRules.JudgeClientAddress(member, options, list)),
+        ];
+        return problems.OfType<Problem>();
+    }
+
+    /// <summary>Judges the callers of a member whose list may be outdated: it has only founders, or lacks a majority.</summary>
+    /// <remarks>With TLS they get no link, so the kernel cannot learn whether they have the data of a former ensemble.</remarks>
+    public static IEnumerable<Problem> JudgeUnlisted(IEnumerable<UnlistedCall> calls, MemberList? list, bool hasMajority)
+    {
+        if (list is null || (list.IsReconfigured && hasMajority))
+            return [];
+        var remedy = hasMajority
+            ? "If it belongs to no ensemble yet, add it with quorate members add, or stop it. If it has data that you need, and the "
+                + "members here have lost theirs, stop them, and do what its status says. Otherwise correct its lines, or stop it."
+            : "If that lists both servers, this one has missed changes of the members: give it those server lines, and restart it.";
+        return
+            from call in calls
+            where list.Members.All(member => member.Id != call.Id)
+            select ProblemKinds.StrangerCalls.With(
+                $"Server {call.Id} calls from {call.From} with a trusted certificate, but is not in the member list here.",
+                $"Run quorate status on its machine. {remedy}");
+    }
+
+    /// <summary>Finds the servers that call other members, except the <paramref name="known"/> ones, which call this one.</summary>
+    public static IEnumerable<Problem> JudgeStrangers(ServerStatus status, MemberList? list, IEnumerable<ServerId> known)
+    {
+        var expected = status.Members.Select(static member => member.Id).Concat(known.Select(static id => (int)id.Value)).ToHashSet();
+        foreach (var member in status.Members)
+        {
+            List<int> callers = [.. member.Host?.Foreign ?? []];
+            if (list is { IsReconfigured: false })
+                callers.AddRange(member.Host?.Unlisted ?? []);
+            foreach (var caller in callers.Where(id => !expected.Contains(id)))
+                yield return ProblemKinds.StrangerCalls.At(
+                    member.Id,
+                    $"Member {member.Id} is called by server {caller}, which is no member, and may have the data of another ensemble.",
+                    $"Run quorate status on the machine of member {member.Id}.");
+        }
+    }
+
+    /// <summary>Finds the limits that are reached. Those of another voter count, because they apply as soon as it leads.</summary>
+    /// <param name="used">The size of the state.</param>
+    /// <param name="limits">The limits that the leader has set.</param>
+    /// <param name="members">The members, with their own limits.</param>
+    /// <param name="next">The limits in the changed configuration of this server; the default if they have not changed.</param>
+    public static IEnumerable<Problem> JudgeLimits(StateSize used, StateSize limits, IEnumerable<MemberStatus> members, StateSize next)
+    {
+        var reached = used.Reached(limits);
+        foreach (var limit in reached)
+            yield return LimitReached(limit, whose: "", when: "");
+        foreach (var voter in members.Where(static member => !member.IsObserver))
+            foreach (var limit in used.Reached(voter.Host?.Limits ?? default).Except(reached))
+                yield return LimitReached(limit, $" at member {voter.Id}", " when it leads") with { Member = voter.Id };
+        foreach (var limit in used.Reached(next).Except(reached))
+            yield return LimitReached(limit, " in the changed configuration", " after a restart");
+    }
+
+    public static Problem WritesStopped() => ProblemKinds.WritesStopped.With(
+        "The ensemble serves no clients, because quorate export --stop-writes has stopped it.",
+        "Stop all members, and start ZooKeeper on the export.");
+
+    private static Problem LimitReached((string Key, long Used, long Limit) reached, string whose, string when) =>
+        ProblemKinds.LimitReached.With(
+            $"{reached.Key} is {reached.Limit}{whose}, and {reached.Used} are in use. Requests that need more fail{when}.",
+            "Remove what is not needed, or raise the limit, whose default grows with the memory. "
+            + $"Between the restarts for that: quorate status --changing {reached.Key}").WhileChanging(reached.Key);
+
+    private static Problem? TwoEnsembles(ServerStatus status, IReadOnlyList<ServerId> foreign)
+    {
+        if (foreign.Count == 0)
+            return null;
+        var members = string.Join(", ", status.Members.Select(static member => member.Id));
+        return ProblemKinds.EnsemblesMixed.With(
+            $"The server lines mix two ensembles: this one of {members}, and another with server {string.Join(", ", foreign)}.",
+            "Look at the data of both: quorate ls / --dir PATH. If a server has no leader, stop it and use: quorate inspect PATH --tree. "
+            + $"Stop all servers of the ensemble that you do not need. {EmptyThem} Then run quorate status there.");
+    }
+
+    private static Problem? ServesAlone(ServerStatus status, ServerOptions options, MemberList? list)
+    {
+        var hasDataOfSingleServer = list is { IsReconfigured: false, Members.Count: 1 } && status.Self is not null;
+        if (!hasDataOfSingleServer || options.Settings.Ensemble.Count <= 1)
+            return null;
+        return ProblemKinds.ServesAlone.At(
+            status.Id,
+            "This server serves alone in spite of its server lines, because it has the data of a single server.",
+            "To grow an ensemble from its data, start the others as new servers, and add them: quorate members add. "
+            + $"Only if its data are not needed, stop it, {Wording.EmptyIt}, and run quorate status.");
+    }
+
+    private static Problem? ListensOnLoopback(ServerStatus status, ServerOptions options, MemberList? list, IPEndPoint? listening)
+    {
+        var isApart = status.Members.Count == 0 || status.Missing is not null || status.Self is { NotReachedBy: [_, ..] };
+        if (!isApart || listening is null || !IPAddress.IsLoopback(listening.Address))
+            return null;
+        var host = list is { IsReconfigured: true } && status.Self is { } self ? HostName.Of(self.PeerAddress) : options.Peers?.Listen.Host;
+        if (host is null or "localhost" || IPAddress.IsValid(host))
+            return null;
+        return ProblemKinds.LoopbackName.At(
+            status.Id,
+            $"If members run on other machines, they cannot connect, because {host} is {listening.Address} on this one.",
+            "Then correct /etc/hosts or set quorumListenOnAllIPs=true, and restart the server.");
+    }
+
+    private static Problem? OwnProblem(ServerStatus status)
+    {
+        if (status.Members.Count == 0)
+            return ProblemKinds.NoEnsemble.At(status.Id, "This server belongs to no ensemble yet.", Wording.HowToBegin);
+        if (status.Self is not { } self)
+            return NotAMember(status);
+        if (status.Leader is null && status.Members.Any(static member => member is { HasOtherEnsemble: true, Obstacle: null }))
+            return AmongOtherEnsemble(status);
+        if (status.Missing is not null)
+            return NoMajority(status);
+        if (status.Leader is null && status.Members.FirstOrDefault(static member => member.Mode is "leader") is { } leader)
+            return ProblemKinds.NotServing.At(
+                status.Id, "This member does not follow the leader.", $"Run quorate status on the machine of member {leader.Id}.");
+        if (self is { Mode: "", HasOtherDisk: false })
+            return ProblemKinds.NotServing.At(
+                status.Id,
+                "This member serves no clients: it has no leader, or has to catch up.",
+                "If that lasts, check its log and network.");
+        if (self.Mode is "read-only")
+            return ProblemKinds.NotServing.At(status.Id, "This member has no leader, and serves only reads.");
+        return status.FailuresSurvived is null && !self.HasOtherDisk ? NoLeader() : null;
+    }
+
+    private static Problem NotAMember(ServerStatus status)
+    {
+        var stop = status.Leader is not null
+            ? "Stop it"
+            : "If the members were emptied on purpose, it has their former data, and prevents a new ensemble: "
+                + $"stop all servers that report this. {EmptyThem} Otherwise stop it";
+        return ProblemKinds.NotAMember.At(
+            status.Id,
+            "This server is not a member of the ensemble, and serves no clients.",
+            $"{stop}, or add it on the machine of a member: {Wording.CommandToAdd(status.Id, status.IsConfiguredAsObserver)}");
+    }
+
+    private static Problem AmongOtherEnsemble(ServerStatus status) => ProblemKinds.EnsemblesMixed.At(
+        status.Id,
+        "This server has no leader, and other members have the data of another ensemble.",
+        $"Run quorate status on their machines. If they have a leader and the right data, stop this server, {Wording.EmptyIt}, and run "
+        + $"quorate status here again. If they have lost their data, keep this folder, and stop them: {Wording.LostMajority}.");
+
+    private static Problem NoMajority(ServerStatus status)
+    {
+        var mount = status.Members.Any(static member => member.HasOtherDisk)
+            ? "If their former data folders are not mounted, mount them and restart those members. "
+            : "";
+        return ProblemKinds.NoMajority.With(
+            $"{status.Missing} It takes no writes until it reaches enough of them.",
+            $"{mount}If members were changed while this one was down, give it the present server lines and restart it. "
+            + $"If their data folders are lost for good: {Wording.LostMajority}.");
+    }
+
+    private static Problem NoLeader() => ProblemKinds.NoLeader.With(
+        "No leader with a majority has answered.", "An election may be under way: run quorate status again.");
+}

@@ -1,0 +1,81 @@
+using System.Text.Json.Serialization;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>What a server knows about a member.</summary>
+internal sealed record MemberStatus
+{
+    public required int Id { get; init; }
+
+    /// <summary>The address for other members; empty for a single server.</summary>
+    public required string PeerAddress { get; init; }
+
+    /// <summary>The address for clients; empty if it is not known.</summary>
+    public required string ClientAddress { get; init; }
+
+    public bool IsObserver { get; init; }
+
+    public bool IsConnected { get; init; }
+
+    /// <summary>Whether another data folder than the member's is in use under its id.</summary>
+    public bool HasOtherDisk { get; init; }
+
+    /// <summary>A member that began on a copy of the same folder. Set for one at a time, so that no majority is emptied.</summary>
+    public int? SharesBirthWith { get; init; }
+
+    /// <summary>Whether a server of another ensemble runs under its id.</summary>
+    public bool HasOtherEnsemble { get; init; }
+
+    /// <summary>Why no server answers at its address; null if one does, or that is not known.</summary>
+    public string? Unreached { get; init; }
+
+    /// <summary>The kind of the failure that <see cref="Unreached"/> describes.</summary>
+    public DialError? DialError { get; init; }
+
+    /// <summary>Why a server that runs cannot be this member, and what to do; null if there is no such server.</summary>
+    public Problem? Obstacle { get; init; }
+
+    /// <summary>Whether the leader says that it does not keep up, or is being repaired.</summary>
+    public bool IsBehind { get; init; }
+
+    /// <summary>Whether it did not answer, and sends frames in a format version older than the committed version.</summary>
+    public bool SendsOlderFormat { get; init; }
+
+    /// <summary>The members that have answered, and have not reached it at its address lately, or since its start.</summary>
+    public IReadOnlyList<int>? NotReachedBy { get; init; }
+
+    /// <summary>What one of those has tried last; null if none has said it.</summary>
+    public ContactAttempt? LastAttempt { get; init; }
+
+    // What the member says about itself; null if it did not answer.
+
+    /// <summary>The mode, as in srvr; empty if it serves no clients.</summary>
+    public string? Mode { get; init; }
+
+    /// <summary>The number of entries that it has not applied, and the leader has.</summary>
+    public long? Lag { get; init; }
+
+    /// <summary>The number of connected clients.</summary>
+    public int? Connections { get; init; }
+
+    /// <summary>The size of its journal and its snapshots, with the space that is reserved for the open segment.</summary>
+    public long? DiskBytes { get; init; }
+
+    /// <summary>The members that have answered, and with which it has no link.</summary>
+    public IReadOnlyList<int>? NotConnectedTo { get; init; }
+
+    /// <summary>Its disk and its certificates; also null for a release that does not tell them.</summary>
+    public HostStatus? Host { get; init; }
+}
+
+/// <summary>Why an attempt to connect to a member has reached no server.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<DialError>))]
+internal enum DialError
+{
+    [JsonStringEnumMemberName("other")]
+    Other,
+    [JsonStringEnumMemberName("unknown-name")]
+    UnknownName,
+    [JsonStringEnumMemberName("no-name-server")]
+    NoNameServer,
+}

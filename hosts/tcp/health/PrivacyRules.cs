@@ -1,0 +1,50 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The rules for what a caller who may not see settings learns from the status.</summary>
+internal static class PrivacyRules
+{
+    private const string AskAMember = "Run quorate status on the machine of a member.";
+
+    /// <summary>The problems that follow from the state of the members, which such a caller sees anyway.</summary>
+    private static readonly ProblemKind[] OfState =
+    [
+        ProblemKinds.NoEnsemble, ProblemKinds.NotAMember, ProblemKinds.NoMajority, ProblemKinds.NoLeader,
+        ProblemKinds.MemberUnreachable, ProblemKinds.MemberConnecting, ProblemKinds.OtherEnsemble, ProblemKinds.OtherDisk,
+        ProblemKinds.CopiedFolder, ProblemKinds.OlderRelease, ProblemKinds.MemberSilent, ProblemKinds.NotServing,
+        ProblemKinds.LinkMissing, ProblemKinds.MemberBehind, ProblemKinds.AddressUnreached, ProblemKinds.DiskSpaceLow,
+        ProblemKinds.DiskFails,
+    ];
+
+    /// <summary>Removes all that can name folders, files or keys. Problems that tell of settings are only counted.</summary>
+    public static ServerStatus WithoutSettings(ServerStatus status)
+    {
+        var problems = status.Problems
+            .Where(static problem => Array.Exists(OfState, problem.Is))
+            .Select(static problem => new Problem(problem.Code, problem.Severity, problem.Member, Detail: "", AskAMember))
+            .ToList();
+        var hidden = status.Problems.Count - problems.Count;
+        if (hidden > 0)
+            problems.Add(ProblemKinds.FurtherProblems.With($"Further problems: {hidden}.", AskAMember));
+        return status with
+        {
+            DataDir = "",
+            DataLogDir = null,
+            Notes = null,
+            Problems = problems,
+            Members = [.. status.Members.Select(WithoutSettings)],
+        };
+    }
+
+    private static MemberStatus WithoutSettings(MemberStatus member) => member with
+    {
+        Unreached = null,
+        DialError = null,
+        LastAttempt = null,
+        Obstacle = null,
+        Host = member.Host is { } host ? WithoutSettings(host) : null,
+    };
+
+    /// <summary>Copies only what is named here, so that a new field stays hidden.</summary>
+    private static HostStatus WithoutSettings(HostStatus host) =>
+        new(host.FreeBytes, host.CertificateExpires, Problems: null, CannotWrite: host.CannotWrite, CannotCreate: host.CannotCreate);
+}

@@ -1,0 +1,80 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The catalogue of problems. Situations with the same remedy share a kind.</summary>
+internal static class ProblemKinds
+{
+    // The ensemble
+    public static readonly ProblemKind NoEnsemble = new("no-ensemble", Severity.Error);
+    public static readonly ProblemKind CannotJoin = new("cannot-join", Severity.Error);
+    public static readonly ProblemKind NotAMember = new("not-a-member", Severity.Error);
+    public static readonly ProblemKind EnsemblesMixed = new("ensembles-mixed", Severity.Error);
+    public static readonly ProblemKind ServesAlone = new("serves-alone", Severity.Error);
+    public static readonly ProblemKind NoMajority = new("no-majority", Severity.Error);
+    public static readonly ProblemKind NoLeader = new("no-leader", Severity.Error);
+    public static readonly ProblemKind StrangerCalls = new("stranger-calls", Severity.Error);
+    public static readonly ProblemKind LimitReached = new("limit-reached", Severity.Error);
+    public static readonly ProblemKind WritesStopped = new("writes-stopped", Severity.Error);
+
+    // A member, as the others see it
+    public static readonly ProblemKind MemberUnreachable = new("member-unreachable", Severity.Error);
+    public static readonly ProblemKind NameUnknown = new("name-unknown", Severity.Error);
+    public static readonly ProblemKind NameServerSilent = new("name-server-silent", Severity.Error);
+    public static readonly ProblemKind MemberConnecting = new("member-connecting", Severity.Error);
+    public static readonly ProblemKind HandshakeFailed = new("handshake-failed", Severity.Error);
+    public static readonly ProblemKind MemberMisplaced = new("member-misplaced", Severity.Error);
+    public static readonly ProblemKind OtherEnsemble = new("other-ensemble", Severity.Error);
+    public static readonly ProblemKind OtherDisk = new("other-disk", Severity.Error);
+    public static readonly ProblemKind CopiedFolder = new("copied-folder", Severity.Error);
+    public static readonly ProblemKind OlderRelease = new("older-release", Severity.Error);
+    public static readonly ProblemKind MemberSilent = new("member-silent", Severity.Error);
+    public static readonly ProblemKind ReportMissing = new("report-missing", Severity.Error);
+    public static readonly ProblemKind NotServing = new("not-serving", Severity.Error);
+    public static readonly ProblemKind LinkMissing = new("link-missing", Severity.Error);
+    public static readonly ProblemKind MemberBehind = new("member-behind", Severity.Error);
+    public static readonly ProblemKind AddressUnreached = new("address-unreached", Severity.Error);
+
+    // Settings
+    public static readonly ProblemKind SettingsDiffer = new("settings-differ", Severity.Error);
+    public static readonly ProblemKind SecretRefused = new("secret-refused", Severity.Error);
+    public static readonly ProblemKind ClientAddressDiffers = new("client-address-differs", Severity.Error);
+    public static readonly ProblemKind ServerLinesDiffer = new("server-lines-differ", Severity.Note);
+
+    // Disks and folders
+    public static readonly ProblemKind DiskSpaceLow = new("disk-space-low", Severity.Error);
+    public static readonly ProblemKind DiskFails = new("disk-fails", Severity.Error);
+    public static readonly ProblemKind FolderHangs = new("folder-hangs", Severity.Error);
+    public static readonly ProblemKind FolderUnusable = new("folder-unusable", Severity.Error);
+    public static readonly ProblemKind FolderLost = new("folder-lost", Severity.Error);
+    public static readonly ProblemKind WriteFailed = new("write-failed", Severity.Error);
+    public static readonly ProblemKind FileSizeLimit = new("file-size-limit", Severity.Error);
+    public static readonly ProblemKind FileDamaged = new("file-damaged", Severity.Error);
+    public static readonly ProblemKind FileMissing = new("file-missing", Severity.Error);
+    public static readonly ProblemKind JournalMismatch = new("journal-mismatch", Severity.Error);
+    public static readonly ProblemKind MyidChanged = new("myid-changed", Severity.Error);
+    public static readonly ProblemKind FilesSetAside = new("files-set-aside", Severity.Error);
+
+    // Ports and the log
+    public static readonly ProblemKind PortUnavailable = new("port-unavailable", Severity.Error);
+    public static readonly ProblemKind AddressLost = new("address-lost", Severity.Error);
+    public static readonly ProblemKind LoopbackName = new("loopback-name", Severity.Error);
+    public static readonly ProblemKind ClientsRefused = new("clients-refused", Severity.Error);
+    public static readonly ProblemKind AuditLogStalled = new("audit-log-stalled", Severity.Error);
+    public static readonly ProblemKind AuditLinesDropped = new("audit-lines-dropped", Severity.Note);
+
+    // Certificates and secrets
+    public static readonly ProblemKind CertificateExpires = new("certificate-expires", Severity.Error);
+    public static readonly ProblemKind CertificateUnfit = new("certificate-unfit", Severity.Error);
+    public static readonly ProblemKind FileNotInUse = new("file-not-in-use", Severity.Error);
+    public static readonly ProblemKind FileReadHangs = new("file-read-hangs", Severity.Error);
+    public static readonly ProblemKind FileSuperseded = new("file-superseded", Severity.Error);
+
+    // The next restart
+    public static readonly ProblemKind RestartWouldFail = new("restart-would-fail", Severity.Error);
+    public static readonly ProblemKind RestartUnchecked = new("restart-unchecked", Severity.Error);
+    public static readonly ProblemKind RestartMovesPort = new("restart-moves-port", Severity.Error);
+    public static readonly ProblemKind RestartWrongLine = new("restart-wrong-line", Severity.Error);
+    public static readonly ProblemKind RestartChangesCertificate = new("restart-changes-certificate", Severity.Error);
+
+    // For a caller who may not see settings
+    public static readonly ProblemKind FurtherProblems = new("further-problems", Severity.Error);
+}

@@ -1,0 +1,68 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The rules for the restart of a member: what it would change, and whether it may happen now.</summary>
+internal static class RestartRules
+{
+    /// <summary>Whether a problem forbids the next restart of a rolling change of some keys.</summary>
+    public static bool HoldsUpRestart(Problem problem, params IEnumerable<string> changing) =>
+        problem.Severity is not Severity.Note && !problem.ExpectedWhileChanging.Intersect(changing).Any();
+
+    /// <summary>Whether a check of the configuration would only find a problem again, and give worse advice.</summary>
+    public static bool PreventsCheck(Problem problem) => problem.Is(ProblemKinds.FolderHangs) || problem.Is(ProblemKinds.MyidChanged);
+
+    public static Problem WouldFail(string refusal) => ProblemKinds.RestartWouldFail.With(
+        "A restart of this server would fail, or leave it unreachable.", $"Correct this first: {refusal}");
+
+    public static Problem ConfigurationUnreadable(string error) => ProblemKinds.RestartUnchecked.With(
+        $"The configuration could not be checked, so a restart may fail: {error}", "Check its files and the working folder.");
+
+    public static Problem CheckTimedOut() => ProblemKinds.RestartUnchecked.With(
+        "The configuration could not be checked in time.",
+        "Before a restart, check the name servers, the disks of its files, and the load of the machine. "
+        + "Names in /etc/hosts make the check faster, and so does a key store with fewer iterations.");
+
+    /// <summary>Describes a certificate for clients that a restart would use, and that a reload would refuse.</summary>
+    public static Problem ChangesCertificate(FileRefusal refusal)
+    {
+        var problem = ProblemKinds.RestartChangesCertificate.With(refusal.Why);
+        return refusal.MayBePlanned ? problem.WhileChanging(TlsCertificates.KeyStoreKey) : problem;
+    }
+
+    public static Problem MovesPeerPort(ServerId id, IPEndPoint used, ListenAddress next) => ProblemKinds.RestartMovesPort.With(
+        $"After a restart, this server would no longer listen at {used}, where other members reach it, but at {next}.",
+        $"Undo the change. If it is to move there: quorate status --changing server.{id}").WhileChanging($"server.{id}");
+
+    /// <summary>Describes a server line that has changed since the start, and at whose address the running member is not.</summary>
+    public static Problem WrongLine(EnsembleMember line, string why, bool isOwn)
+    {
+        const string Correct = "Correct the line. If that member is to move there, restart it first";
+        var key = $"server.{line.Id}";
+        var detail = $"The changed line {key} does not lead to that member, so a restart may cut this server off "
+            + $"({line.PeerAddress}: {why}).";
+        if (isOwn)
+            return ProblemKinds.RestartWrongLine.With(detail, $"{Correct}: quorate status --changing {key}").WhileChanging(key);
+        return ProblemKinds.RestartWrongLine.With(detail, $"{Correct}. With TLS, it needs a certificate for both of its hosts.");
+    }
+
+    /// <summary>Finds each way in which clients would lose a port. One must not hide another, since --changing can exempt it.</summary>
+    public static IEnumerable<Problem> JudgeClientPort(ListenAddress? now, ListenAddress? next, string key, bool hasRemoteMembers)
+    {
+        if (now is null)
+            yield break;
+        if (now.Port != next?.Port)
+        {
+            var changed = next?.Line ?? key;
+            yield return ProblemKinds.RestartMovesPort.With(
+                $"After a restart, clients could no longer use port {now.Port} of this member.",
+                $"Undo the change. If the clients are prepared for it: quorate status --changing {changed}").WhileChanging(changed);
+        }
+        var movesToLoopback = !HostName.IsLoopback(now.Host ?? "") && HostName.IsLoopback(next?.Host ?? "");
+        if (hasRemoteMembers && movesToLoopback)
+            yield return ProblemKinds.RestartMovesPort.With(
+                "After a restart, a port for clients would listen only on loopback, and clients on other machines could not connect.",
+                $"Undo the change of its host. If you make it on all members: quorate status --changing {key}Address")
+                .WhileChanging($"{key}Address");
+    }
+}

@@ -1,0 +1,40 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The ids by which members compare their settings. A setting that one key sets has that key as its id.</summary>
+internal static class SettingIds
+{
+    /// <summary>Begins a value that is a hash of secrets or of the content of a file. No message shows it.</summary>
+    public const char Hashed = '#';
+
+    public const string AcceptedSecrets = "quorate.peerSecretFile";
+    public const string OwnSecret = "own-secret";
+    public const string ClientHost = "clientPortAddress";
+    public const string RequiredSchemes = "required-schemes";
+    public const string MemberAuthority = "member-authority";
+    public const string ClientAuthority = "client-authority";
+
+    /// <summary>Present if a member's own certificate is in its trust store. It qualifies the authority, and is not compared.</summary>
+    public const string PinnedCertificate = "pinned-certificate";
+
+    /// <summary>Returns the name of a setting for people, and the keys that change it.</summary>
+    public static (string Name, string[] Keys) Describe(string id) => id switch
+    {
+        OwnSecret => ($"the first line of {AcceptedSecrets}", [AcceptedSecrets]),
+        ClientHost => (
+            "clientPortAddress or the host for clients in the server line (after a reconfig, only quorate members add changes that line)",
+            [id]),
+        RequiredSchemes => AnyOf(
+            "enforce.auth.schemes", "enforce.auth.enabled", "sessionRequireClientSASLAuth", "quorate.closed",
+            "java.security.auth.login.config"),
+        MemberAuthority => ("the authority of their certificates (ssl.quorum.keyStore.location)", ["ssl.quorum.keyStore.location"]),
+        ClientAuthority => ("the authority of their certificates for clients (ssl.keyStore.location)", ["ssl.keyStore.location"]),
+        "maxSessionTimeout" => ("maxSessionTimeout (or tickTime)", [id, "tickTime"]),
+        "ssl.crl" => AnyOf(id, "ssl.ocsp"),
+        "ssl.quorum.crl" => AnyOf(id, "ssl.quorum.ocsp"),
+        "ssl.enabledProtocols" => AnyOf(id, "ssl.protocol"),
+        "ssl.quorum.enabledProtocols" => AnyOf(id, "ssl.quorum.protocol"),
+        _ => (id, [id]),
+    };
+
+    private static (string Name, string[] Keys) AnyOf(params string[] keys) => ($"{string.Join(", ", keys[..^1])} or {keys[^1]}", keys);
+}

@@ -1,0 +1,112 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The rules for the settings and secrets that must be alike on all members.</summary>
+internal static class SettingRules
+{
+    /// <summary>Returns a problem for each setting in which the members differ that have reported it.</summary>
+    public static IEnumerable<Problem> Differences(IEnumerable<MemberStatus> members)
+    {
+        var settings =
+            from member in members
+            from setting in member.Host?.Settings ?? []
+            where setting.Key != SettingIds.PinnedCertificate
+            group (Member: member, setting.Value) by setting.Key;
+        foreach (var setting in settings)
+        {
+            var variants = setting.GroupBy(static report => report.Value, static report => report.Member.Id).ToList();
+            // As in ZooKeeper's guide, each member may have a certificate of its own in the trust store.
+            var eachHasOwnCertificate = setting.Key == SettingIds.MemberAuthority
+                && variants.Count == setting.Count()
+                && setting.All(static report => SettingOf(report.Member, SettingIds.PinnedCertificate) is not null);
+            if (variants.Count > 1 && !eachHasOwnCertificate)
+                yield return Difference(setting.Key, variants);
+        }
+    }
+
+    /// <summary>Finds the first member whose secret another does not accept. No step of a planned change has that.</summary>
+    public static Problem? RefusedSecret(IReadOnlyList<MemberStatus> members)
+    {
+        foreach (var member in members)
+        {
+            if (SettingOf(member, SettingIds.OwnSecret) is not { } secret)
+                continue;
+            var refusing = members.FirstOrDefault(other =>
+                SettingOf(other, SettingIds.AcceptedSecrets)?.Contains(secret, StringComparison.Ordinal) == false);
+            if (refusing is not null)
+                return ProblemKinds.SecretRefused.At(
+                    member.Id,
+                    $"Member {refusing.Id} does not accept the secret of member {member.Id}, so their link can end.",
+                    "Give all members the same quorate.peerSecretFile. "
+                    + "hosts/docs/operating/security.md has the steps for a change of all members.");
+        }
+        return null;
+    }
+
+    /// <summary>Names a setting that decides whether clients need an identity, and in which two servers differ; null for none.</summary>
+    public static string? FindOtherAccess(Dictionary<string, string> own, Dictionary<string, string>? other)
+    {
+        string[] ofAccess = ["quorate.closed", SettingIds.RequiredSchemes, "skipACL", "ssl.clientAuth"];
+        foreach (var id in ofAccess)
+            if (own.TryGetValue(id, out var value) && other?.GetValueOrDefault(id) is { } otherValue && value != otherValue)
+                return SettingIds.Describe(id).Name;
+        return null;
+    }
+
+    /// <summary>Compares where a member listens for clients with its address in the member list.</summary>
+    public static Problem? JudgeClientAddress(MemberStatus member, ServerOptions options, MemberList? list)
+    {
+        if (!PeerAddress.TryParse(member.Host?.Clients ?? member.Host?.SecureClients ?? "", out var open)
+            || !PeerAddress.TryParse(member.ClientAddress, out var listed))
+            return null;
+
+        var line = $"server.{member.Id}";
+        var hasOnlyTls = member.Host?.Clients is null;
+        if (hasOnlyTls && open.Port != listed.Port)
+            return ProblemKinds.ClientAddressDiffers.At(
+                member.Id,
+                $"The members differ in {line} (clientPort, secureClientPort): it has only port {open.Port}, with TLS, "
+                + $"but the member list has {listed.Port}.",
+                $"Name the open port: {Wording.CommandToAdd(member.Id, member.IsObserver)}")
+                .WhileChanging(line, "clientPort", "secureClientPort");
+        if (hasOnlyTls || list is not { IsReconfigured: false })
+            return null;
+
+        var hostsDiffer = open.Host != listed.Host && IsSingleAddress(open.Host) && IsSingleAddress(listed.Host);
+        var lineHasPort = options.Settings.Ensemble.Any(server => server.Id.Value == member.Id && server.ClientAddress is not "");
+        var portsDiffer = lineHasPort && open.Port != listed.Port;
+        if (!hostsDiffer && !portsDiffer)
+            return null;
+        return ProblemKinds.ClientAddressDiffers.At(
+            member.Id,
+            $"The members differ in {line}: it listens for clients on {open}, but the member list has {listed}.",
+            "Give all members the same server lines, and restart them one at a time.").WhileChanging(line);
+    }
+
+    /// <summary>Describes how the server lines of this server differ from the member list.</summary>
+    public static Problem LinesDiffer(string disagreement) => ProblemKinds.ServerLinesDiffer.With(disagreement);
+
+    private static bool IsSingleAddress(string host) => IPAddress.IsValid(host) && !ServerLine.IsAny(host);
+
+    private static string? SettingOf(MemberStatus member, string id) => member.Host?.Settings?.GetValueOrDefault(id);
+
+    private static Problem Difference(string id, IEnumerable<IGrouping<string, int>> variants)
+    {
+        var (name, keys) = SettingIds.Describe(id);
+        return ProblemKinds.SettingsDiffer.With(
+            $"The members differ in {name}: {string.Join("; ", variants.Select(DescribeVariant))}. "
+            + "One of them can then admit strangers or refuse requests, or be cut off at the next restart or change.",
+            "Make it the same on all members. A member reads a changed file itself or at a SIGHUP, and a changed key at a restart. "
+            + $"Between such restarts: quorate status --changing {keys[0]}").WhileChanging(keys);
+    }
+
+    private static string DescribeVariant(IGrouping<string, int> members, int index)
+    {
+        var value = members.Key switch
+        {
+            null or "" => "none",
+            [SettingIds.Hashed, ..] => $"variant {index + 1}",
+            _ => members.Key,
+        };
+        return $"{value} at member {string.Join(", ", members)}";
+    }
+}

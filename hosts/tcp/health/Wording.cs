@@ -1,0 +1,32 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The words that several messages for operators share.</summary>
+internal static class Wording
+{
+    /// <summary>Where an operator finds the way out if too many disks are lost.</summary>
+    public const string LostMajority = "hosts/docs/operating/recovery.md, Lost majority";
+
+    public const string HowToBegin = "A new ensemble begins when all its members run and are connected.";
+    public const string RunsAlone =
+        "This is a single server without a port for members. See hosts/docs/operating/ensembles.md, From one server to three.";
+    public const string EmptyIt = "move everything but myid out of its data folder, start it with the server lines of all members";
+    public const string AskItsMachine = "If that lasts, run quorate status on its machine.";
+
+    /// <summary>Returns the command that adds a member or changes its address. Without its role, an observer becomes a voter.</summary>
+    public static string CommandToAdd(int id, bool isObserver)
+    {
+        var role = isObserver ? ":observer" : "";
+        return $"quorate members add \"server.{id}=HOST:PEERPORT:ELECTIONPORT{role};CLIENTPORT\"";
+    }
+
+    /// <summary>Describes the data folder of a member whose configuration names no other member.</summary>
+    public static string LacksLines(string folder) =>
+        $"{folder} belongs to an ensemble with other members, which the configuration does not name. Add the server lines of all members.";
+
+    public static string Bytes(long bytes) => bytes switch
+    {
+        < 1 << 20 => string.Create(CultureInfo.InvariantCulture, $"{bytes / 1024.0:0} KiB"),
+        < 1 << 30 => string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1 << 20):0} MiB"),
+        _ => string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1 << 30):0.0} GiB"),
+    };
+}

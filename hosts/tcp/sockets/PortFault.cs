@@ -1,0 +1,17 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>Why callers do not reach an open port, or would not after a restart.</summary>
+/// <param name="Kind">The reason.</param>
+/// <param name="Port">The port as it was requested.</param>
+/// <param name="Address">The address that the socket is bound to.</param>
+internal sealed record PortFault(PortFaultKind Kind, ListenAddress? Port, IPAddress? Address);
+
+internal enum PortFaultKind
+{
+    /// <summary>The machine no longer has the address.</summary>
+    AddressLost,
+    /// <summary>The name no longer leads to the address, or leads to loopback first.</summary>
+    NameMoved,
+    /// <summary>The name has led to a loopback address, and the port is bound there.</summary>
+    NameIsLoopback,
+}

@@ -1,0 +1,137 @@
+using System.Net;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
+using static Quorate.Tests.Health.Facts;
+
+namespace Quorate.Tests.Health;
+
+/// <summary>Each code has facts that lead to it, a text in problems.txt, and a section in the guide.</summary>
+public sealed class CatalogueTests
+{
+    private const string Message = "(A message of the kernel or the host, with its advice.)";
+
+    private static readonly PeerAddress Second = new("host2", 2888);
+    private static readonly ListenAddress Port = new("host1", 2181, "clientPort");
+    private static readonly EnsembleMember[] Lines = [new(new(1), "host1:2888:3888"), new(new(2), "host2:2888:3888")];
+
+    /// <summary>For each code, what a rule finds in facts that have only this problem.</summary>
+    private static readonly Dictionary<string, Func<IEnumerable<Problem?>>> Examples = new()
+    {
+        ["no-ensemble"] = static () => Judge(Healthy with { Members = [] }),
+        ["cannot-join"] = static () => EnsembleRules.Judge(Healthy with { Members = [] }, Message, []),
+        ["not-a-member"] = static () => Judge(Healthy with { Id = 4, Leader = null }),
+        ["ensembles-mixed"] = static () => EnsembleRules.JudgeSetup(Healthy, new(), null, null, foreign: [new(4)]),
+        ["serves-alone"] = static () => EnsembleRules.JudgeSetup(Healthy, WithLines(), new([Lines[0]], false), null, []),
+        ["no-majority"] = static () => Judge(Healthy with { Leader = null, Missing = "A majority is missing." }),
+        ["no-leader"] = static () => Judge(Healthy with { FailuresSurvived = null }),
+        ["stranger-calls"] = static () => EnsembleRules.JudgeUnlisted([new(new(4), "host4", default)], new(Lines, false), true),
+        ["limit-reached"] = static () => EnsembleRules.JudgeLimits(new(99, 0, 0, 0), new(100, 0, 0, 0), Healthy.Members, default),
+        ["writes-stopped"] = static () => [EnsembleRules.WritesStopped()],
+        ["member-unreachable"] = static () => Judge(Absent),
+        ["name-unknown"] = static () => Judge(Absent with { DialError = DialError.UnknownName }),
+        ["name-server-silent"] = static () => Judge(Absent with { DialError = DialError.NoNameServer }),
+        ["member-connecting"] = static () => Judge(Absent with { Obstacle = MemberRules.Connecting(Absent, runs: true) }),
+        ["handshake-failed"] = static () =>
+            [MemberRules.HandshakeFailed(Absent, new(Second, PeerFaults.Describe(PeerFault.SecretMismatch), PeerFaults.ShareSecret))],
+        ["member-misplaced"] = static () => [MemberRules.Misplaced(Follower, "host4")],
+        ["other-ensemble"] = static () => Judge(Follower with { HasOtherEnsemble = true }),
+        ["other-disk"] = static () => Judge(Follower with { HasOtherDisk = true }),
+        ["copied-folder"] = static () => Judge(Follower with { SharesBirthWith = 3 }),
+        ["older-release"] = static () => Judge(Follower with { SendsOlderFormat = true }),
+        ["member-silent"] = static () => Judge(Follower with { Mode = null }),
+        ["report-missing"] = static () => Judge(WithSecond(Follower with { Host = null }) with { Upgrade = new(4, 4, [], []) }),
+        ["not-serving"] = static () => Judge(Follower with { Mode = "" }),
+        ["link-missing"] = static () => Judge(Follower with { NotConnectedTo = [3] }),
+        ["member-behind"] = static () => Judge(Follower with { IsBehind = true }),
+        ["address-unreached"] = static () =>
+            Judge(Follower with { NotReachedBy = [3], LastAttempt = new(3, 2, Second, new(Second, "it does not answer", null)) }),
+        ["settings-differ"] = static () =>
+            SettingRules.Differences(WithSettings(new() { ["skipACL"] = "no" }, new() { ["skipACL"] = "yes" })),
+        ["secret-refused"] = static () => [SettingRules.RefusedSecret(
+            WithSettings(new() { [SettingIds.OwnSecret] = "#1" }, new() { [SettingIds.AcceptedSecrets] = "#2,#3" }))],
+        ["client-address-differs"] = static () =>
+            [SettingRules.JudgeClientAddress(Follower with { Host = new(null, null, [], SecureClients: "*:2281") }, new(), null)],
+        ["server-lines-differ"] = static () => [SettingRules.LinesDiffer(Message)],
+        ["disk-space-low"] = static () => Judge(Healthy with { FreeBytes = 1 << 20 }),
+        ["disk-fails"] = static () => Judge(Follower with { Host = new(null, null, [], CannotWrite: true) }),
+        ["folder-hangs"] = static () => [DiskRules.FolderHangs()],
+        ["folder-unusable"] = static () => [DiskRules.NotExamined("Input/output error.")],
+        ["folder-lost"] = static () => [DiskRules.FolderLost(Message)],
+        ["write-failed"] = static () => [DiskRules.WriteFailed("No space left on device")],
+        ["file-size-limit"] = static () => [DiskRules.JudgeFileSizeLimit(1 << 20, largestFile: 1 << 30, processId: 77)],
+        ["file-damaged"] = static () => [DiskRules.FileTruncated("/data/journal-1")],
+        ["file-missing"] = static () => [DiskRules.FileMissing("/data/journal-1")],
+        ["journal-mismatch"] = static () => [DiskRules.JournalMismatch(Message)],
+        ["myid-changed"] = static () => [DiskRules.MyidChanged(new(1), "/data/myid")],
+        ["files-set-aside"] = static () => [DiskRules.JudgeSetAside(["/data/damaged"])],
+        ["port-unavailable"] = static () => [HostRules.PortUnavailable(Message)],
+        ["address-lost"] = static () => [HostRules.Judge(new PortFault(PortFaultKind.AddressLost, Port, IPAddress.Parse("203.0.113.1")))],
+        ["loopback-name"] = static () => [HostRules.Judge(new PortFault(PortFaultKind.NameIsLoopback, Port, IPAddress.Loopback))],
+        ["clients-refused"] = static () => [HostRules.Judge(ConnectionShortage.Descriptors)],
+        ["audit-log-stalled"] = static () => [HostRules.AuditStalled()],
+        ["audit-lines-dropped"] = static () => [HostRules.AuditDropped(12)],
+        ["certificate-expires"] = static () => Judge(FileFault.ExpiresSoon),
+        ["certificate-unfit"] = static () => Judge(FileFault.Unfit),
+        ["file-not-in-use"] = static () => Judge(FileFault.NotInUse),
+        ["file-read-hangs"] = static () => Judge(FileFault.ReadHangs),
+        ["file-superseded"] = static () => Judge(FileFault.Superseded),
+        ["restart-would-fail"] = static () => [RestartRules.WouldFail(Message)],
+        ["restart-unchecked"] = static () => [RestartRules.CheckTimedOut()],
+        ["restart-moves-port"] = static () => RestartRules.JudgeClientPort(Port, Port with { Port = 2182 }, "clientPort", true),
+        ["restart-wrong-line"] = static () => [RestartRules.WrongLine(Lines[1], "it does not answer", isOwn: false)],
+        ["restart-changes-certificate"] = static () => [RestartRules.ChangesCertificate(new(Message, MayBePlanned: true))],
+        ["further-problems"] = static () => PrivacyRules.WithoutSettings(Healthy with { Problems = [DiskRules.FolderHangs()] }).Problems,
+    };
+
+    private static IEnumerable<string> Codes =>
+        typeof(ProblemKinds).GetFields().Select(static kind => ((ProblemKind)kind.GetValue(null)!).Code);
+
+    [Fact]
+    public void Healthy_members_have_no_problem() => Assert.Empty(Judge(Healthy));
+
+    [Fact]
+    public void Each_code_has_facts_that_lead_to_it() =>
+        Assert.All(Codes, static code => Assert.Equal([code], Examples[code]().Select(static problem => problem?.Code)));
+
+    [Fact]
+    public void Each_code_has_a_section_in_the_guide()
+    {
+        const string Heading = "### ";
+        var guide = File.ReadLines(Path.Combine(DotnetCommand.Root, "hosts", "docs", "operating", "problems.md"));
+        var sections = guide.Where(static line => line.StartsWith(Heading, StringComparison.Ordinal));
+        Assert.Equal(Codes, sections.Select(static line => line[Heading.Length..]));
+    }
+
+    [Fact]
+    public void The_texts_are_those_in_the_file_of_expected_output()
+    {
+        string[] lines = [.. Codes.SelectMany(static code => Describe(Examples[code]().Single()!))];
+        if (File.ReadLines(Path.Combine(DotnetCommand.Root, "tests", "Hosts", "Health", "problems.txt")).SequenceEqual(lines))
+            return;
+        var actual = Path.Combine(AppContext.BaseDirectory, "problems.txt");
+        File.WriteAllLines(actual, lines);
+        Assert.Fail($"The texts have changed. If that is intended, copy {actual} to tests/Hosts/Health.");
+    }
+
+    private static IEnumerable<string> Describe(Problem problem)
+    {
+        yield return $"{problem.Code} ({problem.Severity})";
+        yield return $"  detail    {problem.Detail}";
+        if (problem.NextStep is not "")
+            yield return $"  next step {problem.NextStep}";
+        if (problem.ExpectedWhileChanging.Count > 0)
+            yield return $"  changing  {string.Join(", ", problem.ExpectedWhileChanging)}";
+    }
+
+    private static List<Problem> Judge(ServerStatus status) => EnsembleRules.Judge(status, joinObstacle: null, awaited: []);
+
+    private static List<Problem> Judge(MemberStatus second) => Judge(WithSecond(second));
+
+    private static List<Problem> Judge(FileFault fault) => [HostRules.Judge(new FileWarning(fault, Message))];
+
+    private static ServerOptions WithLines()
+    {
+        var options = new ServerOptions();
+        return options with { Settings = options.Settings with { Ensemble = Lines } };
+    }
+}
