@@ -32,7 +32,8 @@ internal static class Export
             Quorate. Imported sessions and those of a probation continue. The others end, and their ephemerals are left out. Their
             clients may act on their locks for a session timeout, so the command waits for the longest one, and at least 4 s.
 
-            Exit code 0: done. 1: refused, nothing was changed. 2: the folder was not written; with --stop-writes, the ensemble has stopped.
+            Exit code 0: done. 1: refused, nothing was changed. 2: the folder was not written; with --stop-writes, the ensemble has stopped,
+            or still may.
             """) { source, dir, to, logs, stopWrites, wait, noWait };
         command.SetAction((parsed, cancel) => Run(
             MemberFolder.Either(parsed.GetValue(dir), parsed.GetValue(source)), parsed.GetValue(dir) is not null,
@@ -44,7 +45,7 @@ internal static class Export
     private static async Task<int> Run(
         string? place, bool isOption, string? logs, string to, TimeSpan waitMax, bool noWait, bool stopWrites, CancellationToken cancel)
     {
-        var hasStoppedWrites = false;
+        var mayHaveStoppedWrites = false;
         try
         {
             var (source, journal) = MemberFolder.FindData(place, isOption);
@@ -55,8 +56,7 @@ internal static class Export
             if (stopWrites)
             {
                 using var member = new RunningMember(MemberFolder.OfRunning(source), waitMax);
-                await member.StopWrites(cancel);
-                hasStoppedWrites = true;
+                await member.StopWrites(requested: () => mayHaveStoppedWrites = true, cancel);
                 // At once, so that you also know it if the export fails or is killed.
                 Console.WriteLine("The ensemble has stopped for good, and serves no clients. If the export fails, run it again.");
             }
@@ -82,7 +82,7 @@ internal static class Export
             wait.Print(cutover, hasAllSessions: export.IsFinal && summary.IsComplete);
             return 0;
         }
-        catch (StartRefusedException e) when (hasStoppedWrites)
+        catch (StartRefusedException e) when (mayHaveStoppedWrites)
         {
             return CommandLines.Fail(e.Message, Failed);
         }

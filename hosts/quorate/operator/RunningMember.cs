@@ -61,10 +61,16 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
 
     /// <summary>Stops all writes of the ensemble for good, and waits until this member has applied the earlier ones.</summary>
     /// <exception cref="StartRefusedException">The ensemble has not confirmed it. The message says why.</exception>
-    public async Task StopWrites(CancellationToken cancel)
+    /// <param name="requested">Is called when the server has the request. The ensemble may then stop, even if this call fails.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    public async Task StopWrites(Action requested, CancellationToken cancel)
     {
-        while (await Call("stop-writes", cancel) != Ready)
+        while (true)
         {
+            var answer = await Call("stop-writes", cancel);
+            requested();
+            if (answer == Ready)
+                return;
             if (_waited.Elapsed > waitMax)
                 throw new StartRefusedException($"The ensemble has not stopped writes within {waitMax.TotalSeconds:0} s, but still may. "
                     + "It needs a leader, and an upgrade must be committed. See quorate status, and run the command again.");

@@ -13,6 +13,23 @@ public sealed class ExportTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact(Timeout = 300_000)]
+    public async Task A_stop_of_writes_that_may_still_happen_does_not_end_as_a_refusal()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        await using var trio = Trio.OfQuorate();
+        await trio.Start(cancel);
+        var leader = await trio.Leader(cancel);
+        foreach (var follower in trio.Others(leader))
+            await follower.Kill();
+
+        var (code, _, errors) = await QuorateProcess.Run(
+            cancel, "export", leader.Data, "--to", folder["export"], "--stop-writes", "--wait", "2");
+        Assert.Contains("but still may", errors, StringComparison.Ordinal);
+        Assert.Equal(2, code);
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task ZooKeeper_shows_the_data_of_a_stopped_server_without_its_sessions()
     {
         Tools.NeedZooKeeper();
