@@ -159,6 +159,10 @@ internal sealed class SnapshotInstaller(
         if (context.Trace.SeesRequests && (forwarder.Count > 0 || context.Incarnation.Starts > 1))
             context.Trace.Note(NoteLevel.Error, 0, $"The audit log lacks up to {Unaudited} requests, which this member has not answered "
                 + "since or before its start: a snapshot of another member has replaced their entries.");
+        // Only the entry with the final id has the digest of the import, and a snapshot passes over that entry.
+        if (_raft.IsProvisional && context.Machine.AppliedIndex != LogIndex.Zero)
+            context.Trace.Note(NoteLevel.Warning, 0, $"A snapshot of member {_source.From} replaces the data that this member has imported "
+                + "from ZooKeeper, and the two cannot be compared. Keep ZooKeeper's files until you have checked the data.");
         var (pointer, machine) = (_receiver!.Pointer, _loading!.Machine);
         ReplaceState(machine, pointer.Position, effects);
         checkpointer.Installed(pointer.Number, _receiver.Bytes);

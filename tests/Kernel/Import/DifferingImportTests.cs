@@ -56,6 +56,19 @@ public class DifferingImportTests
     }
 
     [Fact]
+    public void A_member_that_needs_a_snapshot_reports_that_its_import_was_not_compared()
+    {
+        var world = new TakeoverWorld(3, 1, Small);
+        Follow(world, 1, 'a', heldBack: 0).TakeOver(1);
+        Follow(world, 2, 'a', heldBack: 0).TakeOver(1);
+        Assert.True(world.Until(world.Agree));
+        var late = Follow(world, 3, 'b', length: 10);
+        late.TakeOver(1);
+        Assert.True(world.StepUntil(() => HaveServedOnly('a', [late]) && world.Agree()));
+        Assert.Contains("cannot be compared", Assert.Single(late.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_power_failure_at_any_step_leaves_one_state() =>
         Gen.Select(Gen.ULong[0, 1000], Gen.Int[0, 2], Gen.Select(Gen.Int[0, 120], Gen.Int[0, 2]).Array[1, 3]).Sample(
             static (seed, choice, failures) =>
@@ -89,7 +102,7 @@ public class DifferingImportTests
     public void An_orphaned_ephemeral_leaves_the_same_state_wherever_the_import_ends()
     {
         var world = new TakeoverWorld(3, 1, Small);
-        var members = new[] { 1, 5, 9 }.Select((imported, i) =>
+        var members = ((int[])[1, 5, 9]).Select((imported, i) =>
         {
             var source = new ZooKeeperMember();
             Txn[] history = [.. Enumerable.Range(1, 10).Select(static it => new Txn(new(new Term(1), (uint)it), it == 3 ? Txn.Orphan : 3))];
@@ -104,14 +117,14 @@ public class DifferingImportTests
     }
 
     /// <summary>Follows a server whose snapshot has one of the znodes /a, /b and /c. The later transactions change only sessions.</summary>
-    private static Follower Follow(TakeoverWorld world, int id, char state, int length = 130)
+    private static Follower Follow(TakeoverWorld world, int id, char state, int length = 130, int heldBack = 4096)
     {
         var source = new ZooKeeperMember();
         source.Append(new(new(new Term(1), 1), 8 * (state - 'a')));
         source.Snapshot();
         for (var counter = 2u; counter <= length; counter++)
             source.Append(new(new(new Term(1), counter), 5 + (int)counter % 2));
-        return world.Follow(id, source, heldBack: 4096);
+        return world.Follow(id, source, heldBack);
     }
 
     private static string DataOf(Follower member) =>
