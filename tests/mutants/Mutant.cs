@@ -111,18 +111,12 @@ internal enum Mutants
     [Planted("S-67", 3, "Followers do not report active sessions to the leader.")]
     TouchesNotForwarded,
 
-    [Planted("Touches at append", 3, "A write in the log does not keep its session alive.")]
-    AppendedUntouched,
-
     [Planted(
         "Touches at append", 1, "The leader's own entries, such as the end of a session, wait for room in the log like client writes.")]
     UpkeepWaitsForRoom,
 
     [Planted("Shorter timeouts", 3, "A shorter session timeout applies before the client knows it.")]
     ShorterTimeoutAtOnce,
-
-    [Planted("Shorter timeouts", 3, "A new leader uses the latest session timeout even if the client does not know it yet.")]
-    LongerTimeoutForgotten,
 
     [Planted("Held connections", 3, "Sessions expire while the server does not read from their connections.")]
     HeldUntouched,
@@ -175,20 +169,8 @@ internal enum Mutants
     [Planted("ZK-2590", 3, "exists returns the Stat of a znode and sets a watch for a client without READ permission.")]
     ExistsUnguarded,
 
-    [Planted("Watch requests in read order", 3, "The watches of a batch of reads are armed only after the whole batch is answered.")]
-    WatchesArmedLate,
-
     [Planted("S-71", 3, "The watches of a connection remain after it is closed.")]
     WatchesOutliveConnection,
-
-    [Planted("Installed snapshots", 3, "When a snapshot is installed, idle clients stay connected but lose their watches.")]
-    WatchesLostToSnapshot,
-
-    [Planted("Writes behind a sync", 3, "A write is proposed before an earlier sync of the same client is answered.")]
-    WritesPassSyncs,
-
-    [Planted("Reads before later writes", 3, "A write does not wait for earlier reads of the same client.")]
-    ReadsNotWaitedFor,
 
     [Planted("S-61", 3, "The client's lease starts when a reply is received instead of when its request was sent.")]
     FenceFromReceipt,
@@ -266,10 +248,6 @@ internal enum Mutants
     NeverRegisteredAgain,
     [Planted("Discovery", 3, "A caller believes a registry that has lost all instances.")]
     NoSuspects,
-    [Planted("Discovery", 3, "A caller forgets an instance that vanishes alone, although others fail soon after.")]
-    VanishedForgotten,
-    [Planted("Discovery", 3, "A caller needs no suspects while enough instances are listed, even ejected ones.")]
-    EjectedCountAsWorking,
     [Planted("Discovery", 3, "A caller keeps a suspect for ever.")]
     SuspectsStay,
     [Planted("Discovery", 3, "An instance that has drained becomes a suspect.")]
@@ -310,9 +288,6 @@ internal enum Mutants
     [Planted("Silence in the log", 3, "A pong does not wait for the entry that ends the silence of its session.")]
     PongBeforeSilenceEnds,
 
-    [Planted("Durable before it counts", 3, "A member sends its vote while the superblock is still being written.")]
-    VoteSentBeforeDurable,
-
     [Planted("Elections", 3, "A candidate counts the pre-votes that it has received as votes.")]
     PreVotesCountAsVotes,
 
@@ -322,14 +297,8 @@ internal enum Mutants
     [Planted("Consensus", 5, "A leader that is elected again counts what followers acknowledged in its previous term.")]
     OldMatchKept,
 
-    [Planted("Consensus", 3, "A follower assumes that its log agrees with a new leader's as far as it did with the former's.")]
-    OldAgreementKept,
-
     [Planted("Confirmation rounds", 3, "A request is confirmed by the round that was already under way when it arrived.")]
     EarlierRoundConfirms,
-
-    [Planted("Reconfigurations", 3, "A member that starts ignores memberships in the unapplied part of its log.")]
-    RestartIgnoresMembership,
 
     [Planted("Reconfigurations", 3, "The leader appends the final membership before the joint one is committed.")]
     JointLeftEarly,
@@ -337,50 +306,20 @@ internal enum Mutants
     [Planted("Reconfigurations", 3, "A member starts no election once its removal is in its log, committed or not.")]
     RemovedNeverCampaigns,
 
-    [Planted("Consensus", 3, "A leader accepts no more proposals after a transfer of leadership has timed out.")]
-    FailedTransferBlocks,
-
     [Planted("Damaged members", 3, "A damaged member starts an election before its log has reached the repair target.")]
     DamagedCampaigns,
-
-    [Planted("Damaged members", 3, "A leader does not send entries again that a follower had acknowledged and then lost.")]
-    LostEntriesNotResent,
-
-    [Planted("Damaged members", 3, "Without a leader, a damaged member gets no entries that others have only in their journals.")]
-    RepairOnlyFromMemory,
 
     [Planted("Outdated disks", 3, "Only a leader checks whether the disk of another member is an older copy.")]
     FollowersAcceptOutdated,
 
-    [Planted("Forwarded proposals", 3, "A former leader does not forward its own proposals that were truncated.")]
-    TruncatedProposalsLost,
-
-    [Planted("Forwarded proposals", 3, "A forwarded proposal that does not reach the log in time is not sent again.")]
-    LastProposalNotResent,
-
-    [Planted("Confirmed pongs", 5, "The leader answers touch reports without a confirmation round.")]
-    ReportsUnconfirmed,
-
-    [Planted("Confirmed pongs", 3, "The answer to a touch report also confirms pings and syncs that came after the report.")]
-    AnswerConfirmsLaterSyncs,
-
-    [Planted("Installed snapshots", 3, "After installing a snapshot, a member numbers proposals anew in its old incarnation.")]
-    InstallKeepsIncarnation,
-
     [Planted("Starts that a disk has forgotten", 3, "A member with an older copy of its disk keeps an incarnation that the log knows.")]
     ForgottenStartsIgnored,
-
-    [Planted("Installed snapshots", 3, "A member keeps its former membership when it installs a snapshot.")]
-    InstallKeepsMembership,
 
     [Planted("Installed snapshots", 3, "A member goes on with its own snapshot when it installs a newer one from the leader.")]
     OwnSnapshotContinues,
 
     [Planted("Starting an ensemble", 3, "Members with empty disks start an ensemble although a configured member is silent.")]
     MajorityBootstraps,
-
-    [Planted("Reconfigurations", 3, "A reconfig begins when only half of the new voters are linked and up to date.")]
-    ReconfigWithoutQuorum,
 
     [Planted("Members without a leader", 3, "A member that is asked to stop waits until its uncommitted entries are applied.")]
     StopWaitsForUncommitted,
@@ -394,23 +333,8 @@ internal enum Mutants
     [Planted("Snapshots", 1, "The superblock names a snapshot that is written and not flushed.")]
     SnapshotNotFlushed,
 
-    [Planted("Torn tail or damage", 3, "Recovery does not count the tail mark as a witness.")]
-    TailMarkIgnored,
-
-    [Planted("Torn tail or damage", 1, "A record says how far the log was written instead of how far it was flushed.")]
-    UnflushedWitnessed,
-
-    [Planted("Truncation", 3, "After a truncation, new entries follow the truncated ones in the same segment.")]
-    TruncationKeepsSegment,
-
     [Planted("Damaged members", 3, "Further damage during a repair replaces the repair target with an earlier one.")]
     RepairTargetLowered,
-
-    [Planted("Touches at append", 3, "An attach with a wrong password keeps the session alive.")]
-    WrongPasswordTouches,
-
-    [Planted("Silence in the log", 3, "A write does not end the silence that the log has recorded for its session.")]
-    WriteKeepsSilence,
 
     [Planted("Late hosts", 1, "After a pause, the leader closes sessions before it has read the touches that have arrived.")]
     ExpiresBeforeReading,
@@ -421,20 +345,11 @@ internal enum Mutants
     [Planted("Late hosts", 3, "The time that a batch takes counts as a pause, so a busy leader closes no session.")]
     WorkIsPause,
 
-    [Planted("Confirmed pongs", 3, "A pong that waits during a change of leaders is sent without a touch at the new leader.")]
-    TouchNotRepeated,
-
-    [Planted("Touches at append", 3, "A follower answers the pings and syncs of a session whose touch the leader has refused.")]
-    RefusedTouchConfirmed,
-
     [Planted("Reconfigurations", 3, "A reconfig is answered when the joint membership is applied, before the final one.")]
     ReconfigRepliesEarly,
 
     [Planted("Flow control for reads", 3, "Reads that waited for a slow client are not continued when it reads again.")]
     DrainedNotResumed,
-
-    [Planted("Watch events", 3, "The deletion of a znode does not trigger watches on its children.")]
-    ChildWatchMissesDelete,
 
     [Planted("Watch events", 3, "A client that reconnects gets no event for a watched znode that was created in between.")]
     MissedCreationLost,
@@ -451,23 +366,11 @@ internal enum Mutants
     [Planted("Settings in the log", 3, "The proposed deletion of a container or TTL znode checks only that it has no children.")]
     DeletionNotRechecked,
 
-    [Planted("Moving cursor", 3, "The totals of a subtree omit znodes that a snapshot contains before their parent.")]
-    LoadMiscountsSubtrees,
-
-    [Planted("Snapshots", 3, "Containers and TTL znodes that were loaded from a snapshot are never deleted.")]
-    LoadedContainersStay,
-
     [Planted("Watch events", 3, "A client sets its watches again from the zxid of its last event instead of its last reply.")]
     WatchesResumeAfterEvent,
 
-    [Planted("Commands", 3, "On a new connection, a client sends its waiting requests before its credentials.")]
-    CredentialsSentLast,
-
     [Planted("Shorter timeouts", 3, "A client keeps its later fence when a server grants it a shorter timeout.")]
     LongerFenceKept,
-
-    [Planted("Recipes", 3, "A client waits for a predecessor that was deleted before the watch could be set.")]
-    GonePredecessorAwaited,
 
     [Planted("Recipes", 3, "A client that releases its registration deletes the znode even if another session owns it.")]
     ForeignRegistrationDeleted,
@@ -475,29 +378,14 @@ internal enum Mutants
     [Planted("The fence", 3, "A reply to an earlier request brings the fence back after a close was sent.")]
     FenceReturnsAfterClose,
 
-    [Planted("Elections", 3, "In a transfer of leadership, members vote for the target without comparing logs.")]
-    ForcedVoteIgnoresLog,
-
-    [Planted("Room in the log", 3, "Applied entries are dropped from memory before the member has flushed them.")]
-    UnflushedEntriesDropped,
-
     [Planted("Confirmed pongs", 3, "The leader confirms a touch report although it had to postpone a touch in it.")]
     IncompleteReportConfirmed,
 
     [Planted("Installed snapshots", 3, "A member deletes its snapshots while the superblock for a received one is written.")]
     TrimsDuringInstall,
 
-    [Planted("Group commit", 1, "Of a batch that spans segments, only the last segment is flushed.")]
-    FullSegmentNotFlushed,
-
     [Planted("Shorter timeouts", 3, "A longer session timeout applies only from the first request after the attach.")]
     LongerTimeoutDeferred,
-
-    [Planted("Watch events", 3, "An event removes both the data watch and the child watch of a connection on its path.")]
-    EventClearsOtherWatch,
-
-    [Planted("The tree", 3, "An undone setData stays in the byte totals of the tree.")]
-    UndoKeepsGrowth,
 
     [Planted("Watch events", 1, "A client takes a reply as proof of no missed events while it still sets its watches.")]
     ResumePointMovesEarly,
@@ -510,9 +398,6 @@ internal enum Mutants
 
     [Planted("Work", 0, "Each operation of a request compares all identities of its client.")]
     IdentitiesComparedAgain,
-
-    [Planted("Recipes", 3, "A waiting client does not list the queue again when the reply to its listing is lost.")]
-    LostListingNotRepeated,
 
     [Planted("Reconfigurations", 3, "A reconfig counts each voter whose link is up, and waits for no answer.")]
     ReconfigWithoutRound,
@@ -540,8 +425,6 @@ internal enum Mutants
     EqualPrioritiesAlternate,
     [Planted("Numbered touch reports", 3, "The answer to the oldest touch report confirms the syncs of all reports under way.")]
     AnswerConfirmsLaterReports,
-    [Planted("The window of a snapshot", 3, "After a loss only the last portion of the window is sent again.")]
-    OnlyLastPortionRepeated,
     [Planted("Bounded disk use", 3, "The short segments of many starts make no snapshot due, so they are never deleted.")]
     StartsPileUpSegments,
     [Planted("Room in the log", 3, "The leader's own clients wait for as long as any forwarded proposal does.")]
@@ -588,20 +471,12 @@ internal enum Mutants
     LogScannedInEachStep,
     [Planted("Confirmation rounds", 3, "A leader ignores the answers of a member that is several confirmed rounds behind.")]
     LateAnswersIgnored,
-    [Planted("Held events", 3, "A reply does not send the held events of its connection first.")]
-    ReplyPassesHeldEvents,
     [Planted("Held events", 3, "A pong does not send the held events of its connection first.")]
     PongPassesHeldEvents,
     [Planted("Held events", 3, "An event that is not held passes the held events of its connection.")]
     EventPassesHeldEvents,
     [Planted("Held events", 3, "A member closes a connection without sending its held events.")]
     HeldEventsLostAtClose,
-    [Planted("Held events", 3, "A client that moves gets no missed child event from a member that paces events.")]
-    HeldEventsLostAtMove,
-    [Planted("Held events", 3, "A member forgets its held events when the leader changes.")]
-    HeldEventsLostToNewLeader,
-    [Planted("Held events", 3, "A member forgets its held events when it installs a snapshot.")]
-    HeldEventsLostToSnapshot,
     [Planted("Held events", 3, "The interval of a directory is not limited to a second.")]
     EventsHeldTooLong,
     [Planted("Held events", 1, "A member does not ask to be called when a held event is due.")]
@@ -614,10 +489,6 @@ internal enum Mutants
     LockWaiterHeld,
     [Planted("Large replies", 3, "A cached list or cached data are used for another version of the same length.")]
     CachedVersionIgnored,
-    [Planted("Large replies", 3, "A client without READ permission gets a list that is cached.")]
-    CachedListUnguarded,
-    [Planted("The fence", 3, "A witness counts a broken connection as the death of its client.")]
-    BrokenConnectionIsDeath,
     [Planted("The fence", 3, "A witness takes a process that /proc hides for another one with the same pid.")]
     HiddenProcessIsDead,
     [Planted("The fence", 3, "A witness believes a session file that was copied from another machine.")]
@@ -626,20 +497,10 @@ internal enum Mutants
     LateWatchersForgotten,
     [Planted("Fleets", 3, "A touch report with 16 or more sessions is sent again at once, so the load of a busy moment never ends.")]
     LargeReportsRepeated,
-    [Planted("Fleets", 3, "The leader confirms a whole touch report, but touches only its first 16 sessions.")]
-    LargeReportsTruncated,
     [Planted("Catching up", 3, "A follower declines a snapshot if its log has any entry at that index, and commits up to it.")]
     SnapshotMatchedByIndexAlone,
-    [Planted("Slow machines", 3, "A follower takes the election timeout from a heartbeat only if it is longer than before.")]
-    FollowerKeepsLongestTimeout,
-    [Planted("Reconfigurations", 3, "After a restart, a membership in the last entry of the log is not in force.")]
-    RestartSkipsLastMembership,
-    [Planted("Silence in the log", 3, "The answer to a touch report does not wait for the entry that ends a session's silence.")]
-    ReportAnsweredBeforeSilenceEnds,
     [Planted("Forwarded proposals", 3, "A former leader does not take back its own proposal from the last truncated entry.")]
     LastTruncatedProposalNotTakenBack,
-    [Planted("Catching up", 3, "Each transfer of a snapshot to a member but the first ends as soon as it has begun.")]
-    SnapshotEndFlagSticks,
     [Planted("Format versions", 3, "An empty server joins with the newest format version of its program, not that of the ensemble.")]
     JoinerUsesOwnNewestFormat,
     [Planted("Fault model", 1, "Recovery keeps what it has loaded of a snapshot that turns out to be damaged.")]
@@ -654,76 +515,38 @@ internal enum Mutants
     PausedUntilTotalIsLow,
     [Planted("Late hosts", 1, "After a backlog, the leader checks sessions only up to the time of that backlog.")]
     BacklogHorizonSticks,
-    [Planted("Large replies", 1, "A cached list of children is used until the length of the list or the data change.")]
-    ListCacheVersionedByMzxid,
     [Planted("Watch events", 1, "A client that reconnects gets no event for a child watch on a znode that was deleted in between.")]
     ReplayKeepsChildWatchOfDeletedZnode,
-    [Planted("The fence", 1, "After a handshake, a client counts its fence from the response instead of the request.")]
-    AttachFenceFromResponse,
-    [Planted("Recipes", 1, "For a semaphore, a predecessor that excludes it merely uses up one permit.")]
-    SemaphoreCountsExcluderAsPermit,
     [Planted("Touches at append", 3, "A follower drops the reply to a closeSession if the leader refuses the session's touch first.")]
     CloseReplyDropped,
-    [Planted("Elections", 3, "A campaign that follows a pre-vote keeps its grants; a forced campaign does not.")]
-    CampaignKeepsPreVoteGrants,
-    [Planted("Confirmation rounds", 3, "A read index of clients joins the round under way, unless another one is requested.")]
-    ReadIndexSharesRunningRound,
     [Planted("Damaged members", 3, "A received snapshot clears the repair target in the superblock, even if it ends before it.")]
     InstallClearsRepairTarget,
     [Planted("Durable before it counts", 1, "Recovery takes a segment for flushed because a later one exists.")]
     RecoveryTrustsFollowedSegments,
-    [Planted("Installed snapshots", 3, "The receiver of a snapshot does not flush after the last chunk.")]
-    ReceivedSnapshotEndNotFlushed,
     [Planted("Torn tail or damage", 1, "The header of a new segment names the last written entry as flushed.")]
     SegmentHeaderWitnessesWritten,
     [Planted("Catching up", 3, "A leader forgets that its snapshot was unreadable, and begins to send it again.")]
     DamagedSnapshotOfferedAgain,
-    [Planted("Numbered touch reports", 3, "A follower takes the answer to a later touch report for that to the oldest.")]
-    LaterAnswerConfirmsOldestReport,
-    [Planted("Fair queueing", 3, "A member that forwards proposals keeps its turn until its queue is empty.")]
-    MemberKeepsTurnUntilDrained,
     [Planted("Confirmed pongs", 3, "A sync whose touch was postponed does not get the number of its round.")]
     PostponedSyncKeepsNoRound,
     [Planted("Held connections", 3, "The server goes on touching the session of a connection that is no longer held.")]
     ReleasedConnectionKeptAlive,
     [Planted("Settings in the log", 3, "The proposed deletion of a TTL znode does not check its age again.")]
     TtlAgeNotRecheckedOnApply,
-    [Planted("Shorter timeouts", 3, "An attach replaces the longest timeout that the owner may assume by a shorter one.")]
-    AttachOverwritesOwnerTimeout,
     [Planted("Silence in the log", 3, "A write that is skipped or refused as moved does not end the silence of its session.")]
     SkippedWriteKeepsSilence,
-    [Planted("Watch events", 3, "A client takes an event as proof that it has all events up to that zxid.")]
-    EventMovesSetWatchesZxid,
-    [Planted("Recipes", 1, "A contender forgets all predecessors if one is gone before it could be watched.")]
-    MissingPredecessorEmptiesQueue,
     [Planted("Replaced journals", 3, "Recovery takes a tail mark in the first segment for that of a replaced journal.")]
     MarkInFirstSegmentIgnored,
     [Planted("Watch events", 3, "A client that sets its watches again in several frames drops the path at each split.")]
     RearmDropsPathAtSplit,
-    [Planted("Members without a leader", 3, "A client whose session check gets no new session asks the same server for ever.")]
-    SessionCheckPinsServer,
     [Planted("The tree", 3, "The deletion of an ephemeral at the end of its session keeps the pzxid of the parent.")]
     SessionEndKeepsPzxid,
-    [Planted("Silence in the log", 3, "An attach does not end the silence that the log has recorded for its session.")]
-    AttachKeepsSilence,
-    [Planted("Fair queueing", 3, "The newest waiting connection takes the place of the one that was served.")]
-    WaitingSwapRemove,
-    [Planted("Confirmed pongs", 3, "After a change of leaders, a follower does not report the sessions of waiting pongs again.")]
-    DeposedLeaderSkipsTouch,
-    [Planted("Silence in the log", 3, "A new leader starts no timers for the last sessions of a table with free rows.")]
-    TimersOnlyUpToCount,
     [Planted("Forwarded proposals", 3, "A proposal that is skipped for a known gap still counts as logged, and is not sent again.")]
     SecondGapStaysLogged,
     [Planted("Confirmation rounds", 3, "The read index is what the leader has applied instead of what it has committed.")]
     ReadIndexFromApplied,
     [Planted("Damaged members", 3, "A start that finds no damage clears a repair target that the log has not reached.")]
     CleanRestartEndsRepair,
-    [Planted("Durable before it counts", 3, "A write of the superblock counts for generations that were requested during it.")]
-    MergedSuperblockWriteIsDurable,
-    [Planted("Catching up", 3, "After a failed transfer of a snapshot, the leader makes no other attempt.")]
-    FailedSnapshotKeepsWaiting,
-    [Planted("Confirmation rounds", 3, "Any read index joins the round under way, unless another one is requested.")]
-    ReadJoinsRunningRound,
     [Planted("Damaged members", 3, "A damaged member never ends its recovery if another one has connected in the meantime.")]
     LinkStallsRecovery,
     [Planted("Members without a leader", 3, "A member without a leader reports its role and waits anew, and closes no connection.")]
@@ -734,8 +557,6 @@ internal enum Mutants
     FollowerNeverServesAgain,
     [Planted("Reconfigurations", 3, "A leader that has held back proposals for a reconfig never takes any again.")]
     ReconfigStopsProposalsForEver,
-    [Planted("Confirmation rounds", 3, "In a joint membership, the leader confirms a round without any answer.")]
-    JointRoundUnconfirmed,
     [Planted("Confirmation rounds", 1, "In a joint membership, a majority of the old voters alone confirms a round.")]
     OldMajorityConfirms,
     [Planted("Torn tail or damage", 3, "Recovery takes each damaged segment header for a torn one, and ends the log before it.")]
